@@ -23,7 +23,7 @@ from cloudgrpc.admin.flags import ON_DATABASE, add_admin, add_certs, add_secrets
 from cloudgrpc.doctor.flags import add_doctor
 from cloudgrpc.errors import CloudError, Exit, OutputFailed, SystemUnsupported, Unexpected
 from cloudgrpc.setup import service_user
-from cloudgrpc.setup.flags import add_setup
+from cloudgrpc.setup.flags import add_move, add_setup
 from cloudgrpc.system import executable, late_imports
 from cloudgrpc.terminal import streams
 from cloudgrpc.terminal.flags import add_trust_flags, flags_among
@@ -51,6 +51,7 @@ ABOUT = {
     "setup": "cloudgrpc.setup.role",
     "upgrade": "cloudgrpc.setup.role",
     "uninstall": "cloudgrpc.setup.role",
+    "move": "cloudgrpc.setup.moving",
     "doctor": "cloudgrpc.doctor.role",
     "completion": "cloudgrpc.about.completion.role",
     "man": "cloudgrpc.about.manual.role",
@@ -267,7 +268,7 @@ def build_parser(*, only: str = "") -> argparse.ArgumentParser:
         "secrets": add_secrets,
         "demo-cluster": _add_demo_cluster,
     }
-    for add in [adders[only]] if only else [*adders.values(), add_setup, add_doctor, add_about]:
+    for add in [adders[only]] if only else [*adders.values(), add_setup, add_move, add_doctor, add_about]:
         add(roles, common)
     return parser
 

@@ -880,6 +880,17 @@ class BackupAwaited(NotNow):
     )
 
 
+class DriveReplaced(NotNow):
+    code, words = "drive_replaced", "Another server has taken this drive over, so this one stays read-only."
+    hint = "Shut this one down. Only if the other is given up, with all its changes: cloudgrpc move --cancel --force"
+
+
+class MoveOutdated(NotNow):
+    code, words = "move_outdated", "{name} is not the last backup of a move that is under way."
+    hint = "Get its name on the old server with: cloudgrpc move"
+    name: str
+
+
 class NotRestored(NotNow):
     code, words = "not_restored", "This gateway was not restored from a backup, so there is nothing to reconcile."
     hint = "Compare the metadata with the nodes with: cloudgrpc admin check"
@@ -1483,6 +1494,11 @@ class DriveRestored(Unavailable):
     code = "drive_restored"
     words = "The drive was restored from a backup and is read-only until an operator has checked it."
     hint = "You can read files now; try again later to change them. Operators: cloudgrpc admin reconcile"
+
+
+class DriveMoving(Unavailable):
+    code, words = "drive_moving", "The drive is moving to another server, and is read-only here."
+    hint = "You can read files now; try again later to change them."
 
 
 class Overloaded(Unavailable):

@@ -130,6 +130,10 @@ class AdminClient:
         request = pb.ListNodeBackupsRequest(admin_key=self._key, make_first=make_first)
         return self._gateway.call(self._admin.ListNodeBackups, request, RESTORE_TIMEOUT_S)
 
+    def move(self, action: str, backup: str, *, force: bool) -> pb.MoveDriveResponse:
+        request = pb.MoveDriveRequest(admin_key=self._key, action=action, backup=backup, force=force)
+        return self._gateway.call(self._admin.MoveDrive, request, RESTORE_TIMEOUT_S)
+
     def restore_from_nodes(self, name: str) -> pb.RestoreMetadataResponse:
         request = pb.RestoreMetadataRequest(admin_key=self._key, node_backup=name)
         try:

@@ -45,6 +45,7 @@ _USAGES = (
     ("database", "backup FILE", "save the metadata to a file"),
     ("node_backups", "backups [--now|--restore NAME]", "list, make or restore backups on the nodes"),
     ("database", "restore FILE", "restore a backup to an empty gateway, which\nis read-only until it is reconciled"),
+    ("moving", "move [--cancel|--from BACKUP]", "hand the drive over to another server"),
     ("database", "reconcile [--open] [--force]", "show the progress after a restore, or accept\nwrites again"),
     (
         "restored_access",
@@ -287,3 +288,12 @@ that use the database first. The chunks in the nodes' folders are not deleted.""
         )
     parser.add_argument("--yes", action="store_true", help="do not ask for confirmation; required without a terminal")
     return parser
+
+
+def add_move_flags(parser: argparse.ArgumentParser) -> argparse._MutuallyExclusiveGroup:
+    """Add the flags that `move` and `admin move` share, and return the group of those that choose the step."""
+    parser.add_argument("--yes", action="store_true", help="ask nothing")
+    parser.add_argument("--force", action="store_true", help="with --cancel: even if another server has taken over")
+    step = parser.add_mutually_exclusive_group()
+    step.add_argument("--cancel", action="store_true", help="call the move off, and accept changes again")
+    return step

@@ -41,6 +41,20 @@ PREFIX = "/cloudstorage."  # of every method's full name, such as /cloudstorage.
 NODE_SERVICE = f"{PREFIX}NodeService/"
 # These wait for their turn, so that sign-in, payments, operators and nodes are served first.
 DEFERRABLE = tuple(f"{PREFIX}{topic}Service/" for topic in ("File", "History", "Sharing", "Upload", "Direct"))
+# A stopped drive refuses every other call that does more than read. These change nothing that a move must keep.
+WHILE_STOPPED = (
+    NODE_SERVICE,
+    *(
+        f"{PREFIX}{name}"
+        for name in (
+            "AuthService/SendOTP",
+            "AuthService/VerifyOTP",
+            "AuthService/Login",
+            "AdminService/BackupMetadata",
+            "AdminService/MoveDrive",
+        )
+    ),
+)
 ROLES = {pb.Rule.VIEW_ROLE: Role.VIEW, pb.Rule.OPERATE_ROLE: Role.OPERATE, pb.Rule.OWN_ROLE: Role.OWN}
 NEXT_ROLE = {Role.VIEW: Role.OPERATE, Role.OPERATE: Role.OWN}
 
@@ -151,13 +165,16 @@ class Calls:
     async def admit(self, method: str, visitor: Visitor) -> None:
         """Record who makes this call, and count it for the caller's address. Calls to NodeService are not counted.
 
-        Raises: TooManyCalls, Overloaded, DriveRestored.
+        Raises: TooManyCalls, Overloaded, DriveRestored, DriveMoving.
         """
         VISITOR.set(visitor)
         if visitor.host and not method.startswith(NODE_SERVICE):
             self._limiter.take(visitor)
         if method.startswith(DEFERRABLE):
             await self._overload.admit(visitor.host)
+        rule = rules().get(method.removeprefix(PREFIX))
+        is_reading = rule is None or rule.effect == pb.Rule.READS
+        self._restore_mode.guard_changes(is_on=not is_reading and not method.startswith(WHILE_STOPPED))
         if is_change(method):
             await self._restore_mode.check()
 

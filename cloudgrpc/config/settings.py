@@ -276,6 +276,7 @@ class Web(Struct, frozen=True, forbid_unknown_fields=True):
     host: str = ""
     port: Annotated[int, Meta(ge=0, le=65535)] = 8080
     public_url: Annotated[str, Meta(pattern="^(https?://[^/?#@]+/?)?$")] = ""
+    former_hosts: Texts = ()
     admin: bool = True
     security_contact: str = ""
     utc_offset_h: Annotated[float, Meta(ge=-12, le=14)] = 1

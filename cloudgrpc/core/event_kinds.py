@@ -334,6 +334,12 @@ class BackupTried(Event):
 class ClusterFound(Event):
     code, words = "cluster.found", "the database is empty, but nodes hold the files of cluster {cluster_id}"
     cluster_id: str
+class ClusterStopped(Event):
+    code, words = "cluster.stopped", "the drive refuses changes, because it moves to another server"
+class ClusterResumed(Event):
+    code, words = "cluster.resumed", "the move was called off"
+class ClusterReplaced(Event):
+    code, words = "cluster.replaced", "the drive refuses changes, because another server has taken it over"
 class ClusterRestored(Event):
     code, words = "cluster.restored", "the metadata of {cluster_id} was restored from a backup"
     cluster_id: str

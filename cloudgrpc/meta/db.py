@@ -17,6 +17,7 @@ import sqlite3
 import threading
 import time
 from concurrent.futures import Future
+from contextvars import ContextVar
 from typing import TYPE_CHECKING, Any, ParamSpec, TypeVar
 
 import peewee
@@ -52,6 +53,9 @@ READS_OF_ONE = 2  # at once, for one account
 SQLITE_READS = 128  # running or queued; with fewer, the readers would wait for each round of a busy event loop
 LOCK_WAIT_S = 10
 SHORTEST_PAUSE_S, LONGEST_PAUSE_S = 0.05, 1.0  # of a postponed call
+
+# Every transaction that the current task runs begins with this function, which may refuse it.
+PRECONDITION: ContextVar[Callable[[], None] | None] = ContextVar("precondition", default=None)
 
 SQLITE_FILE = "metadata.sqlite3"
 OLDEST_SQLITE = (3, 34, 0)  # the version of RHEL 9 is 3.34.1; UPDATE … FROM needs at least 3.33
@@ -181,7 +185,14 @@ class Database:
 
         Raises: DatabaseUnavailable.
         """
-        return await _wait_until_done(self._writers.submit(functools.partial(function, *args, **kwargs)))
+        precondition = PRECONDITION.get()
+
+        def work() -> T:
+            if precondition:
+                precondition()
+            return function(*args, **kwargs)
+
+        return await _wait_until_done(self._writers.submit(work))
 
     async def read(self, function: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> T:
         """Run `function`, which must only read, on one snapshot of the data. Raises the same errors as `run`.

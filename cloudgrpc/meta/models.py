@@ -18,6 +18,7 @@ from typing import Any
 
 from peewee import (
     BigIntegerField,
+    BooleanField,
     DatabaseProxy,
     IntegerField,
     Model,
@@ -54,6 +55,10 @@ class Cluster(Table):
     copies_expected = IntegerField(default=0)
     restored_at = BigIntegerField(null=True)  # when it was restored, or found lost; set while it is read-only
     backup_made_at = BigIntegerField(null=True)  # when the restored backup was made; null if there was no restore
+    generation = BigIntegerField(default=0)  # grows whenever a restored drive is opened; the nodes keep a mark of it
+    replaced_by = BigIntegerField(default=0)  # a later generation that was found on the nodes
+    is_stopped = BooleanField(default=False)  # read-only, because the drive moves or was replaced
+    last_backup = TextField(default="")  # the name of the backup that was made after it stopped
     fingerprint = TextField(default=new_id)  # each restore changes it, so that sync apps keep their newer files
     decoders = TextField(default="")  # the latest of `decoder.programs.fingerprint`, with spaces between them
     utc_offset_s = IntegerField(default=0)  # of [web], for the photos of accounts without a time zone

@@ -62,6 +62,10 @@ class GatewayChannels:
                 return reply
         raise min(errors, key=lambda error: isinstance(error, GatewayUnreachable))  # an answer says more than silence
 
+    async def reconnect(self) -> None:
+        for channel in self._channels:
+            await channel.reconnect()
+
     async def close(self) -> None:
         for channel in self._channels:
             await channel.close()

@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: d53ad74267d2f3d4c3cb5ef8a34bdaf2491cd075d264247aa49075799a95bd0e
+# sha256 of the proto: f56509f2afc6d9973e9f9f72928428f0528031bbb22321195f44a94dad99fc65

@@ -8394,6 +8394,7 @@ class HeartbeatRequest(_message.Message):
     REFUSED_FIELD_NUMBER: _builtins.int
     CLOCK_US_FIELD_NUMBER: _builtins.int
     CLOCK_ID_FIELD_NUMBER: _builtins.int
+    GATEWAY_HOST_FIELD_NUMBER: _builtins.int
     STORAGE_CAPACITY_FIELD_NUMBER: _builtins.int
     PROGRAM_FIELD_NUMBER: _builtins.int
     node_id: _builtins.str
@@ -8410,6 +8411,8 @@ class HeartbeatRequest(_message.Message):
     """the node's time in microseconds since 1970"""
     clock_id: _builtins.str
     """equal for all processes that share a clock, and so for the nodes of one machine"""
+    gateway_host: _builtins.str
+    """by which the node calls the gateway; empty before 0.4.0"""
     storage_capacity: _builtins.int
     """follows the space on its disk; 0: as it registered"""
     @_builtins.property
@@ -8436,12 +8439,13 @@ class HeartbeatRequest(_message.Message):
         refused: _abc.Iterable[Global___RefusedCall] | None = ...,
         clock_us: _builtins.int = ...,
         clock_id: _builtins.str = ...,
+        gateway_host: _builtins.str = ...,
         storage_capacity: _builtins.int = ...,
         program: Global___NodeProgram | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["problem", b"problem", "program", b"program"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["authorities_digest", b"authorities_digest", "chunk_count", b"chunk_count", "clock_id", b"clock_id", "clock_us", b"clock_us", "instance_id", b"instance_id", "node_id", b"node_id", "problem", b"problem", "program", b"program", "read_only", b"read_only", "read_only_reason", b"read_only_reason", "refused", b"refused", "storage_capacity", b"storage_capacity", "storage_used", b"storage_used"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["authorities_digest", b"authorities_digest", "chunk_count", b"chunk_count", "clock_id", b"clock_id", "clock_us", b"clock_us", "gateway_host", b"gateway_host", "instance_id", b"instance_id", "node_id", b"node_id", "problem", b"problem", "program", b"program", "read_only", b"read_only", "read_only_reason", b"read_only_reason", "refused", b"refused", "storage_capacity", b"storage_capacity", "storage_used", b"storage_used"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -8453,6 +8457,8 @@ class HeartbeatResponse(_message.Message):
 
     SUCCESS_FIELD_NUMBER: _builtins.int
     MESSAGE_FIELD_NUMBER: _builtins.int
+    NEW_HOST_FIELD_NUMBER: _builtins.int
+    IS_STOPPED_FIELD_NUMBER: _builtins.int
     AUTHORITIES_FIELD_NUMBER: _builtins.int
     REVOKED_SERIALS_FIELD_NUMBER: _builtins.int
     WAY_FIELD_NUMBER: _builtins.int
@@ -8461,6 +8467,10 @@ class HeartbeatResponse(_message.Message):
     UPGRADE_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     message: _builtins.str
+    new_host: _builtins.str
+    """to call from now on, if gateway_host is a former name of the drive"""
+    is_stopped: _builtins.bool
+    """the drive moves, so the node should look its name up again"""
     authorities: _builtins.bytes
     """to trust from now on (PEM); empty if the node already trusts them"""
     way: _builtins.str
@@ -8484,6 +8494,8 @@ class HeartbeatResponse(_message.Message):
         *,
         success: _builtins.bool = ...,
         message: _builtins.str = ...,
+        new_host: _builtins.str = ...,
+        is_stopped: _builtins.bool = ...,
         authorities: _builtins.bytes = ...,
         revoked_serials: _abc.Iterable[_builtins.str] | None = ...,
         way: _builtins.str = ...,
@@ -8493,7 +8505,7 @@ class HeartbeatResponse(_message.Message):
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["upgrade", b"upgrade"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["authorities", b"authorities", "message", b"message", "other_gateways", b"other_gateways", "peer", b"peer", "revoked_serials", b"revoked_serials", "success", b"success", "upgrade", b"upgrade", "way", b"way"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["authorities", b"authorities", "is_stopped", b"is_stopped", "message", b"message", "new_host", b"new_host", "other_gateways", b"other_gateways", "peer", b"peer", "revoked_serials", b"revoked_serials", "success", b"success", "upgrade", b"upgrade", "way", b"way"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -11505,6 +11517,65 @@ class BackupMetadataResponse(_message.Message):
 Global___BackupMetadataResponse: _TypeAlias = BackupMetadataResponse  # noqa: Y015
 
 @_typing.final
+class MoveDriveRequest(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    ADMIN_KEY_FIELD_NUMBER: _builtins.int
+    ACTION_FIELD_NUMBER: _builtins.int
+    BACKUP_FIELD_NUMBER: _builtins.int
+    FORCE_FIELD_NUMBER: _builtins.int
+    admin_key: _builtins.str
+    action: _builtins.str
+    """"stop": refuse all changes, and make a last backup on the nodes. "cancel": accept changes again. "take_over":
+    restore that backup to an empty gateway, with sessions and keys; ReconcileCluster then opens it.
+    """
+    backup: _builtins.str
+    """for "take_over": the name that "stop" returned"""
+    force: _builtins.bool
+    """for "cancel": also without nodes, or if another server has taken over"""
+    def __init__(
+        self,
+        *,
+        admin_key: _builtins.str = ...,
+        action: _builtins.str = ...,
+        backup: _builtins.str = ...,
+        force: _builtins.bool = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["action", b"action", "admin_key", b"admin_key", "backup", b"backup", "force", b"force"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___MoveDriveRequest: _TypeAlias = MoveDriveRequest  # noqa: Y015
+
+@_typing.final
+class MoveDriveResponse(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SUCCESS_FIELD_NUMBER: _builtins.int
+    MESSAGE_FIELD_NUMBER: _builtins.int
+    BACKUP_FIELD_NUMBER: _builtins.int
+    success: _builtins.bool
+    message: _builtins.str
+    backup: _builtins.str
+    """after "stop": the name of the last backup"""
+    def __init__(
+        self,
+        *,
+        success: _builtins.bool = ...,
+        message: _builtins.str = ...,
+        backup: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["backup", b"backup", "message", b"message", "success", b"success"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___MoveDriveResponse: _TypeAlias = MoveDriveResponse  # noqa: Y015
+
+@_typing.final
 class RestoreMetadataRequest(_message.Message):
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -11886,6 +11957,7 @@ class ReconcileClusterResponse(_message.Message):
     PAYMENTS_WAITING_FIELD_NUMBER: _builtins.int
     PAYMENTS_UNKNOWN_FIELD_NUMBER: _builtins.int
     PAYMENTS_ATTENTION_FIELD_NUMBER: _builtins.int
+    LATER_CHUNKS_FIELD_NUMBER: _builtins.int
     ARE_PAYMENTS_UNCHECKED_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     message: _builtins.str
@@ -11899,6 +11971,8 @@ class ReconcileClusterResponse(_message.Message):
     """payments that are still being checked with Campay"""
     payments_attention: _builtins.int
     """payments that wait for an operator"""
+    later_chunks: _builtins.int
+    """on the nodes, of files that were stored after the backup"""
     are_payments_unchecked: _builtins.bool
     """Campay's list was not compared with this database yet"""
     @_builtins.property
@@ -11928,11 +12002,12 @@ class ReconcileClusterResponse(_message.Message):
         payments_waiting: _builtins.int = ...,
         payments_unknown: _abc.Iterable[_builtins.str] | None = ...,
         payments_attention: _builtins.int = ...,
+        later_chunks: _builtins.int = ...,
         are_payments_unchecked: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["are_payments_unchecked", b"are_payments_unchecked", "backup_made_at", b"backup_made_at", "chunks_lost", b"chunks_lost", "files", b"files", "files_lost", b"files_lost", "is_open", b"is_open", "message", b"message", "nodes_waiting", b"nodes_waiting", "payments_attention", b"payments_attention", "payments_unknown", b"payments_unknown", "payments_waiting", b"payments_waiting", "restored_at", b"restored_at", "success", b"success"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["are_payments_unchecked", b"are_payments_unchecked", "backup_made_at", b"backup_made_at", "chunks_lost", b"chunks_lost", "files", b"files", "files_lost", b"files_lost", "is_open", b"is_open", "later_chunks", b"later_chunks", "message", b"message", "nodes_waiting", b"nodes_waiting", "payments_attention", b"payments_attention", "payments_unknown", b"payments_unknown", "payments_waiting", b"payments_waiting", "restored_at", b"restored_at", "success", b"success"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -12785,7 +12860,7 @@ class SystemStatusResponse(_message.Message):
     started_at: _builtins.str
     """start time of this gateway"""
     mode: _builtins.str
-    """"open", or "restored": read-only until an operator opens it with ReconcileCluster"""
+    """"open", "moving": stopped by MoveDrive or replaced, or "restored": read-only until an operator opens it with ReconcileCluster"""
     sessions: _builtins.int
     uploads: _builtins.int
     """unfinished uploads"""

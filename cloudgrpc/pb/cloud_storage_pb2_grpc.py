@@ -5754,6 +5754,11 @@ class AdminServiceStub:
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.RestoreMetadataRequest.SerializeToString,
                 response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.RestoreMetadataResponse.FromString,
                 _registered_method=True)
+        self.MoveDrive = channel.unary_unary(
+                '/cloudstorage.AdminService/MoveDrive',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.MoveDriveRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.MoveDriveResponse.FromString,
+                _registered_method=True)
         self.ReconcileCluster = channel.unary_unary(
                 '/cloudstorage.AdminService/ReconcileCluster',
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ReconcileClusterRequest.SerializeToString,
@@ -6134,6 +6139,13 @@ class AdminServiceServicer:
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
+    def MoveDrive(self, request, context):
+        """Move the drive to another server, or call that off.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
     def ReconcileCluster(self, request, context):
         """After a restore: report which nodes and payments were checked. With `open`, the gateway accepts writes again.
         """
@@ -6434,6 +6446,11 @@ def add_AdminServiceServicer_to_server(servicer, server):
                     servicer.RestoreMetadata,
                     request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.RestoreMetadataRequest.FromString,
                     response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.RestoreMetadataResponse.SerializeToString,
+            ),
+            'MoveDrive': grpc.unary_unary_rpc_method_handler(
+                    servicer.MoveDrive,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.MoveDriveRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.MoveDriveResponse.SerializeToString,
             ),
             'ReconcileCluster': grpc.unary_unary_rpc_method_handler(
                     servicer.ReconcileCluster,
@@ -7751,6 +7768,33 @@ class AdminService:
             '/cloudstorage.AdminService/RestoreMetadata',
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.RestoreMetadataRequest.SerializeToString,
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.RestoreMetadataResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def MoveDrive(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.AdminService/MoveDrive',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.MoveDriveRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.MoveDriveResponse.FromString,
             options,
             channel_credentials,
             insecure,

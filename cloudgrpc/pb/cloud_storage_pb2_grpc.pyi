@@ -1744,6 +1744,8 @@ class AdminServiceStub:
     """List the backups that the gateway keeps on the nodes, the newest first."""
     RestoreMetadata: _grpc.StreamUnaryMultiCallable[_cloud_storage_pb2.RestoreMetadataRequest, _cloud_storage_pb2.RestoreMetadataResponse]
     """Restore a backup to an empty gateway. The gateway stays read-only until ReconcileCluster opens it."""
+    MoveDrive: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.MoveDriveRequest, _cloud_storage_pb2.MoveDriveResponse]
+    """Move the drive to another server, or call that off."""
     ReconcileCluster: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ReconcileClusterRequest, _cloud_storage_pb2.ReconcileClusterResponse]
     """After a restore: report which nodes and payments were checked. With `open`, the gateway accepts writes again."""
     ReviewRestoredAccess: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ReviewRestoredAccessRequest, _cloud_storage_pb2.ReviewRestoredAccessResponse]
@@ -1862,6 +1864,8 @@ class AdminServiceAsyncStub(AdminServiceStub):
     """List the backups that the gateway keeps on the nodes, the newest first."""
     RestoreMetadata: _aio.StreamUnaryMultiCallable[_cloud_storage_pb2.RestoreMetadataRequest, _cloud_storage_pb2.RestoreMetadataResponse]  # type: ignore[assignment]
     """Restore a backup to an empty gateway. The gateway stays read-only until ReconcileCluster opens it."""
+    MoveDrive: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.MoveDriveRequest, _cloud_storage_pb2.MoveDriveResponse]  # type: ignore[assignment]
+    """Move the drive to another server, or call that off."""
     ReconcileCluster: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ReconcileClusterRequest, _cloud_storage_pb2.ReconcileClusterResponse]  # type: ignore[assignment]
     """After a restore: report which nodes and payments were checked. With `open`, the gateway accepts writes again."""
     ReviewRestoredAccess: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ReviewRestoredAccessRequest, _cloud_storage_pb2.ReviewRestoredAccessResponse]  # type: ignore[assignment]
@@ -2259,6 +2263,14 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.RestoreMetadataResponse, _abc.Awaitable[_cloud_storage_pb2.RestoreMetadataResponse]]:
         """Restore a backup to an empty gateway. The gateway stays read-only until ReconcileCluster opens it."""
+
+    @_abc_1.abstractmethod
+    def MoveDrive(
+        self,
+        request: _cloud_storage_pb2.MoveDriveRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.MoveDriveResponse, _abc.Awaitable[_cloud_storage_pb2.MoveDriveResponse]]:
+        """Move the drive to another server, or call that off."""
 
     @_abc_1.abstractmethod
     def ReconcileCluster(

@@ -68,14 +68,14 @@ def by_authority(authority: Authority | None, credentials: Credentials) -> Renew
     return renew
 
 
-def by_gateway(credentials: Credentials, gateways: str, secret: AnySecret) -> Renew:
-    """Return the function that renews a node's certificate. `gateways`: the addresses at which they serve nodes."""
+def by_gateway(credentials: Credentials, gateways: Callable[[], str], secret: AnySecret) -> Renew:
+    """Return the function that renews a node's certificate. `gateways` returns their addresses for nodes."""
 
     async def renew() -> None:
         request = pb.RenewCertificateRequest(
             node_id=credentials.identity.name, csr=await asyncio.to_thread(credentials.request)
         )
-        channel = GatewayChannels(gateways, lambda: credentials.tls, THE_GATEWAY.host)
+        channel = GatewayChannels(gateways(), lambda: credentials.tls, THE_GATEWAY.host)
         try:
             reply = await channel.call("RenewCertificate", request, secret.current, CALL_S)
         finally:

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any
 from urllib.parse import urlsplit
 
 from cloudgrpc.doctor.checks_public import fault_of_page
-from cloudgrpc.errors import SetupFailed
+from cloudgrpc.errors import SetupFailed, UsageWrong
 from cloudgrpc.servers.gateway.rotation import IN_SERVICE_PATH
 from cloudgrpc.setup import gateways, interview, machine, recovery, settings_file, takeover
 from cloudgrpc.setup.proxy import RESTART, RESTART_FILE, with_options
@@ -28,10 +28,19 @@ CADDYFILE, SITE = Path("/etc/caddy/Caddyfile"), Path("/etc/caddy/cloudgrpc.caddy
 DOTENV, KIT = HOME / ".env", HOME / secrets_backup.KIT
 LETS_ENCRYPT = "https://acme-v02.api.letsencrypt.org/directory"
 PACKAGES = {"caddy": "caddy", "ffmpeg": "ffmpeg"}  # the last for previews
+RENAMED = """
+The drive also answers at {former}. Keep that pointing here, because these are tied to it:
+  - links, apps and shells from before the change, and the webhook until you change it at Campay
+  - nodes that are offline, and older ones, which this names:  cloudgrpc admin --status
+  - earlier recovery kits; replace them with the newest
+Passkeys from before the change no longer work. People sign in by a mailed code, and add new ones.
+When the name has lapsed:  cloudgrpc setup --set 'web.former_hosts=[]'"""
 START_S, CERTIFICATE_S = 120, 120
 
 
 def set_up(args: argparse.Namespace) -> None:
+    if args.moved and not args.recover:
+        raise UsageWrong(reason="--moved needs --recover")
     settings = _settings(args)
     config, site = settings.load(), _site(settings.load(), args.acme_url)
     plan = machine.Plan()
@@ -59,7 +68,9 @@ def set_up(args: argparse.Namespace) -> None:
     machine.own("certs", "init", "--name", _domain(config), "--yes")
     gateways.start_in_turn(config, settings_file.PATH, DOTENV)
     if args.recover:
-        recovery.restore_drive()  # before the page opens: the first customer would make the gateway not empty
+        recovery.restore_drive(
+            args.moved, is_asking=not args.yes
+        )  # before the page opens: the first customer would make the gateway not empty
     _renew_kit(is_recovered=bool(args.recover) and not settings.changes())
     proxy.apply()
     machine.start("caddy.service", SITE, CADDYFILE, RESTART_FILE, again="reload-or-restart")
@@ -85,7 +96,10 @@ def _settings(args: argparse.Namespace) -> SettingsFile:
     if not text:  # the links of an existing drive are only counted, until its operator decides
         settings.put_missing("links", daily_mb=102_400)
     is_asking = terminal.can_ask() and not args.yes and not (args.recover and text)
+    earlier = _domain(settings.load([]))
     interview.Interview(args, settings, is_asking=is_asking).run()
+    if earlier not in {"", domain := _domain(config := settings.load([]))} and (gateways.has_run() or args.recover):
+        settings.put("web", former_hosts=sorted({earlier, *config.web.former_hosts} - {domain}))
     # The firewall of a drive that has run is open for only one gateway, so its operator decides.
     if settings.load([]).database.host and not gateways.has_run():
         settings.put_missing("gateway", processes=gateways.fitting())
@@ -109,7 +123,7 @@ def site_text(config: Config, acme_url: str) -> str:
     checks = [f"uri {IN_SERVICE_PATH}", f"port {config.http.port}", "interval 1s", "timeout 20s"]
     can_check = config.http.port and config.http.host in {"127.0.0.1", "localhost", "0.0.0.0"}
     return Template(machine.read(machine.FILES / SITE.name)).substitute(
-        domain=_domain(config),
+        domain=", ".join(dict.fromkeys([_domain(config), *config.web.former_hosts])),
         email=config.alerts.emails[0],
         acme_url=acme_url,
         grpc_port=config.gateway.port,
@@ -139,12 +153,16 @@ def _create_database() -> None:
     machine.write(RECORDS / "postgresql", b"")
 
 
+def write_kit() -> None:
+    KIT.unlink(missing_ok=True)
+    machine.own("secrets", "backup", str(KIT))
+
+
 def _renew_kit(*, is_recovered: bool) -> None:
     """Write a new kit if the settings have changed since the last one."""
     digest, record = machine.digest(settings_file.PATH, DOTENV), RECORDS / KIT.name
     if machine.read(record) != digest and not is_recovered:
-        KIT.unlink(missing_ok=True)
-        machine.own("secrets", "backup", str(KIT))
+        write_kit()
     machine.write(record, digest.encode())
 
 
@@ -158,6 +176,8 @@ def _conclude(config: Config) -> None:
         print(f"To use more of this server's cores:  cloudgrpc setup --set gateway.processes={count}")
     if config.campay.mode:
         print(f"Give Campay this webhook:  {url}/webhooks/campay")
+    if config.web.former_hosts:
+        print(RENAMED.format(former=", ".join(config.web.former_hosts)))
     if KIT.exists():
         print("\nWithout the recovery kit, a lost server is a lost drive. Whoever has it can read everything.")
         print(f"Move it to a safe place:  scp root@{domain}:{KIT} .   and then here:  rm {KIT}")

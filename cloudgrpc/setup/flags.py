@@ -5,6 +5,8 @@ from __future__ import annotations
 import argparse
 from pathlib import Path
 
+from cloudgrpc.admin.flags import add_move_flags
+
 
 def add_setup(roles: argparse._SubParsersAction[argparse.ArgumentParser], _common: argparse.ArgumentParser) -> None:
     setup = roles.add_parser(
@@ -52,6 +54,7 @@ what differs, and never replaces a secret.
         "--acme-url", metavar="URL", help="directory of the certificate authority (default: Let's Encrypt)"
     )
     drive.add_argument("--recover", metavar="KIT", type=Path, help="bring a lost drive back from its kit and its nodes")
+    drive.add_argument("--moved", metavar="BACKUP", help="with --recover: take over from the backup of cloudgrpc move")
     node = setup.add_argument_group("a node")
     node.add_argument(
         "--join", metavar="-|FILE", help="the code of cloudgrpc certs invite: from standard input or FILE"
@@ -85,3 +88,8 @@ def _add_later_commands(roles: argparse._SubParsersAction[argparse.ArgumentParse
     for parser in (upgrade, uninstall):
         parser.add_argument("--yes", action="store_true", help="ask nothing")
         parser.add_argument("--dry-run", action="store_true", help="show the changes, but make none")
+
+
+def add_move(roles: argparse._SubParsersAction[argparse.ArgumentParser], _common: argparse.ArgumentParser) -> None:
+    words = "Stop all changes, make a last backup on the nodes, and say how a new server takes over. Run it as root."
+    add_move_flags(roles.add_parser("move", help="move this server's drive to a new server", description=words))

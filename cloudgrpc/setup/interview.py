@@ -21,6 +21,7 @@ from cloudgrpc.errors import CloudError, SetupFailed
 from cloudgrpc.integrations import alert_hooks
 from cloudgrpc.integrations.mail import fault_of
 from cloudgrpc.meta.db import SQLITE_FILE
+from cloudgrpc.servers.gateway.self_backup import is_own_address
 from cloudgrpc.setup import mail_ports, terms
 from cloudgrpc.setup.service_user import HOME, USER
 from cloudgrpc.terminal import render, terminal
@@ -76,7 +77,11 @@ class Interview:
             raise SetupFailed(
                 reason=f"{domain} has no address yet; point it to this server at your registrar"
             ) from None
-        print(f"{domain} points to {', '.join(addresses)}, which must be this server.")
+        if any(map(is_own_address, addresses)):
+            print(f"{domain} points to this server.")
+        else:
+            print(f"Warning: {domain} points to another machine, {', '.join(addresses)}.")
+            print("Unless that one passes its ports on to this server, change the name's address at your registrar.")
         self._settings.put("web", public_url=f"https://{domain}")
 
     def _operator(self) -> None:

@@ -7,13 +7,18 @@ from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.core.monitoring.concerns import BackupForged, DatabaseEmpty
 from cloudgrpc.errors import SetupFailed
+from cloudgrpc.network import rpc
 from cloudgrpc.setup import machine
 from cloudgrpc.setup.service_user import HOME
+from cloudgrpc.terminal import render, terminal
 
 if TYPE_CHECKING:
     from pathlib import Path
 
 NODES_S, COMPARING_S = 180, 3600
+ARRIVAL_S = rpc.CONNECTION_S + NODES_S  # while an old server answers, a node may keep its connection to it
+LATER_FILES = """Files were stored after the backup of {made_at}. Opening the drive here loses them.
+If the old server still runs, point the name back to it, run cloudgrpc move there, and begin anew on an empty server."""
 
 
 def status() -> dict[str, Any]:
@@ -31,25 +36,46 @@ def restore_secrets(kit: Path) -> None:
         copy.unlink()
 
 
-def restore_drive() -> None:
-    """Restore the newest backup and open the drive. Skip what is done already. Raises: SetupFailed."""
-    if not machine.wait_for("the nodes", lambda: _admin("--nodes"), NODES_S):
+def restore_drive(moved: str | None, *, is_asking: bool) -> None:
+    """Restore the newest backup, or that of a move, and open the drive. Skip what is done. Raises: SetupFailed."""
+    if not machine.wait_for("the nodes", lambda: _admin("--nodes"), ARRIVAL_S):
         raise SetupFailed(reason="no node came; check that the name points here and that the port for nodes is open")
-    if DatabaseEmpty.code in status()["warning_codes"]:
+    is_empty = DatabaseEmpty.code in status()["warning_codes"]
+    if is_empty and moved:
+        machine.wait_for("a node with the last backup", lambda: _made_at(moved), ARRIVAL_S)
+        machine.own("admin", "move", "--from", moved, "--yes")
+    elif is_empty:
         machine.wait_for("all nodes, because any may have the newest backup", _is_newest_known, NODES_S)
         for node_id in _admin("backups").get("nodes_suspect", ()):
             print(BackupForged(node_id=node_id))
         print(machine.own("admin", "backups", "--restore", "newest", "--yes").partition("\n")[0], flush=True)
-    if status()["mode"] != "open":
+    if status()["mode"] == "restored":
         # A restore marks every node offline, and the comparison waits only for those that are online.
         machine.wait_for("the nodes to return", lambda: not _offline(), NODES_S)
         machine.wait_for("the nodes to be compared with the backup", _is_compared, COMPARING_S)
-        if machine.wait_for("the drive to open", lambda: _admin("reconcile", "--open", "--yes"), 30):
-            print("The drive is back. People must sign in again. See also: cloudgrpc admin restored-access")
+        found = _admin("reconcile")
+        if moved and _made_at(moved) != found.get("backup_made_at"):
+            raise SetupFailed(
+                reason=f"this server has restored another backup than {moved}; begin anew on an empty one"
+            )
+        made_at = render.local_time(found.get("backup_made_at") or "")
+        if is_losing := not moved and found.get("later_chunks"):
+            print(LATER_FILES.format(made_at=made_at), flush=True)
+        may_open = not is_losing or (is_asking and terminal.confirm_change("Is the old server lost for good?"))
+        force = ["--force"] if moved else []  # nothing is missing, so no node or payment needs to be waited for
+        if may_open and machine.wait_for(
+            "the drive to open", lambda: _admin("reconcile", "--open", "--yes", *force), 30
+        ):
+            back = f"The drive is back as of {made_at}, without later changes. People must sign in again."
+            print("The drive has moved here." if moved else f"{back} See also: cloudgrpc admin restored-access")
             if _admin("--payments", "--attention").get("payments"):
                 print("Some payments need your decision: cloudgrpc admin --payments --attention")
         else:
             print("The drive is back, but read-only. See why, and open it, with: cloudgrpc admin reconcile")
+
+
+def _made_at(name: str) -> str:
+    return next((one["made_at"] for one in _admin("backups").get("backups", ()) if one["name"] == name), "")
 
 
 def _is_newest_known() -> bool:

@@ -55,6 +55,14 @@ def read_joined(folder: Path) -> JoinRecord | None:
         raise SettingsWrong(faults=f"{folder / FILE}: is damaged: {error}; let the node join again") from error
 
 
+def rename_gateway(folder: Path, former: str, host: str) -> None:
+    """Replace a host name in the record. Raises: SettingsWrong, LocalFile."""
+    with private_files.changing(folder):
+        if joined := read_joined(folder):
+            names = {field: host for field in ("host", "cluster_host") if getattr(joined, field) == former}
+            write_joined(folder, msgspec.structs.replace(joined, **names))
+
+
 def write_joined(folder: Path, joined: JoinRecord) -> None:
     """Save the record in `folder`, which is certs/. Raises: LocalFile."""
     private_files.write(folder / FILE, msgspec.json.format(msgspec.json.encode(joined)) + b"\n")

@@ -39,7 +39,11 @@ def test_a_reboot_sends_nothing():
 def test_a_node_that_is_gone_for_two_days_gets_a_beginning_two_reminders_and_an_end():
     minutes = [[GONE]] * 30 + [[GONE, MISSING]] * (2 * DAY) + [[]] * 60
     assert subjects(minutes) == ["box is offline", *["Reminder: box is offline"] * 2, "Over: box is offline"]
-    assert "admin node remove --lost box" in messages(minutes)[0][1].text
+
+
+def test_the_advice_to_remove_a_node_comes_with_the_reminder():
+    minutes = [[GONE]] * DAY + [[concerns.NodeOffline(node_id="box", lost_id="box")]] * 60
+    assert ["admin node remove --lost box" in message.text for _, message in messages(minutes)] == [False, True]
 
 
 def test_a_line_that_comes_and_goes_sends_one_message():

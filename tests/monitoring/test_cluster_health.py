@@ -38,6 +38,16 @@ def messages(facts: Facts) -> list[str]:
     return [concern.message for concern in cluster_health.warnings(facts)]
 
 
+def test_removal_is_advised_only_for_a_node_that_is_long_gone_while_others_stay() -> None:
+    def is_advised(*nodes: NodeFacts) -> bool:
+        return any("--lost" in one.fill(one.extra_hint) for one in cluster_health.warnings(replace(WELL, nodes=nodes)))
+
+    gone = replace(AWAY, is_long_gone=True)
+    assert is_advised(gone, OTHER)
+    assert not is_advised(AWAY, OTHER)
+    assert not is_advised(gone, replace(gone, node_id="node2"))
+
+
 def test_a_healthy_cluster_has_no_warning() -> None:
     assert messages(WELL) == []
     assert cluster_health.health(WELL) == 1

@@ -73,7 +73,7 @@ _RULES = {
     ("OPERATE_ROLE", "MANAGES"): """ReconcilePayment SetPaymentReference RefundPayment ClosePayment CreateVouchers
         RevokeVoucher SetQuota SetUserDisabled CreateUser RenameUser RemoveUser InviteUsers RevokeInvitation SetSite
         EndUserKey EndLinks DrainNode RemoveNode StartRepair StartScrub ReclaimSpace ConfirmClock BackupMetadata
-        RestoreMetadata InviteNode RevokeNode RetryPreviews ChangeNode Announce HandleReport""",
+        MoveDrive RestoreMetadata InviteNode RevokeNode RetryPreviews ChangeNode Announce HandleReport""",
     ("OWN_ROLE", "MANAGES"): "AddAdminKey RevokeAdminKey AddUserKey",
     ("NODE", "MANAGES"): "RegisterNode Heartbeat RenewCertificate Tunnel",
     ("MACHINE", "READS"): "RetrieveChunk",
@@ -670,6 +670,7 @@ RPCS: dict[str, Rpc] = {
     ),
     "AdminService/GetShopReport": _admins(lambda p: pb.ShopReportRequest()),
     "AdminService/ListNodeBackups": _admins(lambda p: pb.ListNodeBackupsRequest()),
+    "AdminService/MoveDrive": _admins(lambda p: pb.MoveDriveRequest(action="cancel")),
     "AdminService/ReconcileCluster": _admins(lambda p: pb.ReconcileClusterRequest()),
     "AdminService/ReviewRestoredAccess": _admins(lambda p: pb.ReviewRestoredAccessRequest()),
     "AdminService/GetUserDetails": _admins(lambda p: pb.UserDetailsRequest(user_id=p.user.user_id)),

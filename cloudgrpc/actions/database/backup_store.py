@@ -89,14 +89,16 @@ class BackupStore:
         self._prefix = prefix
         self.suspects: list[str] = []  # of the last search
 
-    async def spread(self, name: str, made: Made, file: BinaryIO, whole: list[str]) -> list[NodeState]:
+    async def spread(
+        self, name: str, made: Made, file: BinaryIO, whole: list[str], *, is_last: bool = False
+    ) -> list[NodeState]:
         """Write a backup onto one node more than a chunk gets, other machines first. One copy is better than none.
 
         Raises: NodesTooFew, LocalFile; as `ChunkStore.put`.
         """
         wanted, _ = await self._nodes.copies()
         view, takers = await self._nodes.view(), await self._nodes.takers()
-        manifest = Manifest(made.made_at, made.size_bytes, sorted(view), whole)
+        manifest = Manifest(made.made_at, made.size_bytes, sorted(view), whole, is_last)
         ordered = placement.order(list(takers.values()), 0, [0.5] * len(takers))  # so always the same nodes
         ranked = sorted((view[one.node_id] for one in ordered if one.node_id in view), key=self.is_here)
         holders: list[NodeState] = []

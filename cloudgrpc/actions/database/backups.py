@@ -60,13 +60,15 @@ class Backups:
         log.info("a backup of %d bytes was made for %s", made.size_bytes, operator.name)
 
     @asynccontextmanager
-    async def snapshot(self, *, with_keys: bool = False) -> AsyncIterator[tuple[BinaryIO, Made, str]]:
+    async def snapshot(
+        self, *, with_keys: bool = False, is_last: bool = False
+    ) -> AsyncIterator[tuple[BinaryIO, Made, str]]:
         """Yield a temporary file with a new backup, its facts, and its ID in `recent_backups`. Raises: LocalFile."""
         with self._spool() as file:
             async with self._lock:
                 backup_id = await self._db.run(recent_backups.begin)
                 try:
-                    made = await self._db.read(backup.write, file, __version__, with_keys=with_keys)
+                    made = await self._db.read(backup.write, file, __version__, with_keys=with_keys, is_last=is_last)
                 except OSError as error:
                     await self._db.run(recent_backups.forget, backup_id)
                     raise self._failed(error) from error
@@ -91,7 +93,9 @@ class Backups:
             records = await asyncio.to_thread(money_journal.read, file)
         await self._db.run(money_journal.replay, records)
 
-    async def restore(self, operator: Operator, pieces: AsyncIterator[bytes], *, with_keys: bool = False) -> Restored:
+    async def restore(
+        self, operator: Operator, pieces: AsyncIterator[bytes], *, with_keys: bool = False, is_move: bool = False
+    ) -> Restored:
         """Restore a backup into this empty gateway, which is read-only from then on.
 
         Raises: GatewayNotEmpty, BackupUnreadable, LocalFile.
@@ -99,7 +103,7 @@ class Backups:
         await self._db.read(restoring.check_empty)  # before the client sends gigabytes in vain
         with self._spool() as file:
             await self._receive(file, pieces)
-            restored = await self._db.run(restoring.restore, file, operator.name, with_keys=with_keys)
+            restored = await self._db.run(restoring.restore, file, operator.name, with_keys=with_keys, is_move=is_move)
         self._restore_mode.forget()
         await self._nodes.take_cluster_id()
         log.warning("restored cluster %s from a backup: read-only until it is reconciled", restored.cluster_id)

@@ -108,7 +108,7 @@ class MoneyJournal:
 
     async def _write(self) -> None:
         changes = set(await self._db.read(money_changes.ids)) if self._is_on else set()
-        if changes <= self._saved or not await self._nodes.view() or await self._db.read(restore_mode.is_restored):
+        if changes <= self._saved or not await self._nodes.view() or await self._db.read(restore_mode.is_read_only):
             return
         now_s = int(clock.wall_s())
         earlier = self._name or next_name("", now_s - int(LATE_S), "")  # or each restart would leave one behind

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.core.clock import MINUTE_US, SECOND_US
 from cloudgrpc.core.monitoring.concerns import BackupFailed, BackupForged, BackupMissing, BackupOld, Concern
-from cloudgrpc.errors import BackupUnreadable, CloudError, NoBackupFound
+from cloudgrpc.errors import BackupUnreadable, CloudError, MoveOutdated, NoBackupFound
 from cloudgrpc.meta.database import node_backups, recent_backups
 from cloudgrpc.meta.payments import money_changes
 from cloudgrpc.system import clock
@@ -77,14 +77,18 @@ class NodeBackups:
         ):
             await self.make()
 
-    async def make(self) -> None:
-        """Make a backup now. Raises: DriveRestored, NodesTooFew, PoolFull, LocalFile, BackupUnreadable."""
-        await self._restore_mode.check()
+    async def make(self, *, is_stopped: bool = False, is_last: bool = False) -> str:
+        """Make a backup now, and return its name. `is_stopped`: although the drive is. `is_last`: before a move.
+
+        Raises: DriveRestored, DriveMoving, NodesTooFew, PoolFull, LocalFile, BackupUnreadable.
+        """
         async with self._lock:
+            if not is_stopped:
+                await self._restore_mode.check()
             began_s, name = clock.monotonic(), await self._db.run(node_backups.begin)
             must_try = bool((await self._db.read(node_backups.series)).failure)
             try:
-                number = await self._write(name)
+                number = await self._write(name, is_last=is_last)
                 self._rest_until_s = clock.monotonic() + REST_FACTOR * (clock.monotonic() - began_s)
                 if must_try or number % TRIED_EVERY == 0:
                     await self._trial(self.store.read(_named(await self.find(), name)))
@@ -95,6 +99,7 @@ class NodeBackups:
                 raise
             await self._thin(name)
         await self.find()  # for the suspects
+        return name
 
     async def find(self) -> Found:
         return await self.store.find()
@@ -103,16 +108,19 @@ class NodeBackups:
         """Return the backups whose chunks are all kept, and will be until the next backup is due."""
         return await self._db.read(node_backups.whole, self._grace_us - min(self._every_us, self._grace_us // 2))
 
-    async def restore(self, operator: Operator, name: str) -> Restored:
+    async def restore(self, operator: Operator, name: str, *, is_move: bool = False) -> Restored:
         """Restore a backup from the nodes into this empty gateway.
 
         Access keys come back only from a backup that is certainly the newest: an older one has keys that were ended.
-        Raises: NoBackupFound, GatewayNotEmpty, BackupUnreadable, LocalFile.
+        `is_move`: the operator names the last backup of a move, so nodes that do not answer have no later one.
+        Raises: NoBackupFound, MoveOutdated, GatewayNotEmpty, BackupUnreadable, LocalFile.
         """
         found = await self.find()
         backup = _named(found, name)
-        is_newest = backup is found.backups[0] and not found.missing and not found.unreadable
-        return await self._backups.restore(operator, self.store.read(backup), with_keys=is_newest)
+        is_newest = backup is found.backups[0] and (is_move or not found.missing) and not found.unreadable
+        if is_move and not (is_newest and backup.manifest.is_last):
+            raise MoveOutdated(name=name)
+        return await self._backups.restore(operator, self.store.read(backup), with_keys=is_newest, is_move=is_move)
 
     async def concerns(self) -> list[Concern]:
         return [*await self._delays(), *(BackupForged(node_id=node_id) for node_id in self.store.suspects)]
@@ -127,11 +135,11 @@ class NodeBackups:
             return [BackupOld(made_at=series.made_at) if series.made_at else BackupMissing()]
         return []
 
-    async def _write(self, name: str) -> int:
+    async def _write(self, name: str, *, is_last: bool) -> int:
         changes = await self._db.read(money_changes.ids)
-        async with self._backups.snapshot(with_keys=True) as (file, made, hold_id):
+        async with self._backups.snapshot(with_keys=True, is_last=is_last) as (file, made, hold_id):
             try:
-                holders = await self.store.spread(name, made, file, await self.held())
+                holders = await self.store.spread(name, made, file, await self.held(), is_last=is_last)
             except CloudError:
                 await self._db.run(recent_backups.forget, hold_id)
                 raise

@@ -6,8 +6,9 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from cloudgrpc.actions.cached import Cached
-from cloudgrpc.errors import DriveRestored
+from cloudgrpc.errors import DriveMoving, DriveRestored
 from cloudgrpc.meta.database import restore_mode
+from cloudgrpc.meta.db import PRECONDITION
 
 if TYPE_CHECKING:
     from cloudgrpc.core.accounts.operators import Operator
@@ -18,7 +19,7 @@ KNOWN_S = 1.0  # how long a gateway uses the state that it read last, even if an
 
 
 class RestoreMode:
-    """Knows whether the drive is read-only after a restore.
+    """Knows whether the drive is read-only, after a restore or for a move.
 
     `sells`: whether this gateway has a Campay account. If so, payments must be compared with Campay's records before
     changes are allowed again.
@@ -27,20 +28,27 @@ class RestoreMode:
     def __init__(self, database: Database, *, sells: bool) -> None:
         self._db = database
         self._sells = sells
-        self._is_restored = Cached(partial(database.look, restore_mode.is_restored), KNOWN_S, initial=False)
+        self._is_read_only = Cached(partial(database.look, restore_mode.is_read_only), KNOWN_S, initial=False)
 
     async def check(self) -> None:
-        """Check that users' data may be changed. Raises: DriveRestored."""
-        if await self._is_restored.get():
-            raise DriveRestored
+        """Check that users' data may be changed. Raises: DriveRestored, DriveMoving."""
+        if await self._is_read_only.get():
+            raise DriveMoving if await self.is_stopped() else DriveRestored
+
+    async def is_stopped(self) -> bool:
+        return await self._is_read_only.get() and await self._db.look(restore_mode.is_stopped)
 
     async def is_paused(self) -> bool:
         """Read from the database whether the drive is read-only. If so, upkeep must not create or delete anything."""
-        return await self._is_restored.refresh()
+        return await self._is_read_only.refresh()
+
+    def guard_changes(self, *, is_on: bool) -> None:
+        """Let each later transaction of this call fail once the drive has stopped, so that the last backup has all."""
+        PRECONDITION.set(restore_mode.check_not_stopped if is_on else None)
 
     def forget(self) -> None:
         """Read the state again at the next check, because it has just changed."""
-        self._is_restored.forget()
+        self._is_read_only.forget()
 
     async def reconcile(self, operator: Operator, *, is_opening: bool, force: bool) -> Reconciliation:
         """Return how far nodes and payments were checked since the restore.

@@ -81,7 +81,7 @@ class Alerts:
                 await self._tell(channel, send, concerns, facts, now)
             except CloudError as error:
                 log.warning("no alert was sent by %s: %s", channel, error)
-        if self._ping and not failure:
+        if self._ping and not failure and status.mode != "moving":  # that would hide the death of the new server
             await self._ping()
 
     async def _tell(self, channel: str, send: Send, concerns: list[Concern], facts: list[str], now: int) -> None:

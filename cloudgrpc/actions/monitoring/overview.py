@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.monitoring import cluster_health, trends
 from cloudgrpc.core.monitoring.cluster_health import Facts, NodeFacts
+from cloudgrpc.core.monitoring.concerns import Moving, Replaced
 from cloudgrpc.core.monitoring.trends import Sample
 from cloudgrpc.meta import connection
 from cloudgrpc.meta.accounts import overcommit
@@ -96,7 +97,7 @@ class Status:
 
     @property
     def mode(self) -> str:
-        return "open" if self.figures.restored_at is None else "restored"
+        return "moving" if self.figures.is_stopped else "open" if self.figures.restored_at is None else "restored"
 
 
 class Overviews:
@@ -161,6 +162,8 @@ class Overviews:
             copies_wanted=count.copies_wanted,
             copies_promised=self._promise.copies,
         )
+        # The nodes leave a stopped drive, which is no fault of theirs.
+        stopped = Replaced() if figures.is_replaced else Moving()
         return Status(
             figures=figures,
             count=count,
@@ -169,10 +172,10 @@ class Overviews:
             promisable_bytes=promisable,
             repair_bytes_s=self._census.repair_bytes_s,
             repair_seconds_left=self._census.repair_seconds_left,
-            can_write=facts.can_write,
+            can_write=facts.can_write and not figures.is_stopped,
             encrypts=sealing.seals_new(),
             health=cluster_health.health(facts),
-            concerns=list(cluster_health.warnings(facts)),
+            concerns=[stopped] if figures.is_stopped else list(cluster_health.warnings(facts)),
             disk_used_bytes=facts.used_bytes,
             copies_promised=facts.copies_promised,
             database=f"PostgreSQL, {connection.protection(self._settings)}" if self._settings.host else "SQLite",
@@ -214,5 +217,6 @@ def _facts(node: NodeView, *, has_proofs: bool) -> NodeFacts:
         capacity_bytes=state.capacity_bytes,
         is_unreachable=node.health.is_unreachable,
         is_distrusted=state.distrusted_at is not None,
+        is_long_gone=state.heartbeat_age_s > 86400,
         is_unproven=has_proofs and state.read_at - state.proved_at > UNPROVEN_US,
     )

@@ -25,6 +25,7 @@ from cloudgrpc.core.payments.payment_states import (
 )
 from cloudgrpc.errors import CampayDown, CloudError, PaymentsOff, ReferenceKnown, ReferenceTaken, ReferenceWrong
 from cloudgrpc.meta.clock.confirmed import earliest_now
+from cloudgrpc.meta.database import restore_mode
 from cloudgrpc.meta.payments import payments, rebuilding
 from cloudgrpc.system import clock
 from cloudgrpc.system.shielding import shielded
@@ -166,6 +167,8 @@ class PaymentReconciler:
             task.exception()  # mark the error as retrieved, because all callers may have left
 
     async def _check(self, payment_id: str) -> None:
+        if await self._db.look(restore_mode.is_stopped):  # the new server asks Campay
+            return
         payment = await self._db.read(payments.known, payment_id)
         if payment.state == State.PENDING:
             await self._db.run(payments.unsent, payment_id)

@@ -294,6 +294,7 @@ def _reconcile_facts(reply: pb.ReconcileClusterResponse) -> dict[str, object]:
         "chunks_lost": reply.chunks_lost,
         "files_lost": reply.files_lost,
         "files": list(reply.files),
+        "later_chunks": reply.later_chunks,
         "payments_waiting": reply.payments_waiting,
         "payments_attention": reply.payments_attention,
         "payments_unknown": list(reply.payments_unknown),

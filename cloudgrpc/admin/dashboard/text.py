@@ -28,6 +28,7 @@ STATES = {
     State.MISSING: ("COPIES MISSING", WARN),
     State.NO_WRITES: ("NO WRITES", BAD),
     State.RESTORED: ("READ-ONLY", WARN),
+    State.MOVING: ("READ-ONLY", WARN),
     State.LOST: ("DATA LOST", BAD),
 }
 

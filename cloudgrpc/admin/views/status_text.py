@@ -24,6 +24,7 @@ class State(Enum):
 
     LOST = "data is lost"
     RESTORED = "restored from a backup, read-only"
+    MOVING = "moves to another server, read-only"
     NO_WRITES = "too few nodes accept chunks"
     MISSING = "copies are missing"
     DISK_LOW = "the server's own disk is nearly full"
@@ -35,6 +36,8 @@ def state(status: pb.SystemStatusResponse) -> State:
         return State.LOST
     if status.mode == RESTORED:
         return State.RESTORED
+    if status.mode == "moving":
+        return State.MOVING
     if not status.can_write:
         return State.NO_WRITES
     if _lacks_copies(status.chunks):

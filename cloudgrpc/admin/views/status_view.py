@@ -96,9 +96,9 @@ def _bar(part: int, whole: int) -> str:
 def facts(status: pb.SystemStatusResponse) -> dict[str, object]:
     """Return the status as JSON data. Sizes are in bytes, speeds in bytes per second, and times in UTC.
 
-    state: the worst that applies of "healthy", "disk_low", "missing", "no_writes", "restored" and "lost".
+    state: the worst that applies of "healthy", "disk_low", "missing", "no_writes", "moving", "restored" and "lost".
     health: 0 to 1.
-    mode: "open", or "restored" while the gateway is read-only after a restore.
+    mode: "open", "moving", or "restored" while the gateway is read-only after a restore.
     warning_codes: the stable code of each of the warnings.
     pool: its used_bytes is what counts toward quotas. disk: the space on the nodes, its parts, and what compression
         saves.

@@ -133,7 +133,9 @@ def _of_status(status: Status) -> Iterator[Metric]:
     yield _single("unsealed_bytes", "Bytes of the chunks that are not encrypted.", count.bytes_unsealed)
     yield _single("counted_timestamp_seconds", "When chunks, files and payments were counted.", count.counted_at / 1e6)
     yield _single("can_write", "Whether enough nodes take new chunks.", status.can_write)
-    yield _single("restored", "Whether the database came from a backup and is not reconciled.", status.mode != "open")
+    yield _single(
+        "restored", "Whether the database came from a backup and is not reconciled.", status.mode == "restored"
+    )
     yield _single("health_ratio", "The health of the cluster, 0 to 1.", status.health)
     warnings = GaugeMetricFamily("cloudgrpc_warnings", "Warnings for operators.", labels=["code", "gravity"])
     for code, kind in Concern.entries().items():

@@ -5,12 +5,16 @@ These chunks are in no table, because they must be found when the database is lo
     fffffffffffe   serial (8)   random (4)   count of pieces (4)   position (4)          hexadecimal digits
 
 Piece 0 is the manifest, and the others hold the backup's file. The IDs sort after all random ones. The journals of
-money have the same form, and begin with fffffffffffd.
+money have the same form, and begin with fffffffffffd. A mark says that a restored drive was opened. Its ID
+ends in a signature, so that no node can invent one:
+
+    fffffffffffc   generation (8)   signature (12)
 """
 
 from __future__ import annotations
 
 import hmac
+import re
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
@@ -19,9 +23,9 @@ import msgspec
 from cloudgrpc.core.encryption.sealing import Seal
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
+    from collections.abc import Iterable, Sequence
 
-BACKUPS, JOURNALS = "fffffffffffe", "fffffffffffd"  # the prefixes of IDs
+BACKUPS, JOURNALS, MARKS = "fffffffffffe", "fffffffffffd", "fffffffffffc"  # the prefixes of IDs
 KEPT_OF_EACH = 3
 STRIDES = (1, 8, 64)  # hourly backups then reach back hours, a day, and a week
 
@@ -30,12 +34,14 @@ class Manifest(msgspec.Struct):
     """`node_ids`: the nodes of the cluster at that time. Any of them may hold a later backup.
 
     `whole`: the names of the backups whose chunks were all kept at that time. None before 0.4.0.
+    `is_last`: the drive had stopped for a move.
     """
 
     made_at: int
     size_bytes: int
     node_ids: list[str]
     whole: list[str] | None = None
+    is_last: bool = False
 
 
 @dataclass(frozen=True)
@@ -59,7 +65,7 @@ class Piece:
 
 
 def is_piece(chunk_id: str) -> bool:
-    return chunk_id.startswith((BACKUPS, JOURNALS))
+    return chunk_id.startswith((BACKUPS, JOURNALS, MARKS))
 
 
 def without_pieces(chunk_ids: Iterable[str]) -> list[str]:
@@ -70,6 +76,22 @@ def without_pieces(chunk_ids: Iterable[str]) -> list[str]:
 def next_name(last: str, now_s: int, random_digits: str) -> str:
     """Return a name that is greater than `last`, even if the clock went back."""
     return f"{max(int(last[:8] or '0', 16) + 1, min(now_s, 0xF000_0000)):08x}{random_digits[:4]}"
+
+
+def next_generation(last: int, now_us: int) -> int:
+    """Return a generation after `last`. The clock orders two restores of one backup."""
+    return int(next_name(f"{last:08x}", now_us // 1_000_000, ""), 16)
+
+
+def mark_id(generation: int, cluster_id: str, key: bytes) -> str:
+    signature = hmac.digest(key, f"cloudgrpc mark {cluster_id} {generation}".encode(), "sha256")
+    return f"{MARKS}{generation:08x}{signature.hex()[:12]}"
+
+
+def generation_of(chunk_ids: Iterable[str], cluster_id: str, keys: Sequence[bytes]) -> int:
+    """Return the latest generation of which there is a true mark, or 0."""
+    claims = [(int(found[1], 16), one) for one in chunk_ids if (found := re.match(f"{MARKS}([0-9a-f]{{8}})", one))]
+    return max((number for number, one in claims for key in keys if one == mark_id(number, cluster_id, key)), default=0)
 
 
 def kept(numbers: Iterable[int]) -> set[int]:

@@ -36,6 +36,7 @@ class NodeFacts:
     capacity_bytes: int
     is_unreachable: bool = False  # it sends heartbeats, but this gateway cannot read from it
     is_distrusted: bool = False
+    is_long_gone: bool = False
     is_unproven: bool = False  # no chunk was read back from it for a long time
 
     @property
@@ -100,7 +101,7 @@ def health(facts: Facts) -> float:
 def warnings(facts: Facts) -> Iterator[Concern]:
     yield from _of_data(facts)
     for node in facts.nodes:
-        yield from _of_node(node)
+        yield from _of_node(node, is_any_online=any(one.is_online for one in facts.nodes))
     if facts.nodes and facts.copies_wanted < facts.copies_promised:
         yield concerns.FewNodes(copies=facts.copies_wanted, promised=facts.copies_promised)
     if 0 < facts.zones < facts.copies_wanted:
@@ -135,11 +136,11 @@ def _of_data(facts: Facts) -> Iterator[Concern]:
         yield concerns.Restored(restored_at=facts.restored_at)
 
 
-def _of_node(node: NodeFacts) -> Iterator[Concern]:
+def _of_node(node: NodeFacts, *, is_any_online: bool) -> Iterator[Concern]:
     if node.is_unreachable:
         yield (concerns.NodeCutOff if node.is_online else concerns.NodeUnreachable)(node_id=node.node_id)
     elif not node.is_online:
-        yield concerns.NodeOffline(node_id=node.node_id)
+        yield concerns.NodeOffline(node_id=node.node_id, lost_id=node.node_id * (node.is_long_gone and is_any_online))
     elif node.is_distrusted:
         yield concerns.NodeDistrusted(node_id=node.node_id)
     elif node.is_unproven:

@@ -7,7 +7,7 @@ from cloudgrpc.core import units
 from cloudgrpc.core.clock import CONFIRM
 from cloudgrpc.core.nodes.certificate_expiry import Ending, Whose
 from cloudgrpc.core.nodes.problems import NodeProblem
-from cloudgrpc.errors import BackupAwaited
+from cloudgrpc.errors import BackupAwaited, DriveReplaced
 
 SAVE_SECRETS = "cloudgrpc secrets backup FILE"
 
@@ -63,9 +63,24 @@ class Restored(Concern):
     restored_at: int
 
 
+class Moving(Concern):
+    code, words = "moving", "The drive is read-only here, because it moves to another server."
+    hint = "When it is open there, shut this one down. To call it off: cloudgrpc move --cancel"
+
+
+class Replaced(Concern):
+    code, words, hint, gravity = "replaced", DriveReplaced.words, DriveReplaced.hint, "critical"
+
+
+class NodeOnFormerName(Concern):
+    code, words = "former_name", "{node_id} may still call the drive by a former name."
+    hint = "Before that name lapses, upgrade the node, or correct its [node] gateways."
+
+
 class NodeOffline(Concern):
     code, words, gravity = "offline", "{node_id} is offline.", "critical"
-    extra_hint = "Check its power and its line. If it is lost for good: cloudgrpc admin node remove --lost {node_id}"
+    extra_hint = "Check its power and its line.[ If it is lost for good: cloudgrpc admin node remove --lost {lost_id}]"
+    lost_id: str = ""  # only after a day, while others are online: it may serve a server that has replaced this one
 
 
 class NodeUnreachable(Concern):

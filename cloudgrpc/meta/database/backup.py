@@ -83,6 +83,8 @@ LEFT_OUT: frozenset[type[Table]] = frozenset(
 )
 KEPT = [table for table in TABLES if table not in LEFT_OUT]
 WITH_KEYS: list[type[Table]] = [*KEPT, AccessKey, Passkey]  # on the nodes, where a key's end makes a new backup due
+# Only the last backup before a move has these, too. Nothing can outdate them there.
+MOVED: list[type[Table]] = [Session, DeletingKey, MissingFile, Countdown, Notice, ListedNotice, Rewind]
 
 
 @dataclass(frozen=True)
@@ -92,13 +94,14 @@ class Made:
     size_bytes: int  # of the file
 
 
-def write(file: BinaryIO, program: str, *, with_keys: bool = False) -> Made:
+def write(file: BinaryIO, program: str, *, with_keys: bool = False, is_last: bool = False) -> Made:
     """Write a snapshot of all tables in KEPT to the file, whose earlier content is lost.
 
     Call this in a read transaction. `program` is the running version of CloudGrpc. `with_keys`: include the
-    access keys. Raises: OSError.
+    access keys. `is_last`: include MOVED. Raises: OSError.
     """
-    return write_rows(file, program, {table: _query(table) for table in (WITH_KEYS if with_keys else KEPT)})
+    tables = (WITH_KEYS if with_keys else KEPT) + MOVED * is_last
+    return write_rows(file, program, {table: _query(table) for table in tables})
 
 
 def write_rows(file: BinaryIO, program: str, queries: dict[type[Table], Any]) -> Made:

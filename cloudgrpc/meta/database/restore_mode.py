@@ -8,9 +8,10 @@ from typing import TYPE_CHECKING, Any
 from peewee import SQL, Value, fn
 
 from cloudgrpc.core import event_kinds as kinds
+from cloudgrpc.core.database.node_backups import next_generation
 from cloudgrpc.core.payments.offers import VOUCHER
 from cloudgrpc.core.payments.payment_states import CREDITABLE, State
-from cloudgrpc.errors import BackupAwaited, NotReconciled, NotRestored
+from cloudgrpc.errors import BackupAwaited, DriveMoving, NotReconciled, NotRestored
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.database.models import Backup
@@ -39,6 +40,9 @@ class RestoreState:
     cluster_id: str
     restored_at: int | None  # None if the database accepts writes
     backup_made_at: int | None
+    generation: int
+    is_stopped: bool
+    is_replaced: bool
 
 
 @dataclass(frozen=True)
@@ -69,13 +73,29 @@ class Reconciliation:
 
 def state() -> RestoreState:
     row = Cluster.get()
-    return RestoreState(row.cluster_id, row.restored_at, row.backup_made_at)
+    return RestoreState(
+        row.cluster_id, row.restored_at, row.backup_made_at, row.generation, row.is_stopped, bool(row.replaced_by)
+    )
 
 
 @prepared.exists
 def is_restored() -> Any:
     """Return whether the database is read-only after a restore, except for operators."""
     return Cluster.select(Cluster.cluster_id).where(Cluster.restored_at.is_null(False))
+
+
+@prepared.exists
+def is_stopped() -> Any:
+    return Cluster.select(Cluster.cluster_id).where(Cluster.is_stopped)
+
+
+def is_read_only() -> bool:
+    return is_restored() or is_stopped()
+
+
+def check_not_stopped() -> None:
+    if is_stopped():
+        raise DriveMoving
 
 
 def contents() -> str:
@@ -128,7 +148,7 @@ def allow_writes(operator: str, *, sells: bool, force: bool) -> Reconciliation:
     waiting = found.waiting()
     if waiting and not force:
         raise NotReconciled(waiting=waiting)
-    Cluster.update(restored_at=None).execute()
+    Cluster.update(restored_at=None, generation=next_generation(row.generation, now())).execute()
     _start_grace_periods(row.restored_at)
     # The files that were too many to be unknown have rows now. Compare again, so that the warning about them ends.
     Node.update(inventory_at=None).where(~Node.is_collecting).execute()

@@ -16,7 +16,7 @@ from cloudgrpc.errors import BackupUnreadable, GatewayNotEmpty
 from cloudgrpc.meta import bulk, schema
 from cloudgrpc.meta.accounts.models import AccessKey, AdminKey, ConsoleSignOut, Invitation, Passkey, SiteSetting
 from cloudgrpc.meta.database import restore_mode
-from cloudgrpc.meta.database.backup import KEPT, WITH_KEYS, columns_of, name_of
+from cloudgrpc.meta.database.backup import KEPT, MOVED, WITH_KEYS, columns_of, name_of
 from cloudgrpc.meta.db import is_postgres, lift_timeouts, now, rows
 from cloudgrpc.meta.encryption import sealing
 from cloudgrpc.meta.events import events
@@ -61,10 +61,10 @@ def check_empty() -> None:
         raise GatewayNotEmpty(what=what)
 
 
-def restore(file: BinaryIO, operator: str, *, with_keys: bool = False) -> Restored:
+def restore(file: BinaryIO, operator: str, *, with_keys: bool = False, is_move: bool = False) -> Restored:
     """Restore a backup whose digest the caller has checked. `operator` is the name of the admin key.
 
-    `with_keys`: also restore the access keys, if it has any.
+    `with_keys`: also restore the access keys, if it has any. `is_move`: nothing has changed since the backup.
     Raises: GatewayNotEmpty, BackupUnreadable, MasterKeyMissing (without that key, files could not be read).
     """
     lift_timeouts()
@@ -75,7 +75,7 @@ def restore(file: BinaryIO, operator: str, *, with_keys: bool = False) -> Restor
         table.delete().execute()
     try:
         with bulk.keeping_stamps():
-            header, counts = _insert_all(file)
+            header, counts = _insert_all(file, skipped=set() if is_move else {*map(name_of, MOVED)})
     except UNFIT as error:
         reason = str(error).strip().splitlines()[0]
         raise BackupUnreadable(reason=f"its rows are inconsistent: {reason}") from error
@@ -87,8 +87,14 @@ def restore(file: BinaryIO, operator: str, *, with_keys: bool = False) -> Restor
     schema.fill_restored(header.schema)
     schema.fill_derived()
     _skip_lost_numbers(now() - header.made_at, has_numbers=NUMBERED_SINCE in header.schema)
-    receipt_numbers.skip_lost(now() - header.made_at)
-    cluster_id = _begin_anew(header, own_keys)
+    if not is_move:
+        receipt_numbers.skip_lost(now() - header.made_at)
+        Cluster.update(fingerprint=new_id()).execute()
+        # Otherwise admin keys that were revoked after the backup would be valid again.
+        AdminKey.update(revoked_at=now()).where(
+            AdminKey.revoked_at.is_null() & AdminKey.name.not_in(own_keys)
+        ).execute()
+    cluster_id = _begin_anew(header)
     restored = kinds.ClusterRestored(cluster_id=header.cluster_id, backup_made_at=header.made_at, rows=counts)
     events.record(restored, operator=operator)
     return Restored(cluster_id, header.made_at, counts)
@@ -103,13 +109,13 @@ def _lock_tables() -> None:
         DATABASE.execute_sql(f"LOCK TABLE {names} IN SHARE ROW EXCLUSIVE MODE")
 
 
-def _insert_all(file: BinaryIO) -> tuple[Header, dict[str, int]]:
+def _insert_all(file: BinaryIO, skipped: set[str]) -> tuple[Header, dict[str, int]]:
     header, counts = None, {name_of(table): 0 for table in KEPT}
     for part in parts_of(file):
         if isinstance(part, Header):
             header = part
             check_schema(header)
-        else:
+        elif part.heading.table not in skipped:
             _put(part)
             counts[part.heading.table] = counts.get(part.heading.table, 0) + len(part.rows)
     if header is None or counts[name_of(Cluster)] != 1:
@@ -144,7 +150,7 @@ def check_schema(header: Header) -> None:
 
 
 def _put(part: TableRows) -> None:
-    known = {name_of(table): table for table in WITH_KEYS}
+    known = {name_of(table): table for table in WITH_KEYS + MOVED}
     table, columns = known.get(part.heading.table), part.heading.columns
     if table is None or not columns or not set(columns) <= set(columns_of(table)) or len({*columns}) < len(columns):
         raise BackupUnreadable(reason=f"its table {part.heading.table[:40]!r} is unknown to this version")
@@ -165,21 +171,21 @@ def _insert(into: str, lines: list[list[Any]], *, keeps_existing: bool) -> None:
         bulk.copy_in(cursor, into, lines)
 
 
-def _begin_anew(header: Header, own_keys: list[str]) -> str:
+def _begin_anew(header: Header) -> str:
     """Update rows that were right when the backup was made, but may be wrong now. Return the cluster's ID."""
     moment = now()
     Cluster.update(
         restored_at=moment,
         backup_made_at=header.made_at,
-        fingerprint=new_id(),
+        is_stopped=False,
+        replaced_by=0,
+        last_backup="",
         repair_asked_at=0,
         master_key_id="",  # keys may have been rotated since the backup, so this gateway records its own
         digest_key_id="",
         last_event_number=Cluster.last_event_number + NUMBERS_PASSED_OVER,
     ).execute()
     Node.update(is_online=False, is_unreachable=False, offline_since_at=moment, inventory_at=None).execute()
-    # Otherwise admin keys that were revoked after the backup would be valid again.
-    AdminKey.update(revoked_at=moment).where(AdminKey.revoked_at.is_null() & AdminKey.name.not_in(own_keys)).execute()
     # Copies that were about to be deleted may be gone by now, or may have been created again. They are marked as bad,
     # so that they only count after they have been read and verified.
     needed = Chunk.select(SQL("1")).where((Chunk.chunk_id == Copy.chunk) & Chunk.unreferenced_at.is_null())

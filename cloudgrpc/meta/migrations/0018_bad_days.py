@@ -121,6 +121,12 @@ STATEMENTS: list[str] = [
         account_id TEXT NOT NULL REFERENCES account (account_id) ON DELETE CASCADE, version TEXT NOT NULL,
         accepted_at BIGINT NOT NULL, PRIMARY KEY (account_id, version))""",
     #
+    # Moving to another server.
+    "ALTER TABLE cluster ADD COLUMN generation BIGINT NOT NULL DEFAULT 0",
+    "ALTER TABLE cluster ADD COLUMN replaced_by BIGINT NOT NULL DEFAULT 0",
+    "ALTER TABLE cluster ADD COLUMN is_stopped BOOLEAN NOT NULL DEFAULT FALSE",
+    "ALTER TABLE cluster ADD COLUMN last_backup TEXT NOT NULL DEFAULT ''",
+    #
     # Rewinding.
     """CREATE TABLE former_state (
         entry_id TEXT NOT NULL, ended_at BIGINT NOT NULL,

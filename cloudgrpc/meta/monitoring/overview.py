@@ -50,6 +50,8 @@ class Overview:
     clock: ClockState
     backups: node_backups.Series
     awaits_backup: bool
+    is_stopped: bool
+    is_replaced: bool
 
 
 @dataclass(frozen=True)
@@ -84,6 +86,8 @@ def overview() -> Overview:
         last_event_id=cluster.last_event_number,
         clock=confirmed.state(),
         backups=node_backups.series(),
+        is_stopped=cluster.is_stopped,
+        is_replaced=bool(cluster.replaced_by),
         awaits_backup=cluster.restored_at is not None and cluster.backup_made_at is None,
     )
 

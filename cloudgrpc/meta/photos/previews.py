@@ -10,7 +10,7 @@ from peewee import SQL, fn
 from cloudgrpc.core.photos.media import POSITIONS
 from cloudgrpc.errors import Missing
 from cloudgrpc.meta import prepared
-from cloudgrpc.meta.database.restore_mode import is_restored
+from cloudgrpc.meta.database.restore_mode import is_read_only
 from cloudgrpc.meta.files import files, purging, tree
 from cloudgrpc.meta.files.models import Extent
 from cloudgrpc.meta.photos import thumbnails
@@ -65,7 +65,7 @@ def lost(after: str) -> tuple[list[str], str]:
 def discard(version_id: str) -> None:
     """Let go of a version's pictures, so that they are made again."""
     row = _state(version_id)
-    if row is None or is_restored():
+    if row is None or is_read_only():
         return
     tree.lock([row[0]])  # against a copy, which would refer to the chunks again
     purging.release_previews(version_id)

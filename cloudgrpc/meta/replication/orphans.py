@@ -21,7 +21,7 @@ from cloudgrpc.core.replication.placement import wanted_copies
 from cloudgrpc.errors import NodeUnknown
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.clock.confirmed import confirmed_now
-from cloudgrpc.meta.database.restore_mode import is_restored
+from cloudgrpc.meta.database.restore_mode import is_read_only
 from cloudgrpc.meta.db import locked, now, rows
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files.models import Extent
@@ -77,7 +77,7 @@ class DueStray:
 
 def doom_orphans(grace_us: int, limit: int) -> int:
     """Mark all copies of orphans as doomed if their grace period is over. Return the number of copies."""
-    if is_restored() or not _is_any_older(grace_us):
+    if is_read_only() or not _is_any_older(grace_us):
         return 0
     due = [
         chunk.chunk_id
@@ -98,7 +98,7 @@ def doomed_on(node_id: str, limit: int) -> list[str]:
 
     There are none while garbage collection is stopped on this node.
     """
-    if not _is_collecting(node_id) or is_restored():
+    if not _is_collecting(node_id) or is_read_only():
         return []
     return [*_doomed_copies(node_id, limit), *_doomed_strays(node_id, limit)][:limit]
 
@@ -128,7 +128,7 @@ def forget_bare_chunks(grace_us: int, limit: int) -> int:
 
 def forget_bare(chunks: Any, age_us: int, limit: int) -> int:
     """Do as `forget_bare_chunks` for the chunks that meet a condition, with `age_us` instead of two grace periods."""
-    if is_restored():
+    if is_read_only():
         return 0
     oldest_inventory_at = Node.select(fn.MIN(fn.COALESCE(Node.inventory_at, 0))).scalar() or 0
     unused = [
@@ -249,7 +249,7 @@ def doom_stray(node_id: str, chunk_id: str, grace_us: int, verified: Iterable[st
         stray is None
         or stray.doomed_at is not None
         or stray.first_seen_at >= confirmed_now() - grace_us
-        or is_restored()
+        or is_read_only()
     ):
         return False
     # Check in this order, because a commit turns an upload's chunk into a copy.

@@ -17,7 +17,7 @@ from cloudgrpc.errors import DriveRestored
 from cloudgrpc.meta.clock.confirmed import confirmed_now
 from cloudgrpc.meta.database.models import Backup
 from cloudgrpc.meta.database.recent_backups import refers_to_chunk, was_used_in_backup
-from cloudgrpc.meta.database.restore_mode import is_restored
+from cloudgrpc.meta.database.restore_mode import is_read_only, is_restored
 from cloudgrpc.meta.db import locked, now, rows
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.events.models import Event
@@ -66,7 +66,7 @@ class Excess:
 
 def relieve(node_id: str, excess_bytes: int, holds: Holds, limit: int) -> int:
     """Mark a node's copies that were unused for longest, until they add up to `excess_bytes`. Return their size."""
-    if is_restored():
+    if is_read_only():
         return 0
     here = Node.node_id == node_id
     excess_bytes -= _copy_bytes((Copy.node == node_id) & (Copy.state == "doomed") & NOT_GOOD)
@@ -103,7 +103,7 @@ def excess(account_id: str, allowed_bytes: int, holds: Holds, limit: int) -> Exc
 
 def trim(account_id: str, chunk_ids: Sequence[str], holds: Holds) -> int:
     """Mark the chunks that `excess` chose, unless something keeps them by now. Return how many."""
-    if is_restored():
+    if is_read_only():
         return 0
     chosen = _deletable(Chunk.chunk_id.in_(chunk_ids) & _is_free(holds, confirmed_now()), True, len(chunk_ids))
     if size := _doom(chosen, True):
@@ -123,7 +123,7 @@ def forget_deleted(account_id: str, age_us: int, limit: int) -> int:
 
 def is_freeing(holds: Holds, within_us: int, report_us: int) -> bool:
     """Return whether a full node can delete a chunk within that time, or deleted some in the last `report_us`."""
-    if is_restored():
+    if is_read_only():
         return False
     is_due = _is_free(holds, confirmed_now() + within_us, is_full=True) & _has_file(Node.is_online)
     doomed = Copy.select().where((Copy.state == "doomed") & NOT_GOOD & Copy.node.in_(_collecting(Node.is_online)))

@@ -12,7 +12,7 @@ from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.replication import scrub
 from cloudgrpc.core.replication.scrub import Claim, Trust
 from cloudgrpc.errors import NodeUnknown
-from cloudgrpc.meta.database.restore_mode import is_restored
+from cloudgrpc.meta.database.restore_mode import is_read_only
 from cloudgrpc.meta.db import locked, now
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files import tree
@@ -148,7 +148,7 @@ def note_proof(node_id: str, chunk_id: str, fault: str) -> bool:
 
 def note_loss(node_id: str) -> None:
     """Count it as a failed proof that a node's own list lacks many copies. After a restore that is to be expected."""
-    if not is_restored() and (node := locked(Node.select().where(Node.node_id == node_id)).first()):
+    if not is_read_only() and (node := locked(Node.select().where(Node.node_id == node_id)).first()):
         _judge(node, has_passed=False)
 
 

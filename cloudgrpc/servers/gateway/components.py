@@ -21,6 +21,7 @@ from cloudgrpc.actions.clock_watch import ClockWatch
 from cloudgrpc.actions.database.backup_store import BackupStore
 from cloudgrpc.actions.database.backups import Backups
 from cloudgrpc.actions.database.money_journal import MoneyJournal
+from cloudgrpc.actions.database.moving import Moving
 from cloudgrpc.actions.database.node_backups import NodeBackups
 from cloudgrpc.actions.database.restore_mode import RestoreMode
 from cloudgrpc.actions.encryption.master_keys import MasterKeys
@@ -50,6 +51,7 @@ from cloudgrpc.actions.monitoring.speeds import Speeds
 from cloudgrpc.actions.monitoring.traffic import Traffic
 from cloudgrpc.actions.nodes.certificate_expiry import CertificateExpiry
 from cloudgrpc.actions.nodes.direct_nodes import DirectNodes
+from cloudgrpc.actions.nodes.former_names import FormerNames
 from cloudgrpc.actions.nodes.gateway_list import GatewayList
 from cloudgrpc.actions.nodes.node_admin import NodeAdmin
 from cloudgrpc.actions.nodes.node_watch import NodeWatch
@@ -234,6 +236,7 @@ class ClusterComponents:
         )
         self.node_admin = NodeAdmin(database, self.nodes)
         self.gateways = GatewayList(database, address_for_nodes(config, trust) if config.database.host else "")
+        self.names = FormerNames(config.web, self.nodes)
         self.joining = build_joining(config, database, base.secret)
         self.certificate_expiry = CertificateExpiry(database, trust.endings if trust else None)
         self.clock = ClockWatch(database, config, clock.source())
@@ -384,7 +387,8 @@ class DatabaseComponents:
         config, database, nodes = base.config, base.database, built.cluster.nodes
         self.master_keys = MasterKeys(database)
         self.backups = Backups(database, config.data_folder, nodes, built.restore_mode)
-        store = partial(BackupStore, nodes, self_backup.sealing_keys(config), built.cluster.is_here)
+        keys = self_backup.sealing_keys(config)
+        store = partial(BackupStore, nodes, keys, built.cluster.is_here)
         self.node_backups = NodeBackups(
             database,
             self.backups,
@@ -394,6 +398,7 @@ class DatabaseComponents:
             restore_mode=built.restore_mode,
             trial=partial(self_backup.try_restore, config, base.config_file),
         )
+        self.moving = Moving(database, nodes, self.node_backups, built.restore_mode, keys)
         self.journal = MoneyJournal(
             database, self.backups, self.node_backups, store(JOURNALS), nodes, is_on=bool(config.upkeep.backup_s)
         )
@@ -419,6 +424,7 @@ class MonitoringComponents:
             settings=config.database,
             watchers=[
                 cluster.clock.concerns,
+                cluster.names.concerns,
                 accounts.concerns,
                 built.people.notices.concerns,
                 probes.concerns,
@@ -472,6 +478,6 @@ def _build_upkeep(base: Foundation, built: GatewayComponents) -> Upkeep:
             cluster.certificate_expiry.tell,
         ],
         apart={sales.reconciler.lease: sales.reconciler.look_due, sales.restored.lease: sales.restored.catch_up},
-        paused=built.restore_mode.is_paused,
+        paused=built.database.moving.is_paused,
         alert=built.monitoring.alerts.round,
     )

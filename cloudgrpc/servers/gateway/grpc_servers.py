@@ -109,6 +109,7 @@ def build_admin_service(components: GatewayComponents) -> list[GuardedRpc]:
         shop=components.sales.shop,
         backups=components.database.backups,
         node_backups=components.database.node_backups,
+        moving=components.database.moving,
         journal=components.database.journal,
         checking=components.replication.checking,
         restore_mode=components.restore_mode,
@@ -148,6 +149,8 @@ def _add_node_service(components: GatewayComponents, server: grpc.aio.Server) ->
         components.cluster.clock,
         tunnels=components.cluster.tunnels,
         gateways=components.cluster.gateways,
+        names=components.cluster.names,
+        restore_mode=components.restore_mode,
     )  # type: ignore[abstract]
     services.add_NodeServiceServicer_to_server(service, server)
 

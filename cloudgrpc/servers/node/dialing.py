@@ -86,6 +86,11 @@ class Dialer:
         for address in wanted - self._lines.keys():
             self._lines[address] = asyncio.create_task(self._keep(address))
 
+    def rename(self, gateways: str) -> None:
+        """Dial these instead of those of the settings. Tunnels to the former ones may finish their calls."""
+        former, self._named = self._named, rpc.addresses(gateways)
+        self.learn(former)
+
     def dial_again(self, *, has_moved: bool) -> None:
         """Try again where a gateway has refused. `has_moved`: all tunnels are dead, because the address changed."""
         self._retry.set()

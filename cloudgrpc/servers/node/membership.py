@@ -34,7 +34,7 @@ from cloudgrpc.trust.ca_bundle import bundle_digest
 from cloudgrpc.trust.identity import THE_GATEWAY
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable
+    from collections.abc import AsyncIterator, Callable, Iterable
 
     from cloudgrpc.actions.nodes.refusals import Refusals
     from cloudgrpc.chunks.base import NodeStore
@@ -88,7 +88,8 @@ class Membership:
     """Keep a node registered with its cluster. `gateway_address`: HOST:PORT, or several with commas between.
 
     `on_joined` is called after every registration, with the capacity of the whole cluster in bytes. `trust`: None for
-    plaintext. `dialer`: None for a node that opens no tunnels.
+    plaintext. `dialer`: None for a node that opens no tunnels. `on_renamed(former, host)` saves a new name of the
+    gateway; without it, the node keeps the name that it has.
     """
 
     def __init__(
@@ -101,14 +102,17 @@ class Membership:
         *,
         trust: Trust | None = None,
         dialer: Dialer | None = None,
+        on_renamed: Callable[[str, str], None] | None = None,
     ) -> None:
         self._store = store
         self._profile = profile
-        self._gateway = gateway_address
+        self.gateway = gateway_address
         self._secret = secret
         self._on_joined = on_joined
         self._trust = trust
         self._dialer = dialer
+        self._on_renamed = on_renamed
+        self._is_leaving = False  # the gateway has stopped for a move
         self._own = OwnAddress(profile.host, gateway_address)
         self._host = ""  # the own one when it registered
         self._peer = ""  # the address that the gateway sees, which is the router's behind NAT
@@ -123,15 +127,41 @@ class Membership:
         Raises: ClusterSecretWrong, NodeForeign, NodeRemoved, BadInput, CertificateRevoked, IdentityWrong. These errors
         need a person to act.
         """
-        channel = GatewayChannels(self._gateway, self._trust.tls if self._trust else None, THE_GATEWAY.host)
         following = asyncio.create_task(self._own.follow())
         try:
             while True:
-                heartbeat_s = await self._register(channel)
-                await self._heartbeat_while_registered(channel, heartbeat_s)
+                async with self._channel_to(address := self.gateway) as channel:
+                    while address == self.gateway:
+                        await self._heartbeat_while_registered(channel, await self._register(channel))
         finally:
             following.cancel()
+
+    @contextlib.asynccontextmanager
+    async def _channel_to(self, gateways: str) -> AsyncIterator[GatewayChannels]:
+        channel = GatewayChannels(gateways, self._trust.tls if self._trust else None, THE_GATEWAY.host)
+        try:
+            yield channel
+        finally:
             await channel.close()
+
+    async def _follow(self, current: GatewayChannels, response: pb.HeartbeatResponse) -> None:
+        """Follow a drive to its new server, and to its new name if it answers there."""
+        if response.is_stopped:
+            await current.reconnect()  # the name may lead to the new server by now
+        if not ((host := response.new_host) and self._on_renamed):
+            return
+        ((former, port),) = rpc.places(self.gateway)
+        try:
+            async with self._channel_to(address := rpc.address(host, port)) as channel:
+                await self._heartbeat(channel)
+            await asyncio.to_thread(self._on_renamed, former, host)
+        except CloudError as error:
+            log.debug("the gateway's new name %s was not taken: %s", host, error)
+            return
+        log.info("the gateway's name is now %s", host)
+        self.gateway = self._own.gateways = address
+        if self._dialer:
+            self._dialer.rename(address)
 
     async def _register(self, channel: GatewayChannels) -> float:
         """Register at the gateway, retrying until it succeeds. Return the seconds between heartbeats."""
@@ -154,8 +184,8 @@ class Membership:
                 self._logged = None
                 self._has_joined = True
                 if self._dialer:
-                    self._dialer.dial_again(has_moved=self._peer not in {"", response.peer})
-                self._peer, self._way = response.peer, ""
+                    self._dialer.dial_again(has_moved=self._is_leaving or self._peer not in {"", response.peer})
+                self._peer, self._way, self._is_leaving = response.peer, "", False
                 self._on_joined(response.pool_capacity_bytes)
                 self._learn(response)
                 return max(float(response.heartbeat_s), SHORTEST_HEARTBEAT_S)
@@ -163,8 +193,8 @@ class Membership:
             wait_s = min(wait_s * 2, LONGEST_WAIT_S)
 
     async def _heartbeat_while_registered(self, channel: GatewayChannels, heartbeat_s: float) -> None:
-        sent_at = clock.monotonic()
-        while True:
+        sent_at, address = clock.monotonic(), self.gateway
+        while address == self.gateway:
             await asyncio.sleep(sent_at + heartbeat_s - clock.monotonic())  # at once after one that took too long
             sent_at = clock.monotonic()
             try:
@@ -182,14 +212,15 @@ class Membership:
                 self._log_once(error)
             else:
                 if self._logged:
-                    log.info("the gateway at %s answers again", self._gateway)
+                    log.info("the gateway at %s answers again", self.gateway)
                 # Some providers give each connection another address, so that alone does not count.
                 has_moved, self._logged = self._logged and response.peer != self._peer, None
                 if has_moved or self._own.host != self._host:
                     log.info("registering again: this machine's address has changed")
                     return
-                self._peer = response.peer
+                self._peer, self._is_leaving = response.peer, response.is_stopped
                 self._learn(response)
+                await self._follow(channel, response)
 
     async def _heartbeat(self, channel: GatewayChannels) -> pb.HeartbeatResponse:
         refused = self._trust.refusals.waiting() if self._trust else []
@@ -255,6 +286,7 @@ class Membership:
     async def _heartbeat_request(self) -> pb.HeartbeatRequest:
         usage = await self._store.usage()
         return pb.HeartbeatRequest(
+            gateway_host=rpc.places(self.gateway)[0][0],
             clock_us=clock.wall_us(),
             clock_id=clock_id(),
             node_id=self._store.name,
@@ -287,6 +319,6 @@ class Membership:
         if isinstance(error, NodeIdTaken):
             log.warning("%s Waiting until it is offline; this takes a few seconds if it has just stopped.", error)
         elif isinstance(error, NotOffered):
-            log.warning("no gateway serves nodes at %s; name the port of its [cluster] listen", self._gateway)
+            log.warning("no gateway serves nodes at %s; name the port of its [cluster] listen", self.gateway)
         else:
-            log.warning("waiting for the gateway at %s: %s", self._gateway, error)
+            log.warning("waiting for the gateway at %s: %s", self.gateway, error)

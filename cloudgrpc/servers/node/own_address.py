@@ -17,12 +17,12 @@ class OwnAddress:
 
     def __init__(self, listen_host: str, gateways: str) -> None:
         self._is_fixed = listen_host not in LOOPBACK_OF
-        self._gateways = gateways
+        self.gateways = gateways
         self.host = listen_host if self._is_fixed else socket.gethostname()
 
     async def look(self) -> None:
         """Update `host`. It stays as it is while there is no route to a gateway, or no name resolves."""
-        if not self._is_fixed and (found := await asyncio.to_thread(_source_address, self._gateways)):
+        if not self._is_fixed and (found := await asyncio.to_thread(_source_address, self.gateways)):
             self.host = found
 
     async def follow(self) -> None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+from functools import partial
 from typing import TYPE_CHECKING
 
 import grpc
@@ -29,11 +30,12 @@ from cloudgrpc.servers.tls_failures import METHOD, heard
 from cloudgrpc.system.meters import Meters
 from cloudgrpc.trust.credentials import FOLDER
 from cloudgrpc.trust.identity import node_identity
-from cloudgrpc.trust.join_record import read_joined
+from cloudgrpc.trust.join_record import read_joined, rename_gateway
 from cloudgrpc.trust.secrets import cluster_secret
 
 if TYPE_CHECKING:
     import argparse
+    from collections.abc import Callable
 
     from cloudgrpc.chunks.base import NodeStore
     from cloudgrpc.config import Config
@@ -142,7 +144,9 @@ async def serve(
                     f"{node_id} joined the gateway at {gateway}; the pool has {format_size(pool_bytes)} now", flush=True
                 )
 
-            membership = Membership(store, profile, gateway, secret, joined, trust=trust, dialer=dialer)
+            membership = Membership(
+                store, profile, gateway, secret, joined, trust=trust, dialer=dialer, on_renamed=_renaming(config, trust)
+            )
             try:
                 await until_stopped(
                     stop,
@@ -150,7 +154,11 @@ async def serve(
                     dialer.run(),
                     health.run(),
                     *storage.background_work(store, config),
-                    *([keep_renewed(credentials, by_gateway(credentials, gateway, secret))] if credentials else []),
+                    *(
+                        [keep_renewed(credentials, by_gateway(credentials, lambda: membership.gateway, secret))]
+                        if credentials
+                        else []
+                    ),
                     direct.run(),
                     *([parent_gone(stop)] if exit_with_parent else []),
                 )
@@ -234,6 +242,11 @@ def _announce(store: NodeStore, address: str, gateway: str, http_address: str, r
         + (f"\n  takes no new chunks: {read_only_reason}" if read_only_reason else ""),
         flush=True,
     )
+
+
+def _renaming(config: Config, trust: Trust | None) -> Callable[[str, str], None] | None:
+    """Return the function that saves a new name of the gateway, or None if the settings name the gateway."""
+    return partial(rename_gateway, config.data_folder / FOLDER) if trust and not config.node.gateways else None
 
 
 def _gateway_place(config: Config, trust: Trust | None) -> tuple[str, int]:

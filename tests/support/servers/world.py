@@ -34,6 +34,7 @@ class World:
         self._stack, self._machines = stack, []
         self.internet = stack.enter_context(Internet())
         self.outside, self.rented = self.internet.host(), self.internet.host()
+        self.names = {DOMAIN: self.rented}  # hosts by name; `publish_names` spreads a change
         self.certificate = certificate = Certificate.make(
             folder, "IP:127.0.0.1,DNS:acme.example.org,DNS:drive.example.org"
         )
@@ -59,6 +60,13 @@ class World:
         self.publish_names()
         return machine
 
+    def rent_another(self):
+        """Return the host of a further server, which has a mail server like the first."""
+        host, mail = self.internet.host(), MailServer(self.certificate, "starttls", port=self.mail.port)
+        host.inside.call(mail.__enter__)
+        self._stack.callback(mail.__exit__)
+        return host
+
     def setup_flags(self, server):
         """Return the flags with which `setup` asks nothing on this server."""
         server.sh("cat > /srv/password", PASSWORD)
@@ -71,7 +79,8 @@ class World:
         self.rented.change_address()
 
     def publish_names(self):
-        names = f"127.0.0.1 localhost\n{self.outside.address} acme.example.org\n{self.rented.address} {DOMAIN}\n"
+        names = f"127.0.0.1 localhost\n{self.outside.address} acme.example.org\n"
+        names += "".join(f"{host.address} {name}\n" for name, host in self.names.items())
         for machine in self._machines:
             machine.sh("cat > /etc/hosts", names)
 

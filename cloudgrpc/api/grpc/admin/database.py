@@ -7,7 +7,7 @@ from dataclasses import asdict, dataclass
 from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.core.units import minute, rfc3339
-from cloudgrpc.errors import BackupUnreadable
+from cloudgrpc.errors import BackupUnreadable, InvalidField
 from cloudgrpc.meta.database.restored_access import Selection
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
@@ -18,6 +18,7 @@ if TYPE_CHECKING:
 
     from cloudgrpc.actions.database.backups import Backups
     from cloudgrpc.actions.database.money_journal import MoneyJournal
+    from cloudgrpc.actions.database.moving import Moving
     from cloudgrpc.actions.database.node_backups import NodeBackups
     from cloudgrpc.actions.database.restore_mode import RestoreMode
     from cloudgrpc.actions.replication.consistency import ConsistencyCheck, Finding
@@ -40,6 +41,7 @@ class AdminCare:
     journal: MoneyJournal
     checking: ConsistencyCheck
     restore_mode: RestoreMode
+    moving: Moving
 
     async def CheckCluster(
         self, _request: pb.CheckClusterRequest, _operator: Operator, _context: Context
@@ -102,6 +104,21 @@ class AdminCare:
             rows=restored.rows,
         )
 
+    async def MoveDrive(self, request: pb.MoveDriveRequest, operator: Operator) -> pb.MoveDriveResponse:
+        name = ""
+        if request.action == "stop":
+            name = await self.moving.stop(operator)
+            message = f"The drive is read-only. On the new server: cloudgrpc admin move --from {name}"
+        elif request.action == "cancel":
+            await self.moving.cancel(operator, force=request.force)
+            message = "No move is under way."
+        elif request.action == "take_over":
+            await self.node_backups.restore(operator, request.backup, is_move=True)
+            message = "The drive is here, and read-only until: cloudgrpc admin reconcile --open"
+        else:
+            raise InvalidField(field="action", reason="must be stop, cancel or take_over")
+        return pb.MoveDriveResponse(success=True, message=message, backup=name)
+
     async def ReviewRestoredAccess(
         self, request: pb.ReviewRestoredAccessRequest, operator: Operator
     ) -> pb.ReviewRestoredAccessResponse:
@@ -123,6 +140,7 @@ class AdminCare:
         with suppress(*[] if request.open and not request.force else [BackupUnreadable]):
             await self.journal.replay()
         found = await self.restore_mode.reconcile(operator, is_opening=request.open, force=request.force)
+        await self.moving.look()  # learns the latest generation, and leaves the new one once the drive is open
         return pb.ReconcileClusterResponse(
             success=True,
             message=_state_message(found, is_open=request.open),
@@ -133,6 +151,7 @@ class AdminCare:
             chunks_lost=found.lost.chunks,
             files_lost=found.lost.files,
             files=found.lost.some,
+            later_chunks=found.files_unknown,
             payments_waiting=found.payments_waiting,
             payments_unknown=found.payments_unknown,
             payments_attention=found.payments_attention,

@@ -21,7 +21,9 @@ if TYPE_CHECKING:
     import grpc
 
     from cloudgrpc.actions.clock_watch import ClockWatch
+    from cloudgrpc.actions.database.restore_mode import RestoreMode
     from cloudgrpc.actions.events.audit import Audit
+    from cloudgrpc.actions.nodes.former_names import FormerNames
     from cloudgrpc.actions.nodes.gateway_list import GatewayList
     from cloudgrpc.actions.nodes.joining import Joining
     from cloudgrpc.actions.nodes.nodes import Nodes
@@ -40,7 +42,11 @@ class NodeService(NodeServiceServicer):
         *,
         tunnels: Tunnels,
         gateways: GatewayList,
+        names: FormerNames,
+        restore_mode: RestoreMode,
     ) -> None:
+        self._names = names
+        self._restore_mode = restore_mode
         self._tunnels = tunnels
         self._gateways = gateways
         self._clock = clock
@@ -100,6 +106,8 @@ class NodeService(NodeServiceServicer):
         return pb.HeartbeatResponse(
             success=True,
             message="The heartbeat was recorded.",
+            new_host=self._names.new_host(request.node_id, request.gateway_host),
+            is_stopped=await self._restore_mode.is_stopped(),
             authorities=self._joining.news(request.node_id, request.authorities_digest),
             revoked_serials=await self._joining.revoked(),
             way=self._nodes.way(node) if node else "",

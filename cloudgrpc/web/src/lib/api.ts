@@ -127,7 +127,7 @@ function isOfProxy({ status, headers }: Response): boolean {
 /** Return the error that an answer with a bad status describes. */
 export async function errorOf(answer: Response): Promise<ApiError> {
   const body = await answer.json().catch(() => ({}));
-  if (body.error === "drive_restored") isReadOnly.value = true;
+  if (body.error === "drive_restored" || body.error === "drive_moving") isReadOnly.value = true;
   if (body.error && language.peek() === "fr") await loadFrenchErrors();
   const retryAfterS = Number(answer.headers.get("Retry-After") ?? 0);
   if (!body.error && answer.status >= 502) return lostLine();

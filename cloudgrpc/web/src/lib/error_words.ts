@@ -156,6 +156,7 @@ export const frenchErrors: Record<string, string> = {
   not_offered: "Ce serveur ne sait pas encore faire cela.",
   internal: "Une erreur s’est produite sur le serveur (référence {reference}).",
   overloaded: "Le serveur est surchargé. Réessayez dans {seconds} s.",
+  drive_moving: "Le service déménage sur un autre serveur et reste ici en lecture seule.",
   drive_restored: "Le serveur a été restauré depuis une sauvegarde et reste en lecture seule jusqu’à sa vérification.",
   gateway_stopping: "Le serveur est en train de s’arrêter.",
   database_unavailable: "La base de données du serveur ne répond pas.",

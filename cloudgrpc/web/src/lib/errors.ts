@@ -22,6 +22,7 @@ const SIMPLER: Record<string, (facts: ErrorFacts) => string> = {
   name_taken: ({ name }) => t("“{name}” exists here already.", { name: String(name) }),
   not_found: () => t("This file or folder no longer exists."),
   folder_cycle: () => t("You cannot move a folder into itself."),
+  drive_moving: () => t("The server is read-only for now. You can look and download."),
   drive_restored: () => t("The server is read-only for now. You can look and download."),
 };
 const PLAIN_FAULTS: Record<keyof FieldFaults & PlainFault, Sentence> = {

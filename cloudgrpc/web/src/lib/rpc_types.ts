@@ -2351,6 +2351,18 @@ export interface AccessCounts {
   shares?: string;
 }
 
+export interface MoveDriveRequest {
+  action?: string;
+  backup?: string;
+  force?: boolean;
+}
+
+export interface MoveDriveResponse {
+  success?: boolean;
+  message?: string;
+  backup?: string;
+}
+
 export interface ReconcileClusterRequest {
   open?: boolean;
   force?: boolean;
@@ -2369,6 +2381,7 @@ export interface ReconcileClusterResponse {
   paymentsWaiting?: string;
   paymentsUnknown?: string[];
   paymentsAttention?: string;
+  laterChunks?: string;
   arePaymentsUnchecked?: boolean;
 }
 
@@ -2761,6 +2774,7 @@ export interface AdminCalls {
   BackupMetadata: [BackupMetadataRequest, BackupMetadataResponse];
   ListNodeBackups: [ListNodeBackupsRequest, ListNodeBackupsResponse];
   RestoreMetadata: [RestoreMetadataRequest, RestoreMetadataResponse];
+  MoveDrive: [MoveDriveRequest, MoveDriveResponse];
   ReconcileCluster: [ReconcileClusterRequest, ReconcileClusterResponse];
   ReviewRestoredAccess: [ReviewRestoredAccessRequest, ReviewRestoredAccessResponse];
   AddAdminKey: [AddAdminKeyRequest, AddAdminKeyResponse];
@@ -2850,7 +2864,10 @@ export interface Concerns {
   "no_writes": { node_id: string; takers: number; quorum: number };
   "database_empty": { node_id: string };
   "restored": { node_id: string; restored_at: number };
-  "offline": { node_id: string };
+  "moving": { node_id: string };
+  "replaced": { node_id: string };
+  "former_name": { node_id: string };
+  "offline": { node_id: string; lost_id: string };
   "unreachable": { node_id: string };
   "cut_off": { node_id: string };
   "distrusted": { node_id: string };
@@ -3228,6 +3245,9 @@ export interface Events {
   "backup.failed": { reason: string };
   "backup.tried": object;
   "cluster.found": { cluster_id: string };
+  "cluster.stopped": object;
+  "cluster.resumed": object;
+  "cluster.replaced": object;
   "cluster.restored": { cluster_id: string; backup_made_at: number; rows: Record<string, number> };
   "cluster.reconciled": { not_waited_for: string; chunks_lost: number; files_lost: number; files_unknown: number };
   "payment.unknown": { transaction: string; reference: string; payment_id: string };

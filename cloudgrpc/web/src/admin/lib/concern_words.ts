@@ -23,6 +23,11 @@ export const frenchConcerns: Words<Concerns> = {
   overloaded: "La passerelle est surchargée et reporte des demandes\n" +
     "Donnez-lui un serveur plus rapide, ou lancez plusieurs passerelles avec PostgreSQL.",
   restored: "Nœuds et paiements sont comparés à la sauvegarde",
+  moving: "Le service déménage sur un autre serveur\n" +
+    "Quand il y est ouvert, éteignez celui-ci. Pour annuler : cloudgrpc move --cancel",
+  replaced: "Un autre serveur a repris le service\nÉteignez celui-ci : il reste en lecture seule.",
+  former_name: "{node_id} appelle peut-être encore le service par un ancien nom\n" +
+    "Avant l’expiration de ce nom, mettez le nœud à jour ou corrigez son [node] gateways.",
   offline: "{node_id} est hors ligne\nRedémarrez-le. S’il est perdu, retirez-le.",
   unreachable: "{node_id} tourne, mais aucune passerelle ne peut le lire\nVérifiez son port, sa ligne et son disque.",
   cut_off: "Cette passerelle ne peut pas lire {node_id}\nSes copies comptent tant qu’une autre passerelle le peut.",

@@ -6,6 +6,7 @@ import { t } from "./words.ts";
 export function healthText(status: SystemStatusResponse): string {
   const { chunks = {}, concerns = [] } = status;
   const offline = num(status.totalNodes) - num(status.onlineNodes);
+  if (status.mode === "moving") return t("The drive is moving to another server, and is read-only here.");
   if (num(chunks.lost)) return t("Some files cannot be read: no good copy of them is left.");
   if (num(chunks.unreachable)) return t("Some files cannot be read until an offline node is back.");
   if (status.mode === "restored") return t("The drive was restored from a backup, and is read-only.");

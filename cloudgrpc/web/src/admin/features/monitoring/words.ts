@@ -13,6 +13,8 @@ export const t = translator(outer, {
   "Decide": "Décider",
   "Some files cannot be read: no good copy of them is left.":
     "Certains fichiers sont illisibles : il n’en reste aucune bonne copie.",
+  "The drive is moving to another server, and is read-only here.":
+    "Le service déménage sur un autre serveur et reste ici en lecture seule.",
   "The drive was restored from a backup, and is read-only.":
     "Le service a été restauré depuis une sauvegarde et reste en lecture seule.",
   "Nothing can be stored: too few nodes take data.":

@@ -1,0 +1,99 @@
+"""Hand the drive over to another server, and learn from the nodes whether another one has taken it over."""
+
+from __future__ import annotations
+
+import asyncio
+from contextlib import suppress
+from typing import TYPE_CHECKING
+
+from cloudgrpc.actions.cached import Cached
+from cloudgrpc.chunks.base import Chunk
+from cloudgrpc.core.database.node_backups import MARKS, generation_of, mark_id
+from cloudgrpc.errors import CloudError, DriveReplaced
+from cloudgrpc.meta.database import moving, restore_mode
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Sequence
+
+    from cloudgrpc.actions.database.node_backups import NodeBackups
+    from cloudgrpc.actions.database.restore_mode import RestoreMode
+    from cloudgrpc.actions.nodes.nodes import Nodes
+    from cloudgrpc.core.accounts.operators import Operator
+    from cloudgrpc.meta.db import Database
+    from cloudgrpc.meta.nodes.nodes import NodeState
+
+LOOK_S = 4.0
+PATIENCE_S = 0.5  # slower nodes are heard later
+MAX_MARKS = 100  # each restore leaves one
+
+
+class Moving:
+    """`keys`: as for `BackupStore`."""
+
+    def __init__(
+        self,
+        database: Database,
+        nodes: Nodes,
+        backups: NodeBackups,
+        mode: RestoreMode,
+        keys: Callable[[], Sequence[bytes]],
+    ) -> None:
+        self._db = database
+        self._nodes = nodes
+        self._backups = backups
+        self._mode = mode
+        self._keys = keys
+        self._lock = asyncio.Lock()
+        self._looks: dict[str, asyncio.Task[None]] = {}
+        self._looked = Cached(self.look, LOOK_S, initial=None)
+
+    async def stop(self, operator: Operator) -> str:
+        """Stop all changes, and return the name of the last backup. Raises: DriveReplaced; as `NodeBackups.make`."""
+        async with self._lock:
+            name = await self._db.run(moving.stop, operator.name)
+            self._mode.forget()
+            if not name:
+                name = await self._backups.make(is_stopped=True, is_last=True)
+                await self._db.run(moving.note_last_backup, name)
+            return name
+
+    async def cancel(self, operator: Operator, *, force: bool) -> None:
+        """Accept changes again. Raises, unless `force` is set: DriveReplaced; as `NodeBackups.make`."""
+        async with self._lock:
+            await self.look(self._nodes.settings.node_timeout_s)
+            state = await self._db.read(restore_mode.state)
+            if not state.is_stopped:
+                return
+            if state.is_replaced and not force:
+                raise DriveReplaced
+            await self._db.run(moving.note_last_backup, "")
+            with suppress(*[CloudError] if force else []):
+                await self._backups.make(is_stopped=True)  # so that no server takes over from the one before
+            await self._db.run(moving.resume, operator.name, force=force)
+            self._mode.forget()
+
+    async def is_paused(self) -> bool:
+        """Do as `RestoreMode.is_paused` after a recent look at the nodes."""
+        await self._looked.get()
+        return await self._mode.is_paused()
+
+    async def look(self, patience_s: float = PATIENCE_S) -> None:
+        """Compare generations with all nodes. Those that seem offline may send their heartbeats elsewhere."""
+        self._looks = {node_id: task for node_id, task in self._looks.items() if not task.done()}
+        view = await self._nodes.view()
+        new = {one: asyncio.create_task(self._look_at(view[one])) for one in view.keys() - self._looks.keys()}
+        self._looks |= new
+        if new:
+            await asyncio.wait(new.values(), timeout=patience_s)
+
+    async def _look_at(self, node: NodeState) -> None:
+        with suppress(CloudError):  # the next look tries again
+            store = self._nodes.store(node)
+            listed = await store.page(f"{int(MARKS, 16) - 1:x}".ljust(32, "f"), MAX_MARKS)
+            state, keys = await self._db.look(restore_mode.state), self._keys()
+            latest = generation_of(listed[:MAX_MARKS], state.cluster_id, keys)
+            if latest > state.generation and not state.is_replaced:
+                await self._db.run(moving.hear, latest)
+                self._mode.forget()
+            elif latest < state.generation and state.restored_at is None:
+                await store.put(Chunk.of_parts(mark_id(state.generation, state.cluster_id, keys[0]), [b"mark"]))

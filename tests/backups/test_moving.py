@@ -1,0 +1,224 @@
+"""Move a drive to a second gateway while the first one runs, call a move off, and rename a drive."""
+
+from __future__ import annotations
+
+import itertools
+import os
+import shutil
+import socket
+import threading
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack
+
+import grpc
+import pytest
+
+from cloudgrpc.core.database.node_backups import MARKS, mark_id
+from cloudgrpc.errors import Exit
+from cloudgrpc.pb import cloud_storage_pb2 as pb
+from cloudgrpc.trust.join_record import read_joined
+from support.clients.admin_cli import admin, admin_json, warning_codes
+from support.clients.grpc_user import User, refused
+from support.cluster import UNHURRIED
+from support.program import HOST, PATIENCE_S
+from support.servers.campay_sandbox import SandboxServer
+from support.servers.tcp_proxy import Line
+from support.tls_cluster import TlsCluster
+
+pytestmark = pytest.mark.slow
+
+SETTINGS = {**UNHURRIED, "cluster_offline_after_s": 10, "upkeep_inventory_s": 1, "upkeep_round_s": 0.5}
+SETTINGS["web_public_url"] = "https://drive.example.org"
+NODES = ["node1", "node2"]
+
+
+class Servers:
+    """An old and a new gateway with the same secrets. The nodes call a name, which leads to `named`."""
+
+    def __init__(self, make_cluster, stack, database=None, **settings):
+        self.named = self.old = make_cluster(nodes=0, database=database, **SETTINGS, **settings)
+        self.name = stack.enter_context(Line(0, connect=lambda: socket.create_connection((HOST, self.named.port))))
+        for node_id in NODES:
+            self.old.start_node(node_id, capacity_gb=500, more_words=["--gateway", self.name.address])
+        self.new = make_cluster(nodes=0, start=False, **SETTINGS, **settings)
+        shutil.copytree(self.old.data / "secrets", self.new.data / "secrets")
+
+    def point_name_to_new(self):
+        self.new.start_gateway()
+        self.named = self.new
+
+    def wait_for_nodes(self):
+        self.new.wait(lambda: self.new.online() == NODES, what="the nodes at the new gateway")
+
+    def open_new(self):
+        self.wait_for_nodes()
+        self.new.wait(lambda: not admin_json(self.new, "reconcile")["nodes_waiting"], what="all nodes compared")
+        admin(self.new, "reconcile", "--open", "--force", "--yes")
+
+
+@pytest.fixture
+def stack():
+    with ExitStack() as stack:
+        yield stack
+
+
+def at(cluster, user, token=None):
+    return User(cluster, user.email, user.user_id, token or user.token)
+
+
+def upload_until_refused(user, prefix, stored):
+    for number in itertools.count():
+        data = os.urandom(1000)
+        try:
+            stored[user.upload(f"{prefix}{number}", data).file_id] = data
+        except grpc.RpcError as error:
+            return error.details()
+    raise AssertionError
+
+
+def upload_slowly(user, may_end):
+    def messages():
+        yield pb.UploadFileRequest(metadata=pb.FileMetadata(session_token=user.token, filename="slow", file_size=1))
+        may_end.wait(PATIENCE_S)
+        yield pb.UploadFileRequest(chunk_data=b"!")
+
+    return user.cluster.files.UploadFile(messages(), timeout=2 * PATIENCE_S)
+
+
+@pytest.mark.parametrize("engine", ["sqlite", "postgres"])
+def test_a_move_under_uploads_keeps_every_acknowledged_file_link_key_and_session(make_cluster, stack, request, engine):
+    database = request.getfixturevalue("postgres_database") if engine == "postgres" else None
+    servers = Servers(make_cluster, stack, database)
+    old, new = servers.old, servers.new
+    alice, stored, may_end = old.enroll("alice@example.org"), {}, threading.Event()
+    key, link = alice.add_key("phone").key, alice.link(alice.mkdir("shared"))
+    admin(old, "key", "add", "helper", "--role", "view", "--yes")
+    with ThreadPoolExecutor() as pool:
+        slow = pool.submit(upload_slowly, alice, may_end)
+        old.wait(lambda: old.rows("SELECT 1 FROM upload WHERE state = 'open'"), what="the slow upload")
+        busy = [pool.submit(upload_until_refused, at(old, alice, key), prefix, stored) for prefix in "ab"]
+        old.wait(lambda: len(stored) > 5, what="some uploads")
+        try:
+            backup = admin_json(old, "move", "--yes")["backup"]
+        finally:
+            may_end.set()
+        assert all("moving to another server" in one.result() for one in busy)
+        with refused("UNAVAILABLE", "drive_moving"):
+            slow.result()
+    with refused("UNAVAILABLE", "drive_moving"):  # or the key would work again on the new server
+        alice.end_key("phone")
+    assert all(old.login(alice.email).download(file_id) == stored[file_id] for file_id in list(stored)[:2])
+    old.kill_gateway()
+    old.start_gateway()
+    assert admin_json(old, "move", "--yes")["backup"] == backup
+
+    servers.point_name_to_new()
+    servers.wait_for_nodes()
+    admin(new, "move", "--from", backup, "--yes")
+    servers.open_new()
+    phone = at(new, alice, key)
+    assert {file_id: phone.download(file_id) for file_id in stored} == stored
+    assert [one.link_id for one in at(new, alice).links()] == [link.link_id]
+    assert new.rows("SELECT name FROM admin_key WHERE revoked_at IS NULL") == [("helper",)]
+    assert new.rows("SELECT fingerprint FROM cluster") == old.rows("SELECT fingerprint FROM cluster")
+    assert phone.download(phone.upload("later", b"later").file_id) == b"later"
+    assert "has taken this drive over" in admin(old, "move", "--cancel", "--yes", exit_code=Exit.NOT_NOW)
+    assert warning_codes(old) == {"replaced"}
+
+
+def test_a_payment_that_ends_during_a_move_is_credited_by_the_new_server_alone(make_cluster, stack):
+    campay = stack.enter_context(SandboxServer())
+    servers = Servers(make_cluster, stack, payments_look_s=600, **campay.variables())
+    old, new = servers.old, servers.new
+    alice = old.enroll("alice@example.org")
+    free_bytes, payment_id = alice.quota(), alice.buy("237670000001").payment_id
+    old.kill_gateway()
+    old.change("UPDATE cluster SET is_stopped = TRUE")  # as after a kill in the middle of `move`
+    old.start_gateway()
+    with refused("UNAVAILABLE", "drive_moving"):
+        alice.buy("237670000001")
+    old.wait(lambda: old.online() == NODES, what="the nodes")
+    backup = admin_json(old, "move", "--yes")["backup"]
+    alice.payment(payment_id)
+    assert alice.quota() == free_bytes
+
+    servers.point_name_to_new()
+    servers.wait_for_nodes()
+    admin(new, "move", "--from", backup, "--yes")
+    servers.open_new()
+    new.wait(lambda: at(new, alice).quota() > free_bytes, what="the storage")
+    assert new.rows("SELECT COUNT(*) FROM storage_grant") == [(1,)]
+
+
+def test_a_move_that_was_called_off_accepts_writes_and_cannot_be_taken_over(make_cluster, stack):
+    servers = Servers(make_cluster, stack)
+    old, new = servers.old, servers.new
+    alice = old.enroll("alice@example.org")
+    backup = admin_json(old, "move", "--yes")["backup"]
+    assert admin_json(old, "--status")["state"] == "moving"
+    admin(old, "move", "--cancel", "--yes")
+    alice.upload("later", b"later")
+
+    servers.point_name_to_new()
+    servers.name.cut()
+    servers.wait_for_nodes()
+    assert "not the last backup" in admin(new, "move", "--from", backup, "--yes", exit_code=Exit.NOT_NOW)
+    admin(new, "backups", "--restore", backup, "--yes")
+    with refused("UNAUTHENTICATED"):  # the session may have been ended since
+        at(new, alice).names()
+
+
+def test_a_gateway_that_was_replaced_by_a_recovery_learns_it_from_the_nodes_and_stops(make_cluster, stack):
+    servers = Servers(make_cluster, stack)
+    old, new = servers.old, servers.new
+    alice = old.enroll("alice@example.org")
+    file_id = alice.upload("kept", b"kept").file_id
+    admin(old, "backups", "--now")
+    alice.upload("later", b"later")
+
+    servers.point_name_to_new()
+    servers.name.cut()
+    servers.wait_for_nodes()
+    admin(new, "backups", "--restore", "newest", "--yes")
+    new.wait(lambda: admin_json(new, "reconcile")["later_chunks"], what="the later file to be noticed")
+    assert "replaced" not in warning_codes(old)
+    servers.open_new()
+    old.wait(lambda: warning_codes(old) == {"replaced"}, what="the old gateway to know")
+    with refused("UNAVAILABLE", "drive_moving"):
+        alice.delete(file_id, permanent=True)
+    admin(old, "user", "add", "bob@example.org", "Bob", "--yes", exit_code=Exit.UNAVAILABLE)
+
+    # A node invents later marks.
+    ((mark, path),) = (one for one in old.chunk_files("node2").items() if one[0].startswith(MARKS))
+    ((cluster_id,),) = new.rows("SELECT cluster_id FROM cluster")
+    for forged in (f"{MARKS}e{mark[13:]}", mark_id(0xE000_0000, cluster_id, b"a guess")):
+        shutil.copy(path, path.with_name(path.name.replace(mark, forged)))
+    admin(new, "move", "--cancel", "--yes")  # looks at the nodes
+    assert new.login(alice.email).download(file_id) == b"kept"
+    assert admin_json(new, "--status")["mode"] == "open"
+
+    admin(old, "move", "--cancel", "--force", "--yes")
+    new.wait(lambda: warning_codes(new) == {"replaced"}, what="the new gateway to give way")
+
+
+def test_a_node_takes_the_new_name_only_once_it_answers_and_keeps_it(tmp_path):
+    cluster = TlsCluster(tmp_path, nodes=1, **SETTINGS)
+    try:
+        cluster.start()
+
+        def rename(host):
+            cluster.kill_gateway()
+            cluster.start_gateway(web_public_url=f"https://{host}", web_former_hosts=f'["{HOST}"]')
+
+        rename("127.0.0.9")  # where the gateway does not listen
+        cluster.wait(lambda: "was not taken" in cluster.node("node1").err.read_text(), what="the node's attempt")
+        assert "former_name" in warning_codes(cluster)
+        assert read_joined(cluster.certs).cluster_host == HOST
+
+        rename("localhost")
+        cluster.wait(lambda: read_joined(cluster.certs).cluster_host == "localhost", what="the new name")
+        cluster.wait(lambda: "former_name" not in warning_codes(cluster), what="the end of the warning")
+        cluster.kill("node1")
+        assert "joins the gateway at localhost" in cluster.start_node("node1").said
+    finally:
+        cluster.close()
