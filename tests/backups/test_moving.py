@@ -122,8 +122,8 @@ def test_a_move_under_uploads_keeps_every_acknowledged_file_link_key_and_session
     assert new.rows("SELECT name FROM admin_key WHERE revoked_at IS NULL") == [("helper",)]
     assert new.rows("SELECT fingerprint FROM cluster") == old.rows("SELECT fingerprint FROM cluster")
     assert phone.download(phone.upload("later", b"later").file_id) == b"later"
+    old.wait(lambda: warning_codes(old) == {"replaced"}, what="the old gateway to know")
     assert "has taken this drive over" in admin(old, "move", "--cancel", "--yes", exit_code=Exit.NOT_NOW)
-    assert warning_codes(old) == {"replaced"}
 
 
 def test_a_payment_that_ends_during_a_move_is_credited_by_the_new_server_alone(make_cluster, stack):

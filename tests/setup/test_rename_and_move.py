@@ -14,7 +14,12 @@ pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
 NEW = "files.example.net"
 
 
-def test_a_drive_with_a_box_behind_nat_keeps_its_files_and_keys_through_a_rename_and_a_move(world):
+def mails(world):
+    return "".join(mail.part("plain") for mail in world.mail.received)
+
+
+def open_drive(world):
+    """Return the server and the box of a drive with one file, and a command that calls it with a device's key."""
     old, customer = world.machine(world.rented), world.customer
     ending = old.sh(f"sudo cloudgrpc setup {world.setup_flags(old)} {QUICK}")
     assert "points to this server" in ending
@@ -24,7 +29,26 @@ def test_a_drive_with_a_box_behind_nat_keeps_its_files_and_keys_through_a_rename
     key = old.sh("cloudgrpc admin access-key add alice@example.org phone 2>/dev/null").strip()
     curl = f"curl -fsS --retry 7 --retry-all-errors -u alice@example.org:{key}"
     customer.sh(f"head -c 100000 /dev/urandom > photo; {curl} -T photo https://{DOMAIN}/dav/first")
+    return old, box, curl
 
+
+def test_a_recovery_beside_a_running_server_warns_of_later_files_and_stays_read_only(world):
+    old, box, curl = open_drive(world)
+    old.sh("cloudgrpc admin backups --now")
+    world.customer.sh(f"head -c 100000 /dev/urandom > later; {curl} -T later https://{DOMAIN}/dav/later")
+    new = world.machine(host := world.rent_another())
+    world.names[DOMAIN] = host
+    world.publish_names()
+    box.sh("systemctl restart cloudgrpc-node@home.service")  # or it would stay for five minutes
+    ending = new.sh(f"base64 -d > kit; sudo cloudgrpc setup --recover kit --yes {ACME}", old.sh(f"base64 {KIT}"))
+    assert "Opening the drive here loses them" in ending
+    assert "read-only" in new.sh("cloudgrpc admin --status || true")
+    wait_until(lambda: "home is offline" in mails(world), seconds=120, describe=old.logs)
+    assert "--lost" not in mails(world)
+
+
+def test_a_drive_with_a_box_behind_nat_keeps_its_files_and_keys_through_a_rename_and_a_move(world):
+    (old, box, curl), customer = open_drive(world), world.customer
     world.names[NEW] = world.rented
     world.publish_names()
     assert f"also answers at {DOMAIN}" in old.sh(f"cloudgrpc setup --yes --domain {NEW}")
@@ -46,4 +70,4 @@ def test_a_drive_with_a_box_behind_nat_keeps_its_files_and_keys_through_a_rename
     for name in ("first", "second", "third"):
         customer.sh(f"{curl} https://{NEW}/dav/{name} | cmp photo")
     customer.sh(f"{curl} -T photo https://{NEW}/dav/fourth")
-    assert "remove" not in "".join(mail.part("plain") for mail in world.mail.received)
+    assert "--lost" not in mails(world)
