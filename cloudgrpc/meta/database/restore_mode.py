@@ -89,8 +89,9 @@ def is_stopped() -> Any:
     return Cluster.select(Cluster.cluster_id).where(Cluster.is_stopped)
 
 
-def is_read_only() -> bool:
-    return is_restored() or is_stopped()
+@prepared.exists
+def is_read_only() -> Any:
+    return Cluster.select(Cluster.cluster_id).where(Cluster.restored_at.is_null(False) | Cluster.is_stopped)
 
 
 def check_not_stopped() -> None:

@@ -75,7 +75,7 @@ def restore(file: BinaryIO, operator: str, *, with_keys: bool = False, is_move: 
         table.delete().execute()
     try:
         with bulk.keeping_stamps():
-            header, counts = _insert_all(file, skipped=set() if is_move else {*map(name_of, MOVED)})
+            header, counts = _insert_all(file, is_move=is_move)
     except UNFIT as error:
         reason = str(error).strip().splitlines()[0]
         raise BackupUnreadable(reason=f"its rows are inconsistent: {reason}") from error
@@ -109,14 +109,14 @@ def _lock_tables() -> None:
         DATABASE.execute_sql(f"LOCK TABLE {names} IN SHARE ROW EXCLUSIVE MODE")
 
 
-def _insert_all(file: BinaryIO, skipped: set[str]) -> tuple[Header, dict[str, int]]:
+def _insert_all(file: BinaryIO, *, is_move: bool) -> tuple[Header, dict[str, int]]:
     header, counts = None, {name_of(table): 0 for table in KEPT}
     for part in parts_of(file):
         if isinstance(part, Header):
             header = part
             check_schema(header)
-        elif part.heading.table not in skipped:
-            _put(part)
+        elif is_move or not (part.heading.table in map(name_of, MOVED) and restore_mode.is_stopped()):
+            _put(part, WITH_KEYS + MOVED * is_move)
             counts[part.heading.table] = counts.get(part.heading.table, 0) + len(part.rows)
     if header is None or counts[name_of(Cluster)] != 1:
         raise BackupUnreadable(reason="it does not say which cluster it belongs to")
@@ -149,8 +149,8 @@ def check_schema(header: Header) -> None:
         )
 
 
-def _put(part: TableRows) -> None:
-    known = {name_of(table): table for table in WITH_KEYS + MOVED}
+def _put(part: TableRows, tables: list[type[Table]]) -> None:
+    known = {name_of(table): table for table in tables}
     table, columns = known.get(part.heading.table), part.heading.columns
     if table is None or not columns or not set(columns) <= set(columns_of(table)) or len({*columns}) < len(columns):
         raise BackupUnreadable(reason=f"its table {part.heading.table[:40]!r} is unknown to this version")
