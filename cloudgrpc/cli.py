@@ -173,6 +173,8 @@ def parsed(argv: Sequence[str]) -> argparse.Namespace:
     if args.role == "admin" and args.words[:1] and args.words[0] in ON_DATABASE:
         args.module = ON_DATABASE[args.words[0]]
         return on_database_parser(args.words[0], _common_flags()).parse_args(args.words[1:], args)
+    if args.role == "node" and service_user.UPGRADES in os.environ:
+        args.module = "cloudgrpc.setup.node_service"
     if args.role == "pay" and args.words[:1] == ["sandbox"]:
         args.module = SANDBOX
         return _sandbox_parser().parse_args(args.words[1:], args)

@@ -228,8 +228,10 @@ class AdminClient:
     # Nodes
 
     def nodes(self) -> list[pb.NodeInfo]:
-        request = pb.ListNodesRequest(admin_key=self._key)
-        return list(self._gateway.call(self._admin.ListAllNodes, request, VIEW_TIMEOUT_S).nodes)
+        return list(self.node_listing().nodes)
+
+    def node_listing(self) -> pb.ListNodesResponse:
+        return self._gateway.call(self._admin.ListAllNodes, pb.ListNodesRequest(admin_key=self._key), VIEW_TIMEOUT_S)
 
     def node(self, node_id: str) -> pb.NodeInfo:
         """Return the node with this ID. Raises: NodeUnknown."""
@@ -242,8 +244,12 @@ class AdminClient:
         request = pb.DrainNodeRequest(admin_key=self._key, node_id=node_id, undrain=undrain)
         return self._gateway.call(self._admin.DrainNode, request, COUNT_TIMEOUT_S)
 
-    def change_node(self, node_id: str, *, limit_bytes: int | None = None, trust: bool = False) -> pb.NodeInfo:
-        request = pb.ChangeNodeRequest(admin_key=self._key, node_id=node_id, limit_bytes=limit_bytes, trust=trust)
+    def change_node(
+        self, node_id: str, *, limit_bytes: int | None = None, trust: bool = False, upgrade: bool | None = None
+    ) -> pb.NodeInfo:
+        request = pb.ChangeNodeRequest(
+            admin_key=self._key, node_id=node_id, limit_bytes=limit_bytes, trust=trust, upgrade=upgrade
+        )
         node: pb.NodeInfo = self._gateway.call(self._admin.ChangeNode, request).node
         return node
 

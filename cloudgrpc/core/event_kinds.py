@@ -429,6 +429,13 @@ class NodeLimited(OfNode):
     code = "node.limited"
     words = "the capacity of {node_id} is [at most {limit_bytes:size}][{limit_bytes:unless}what it offers]"
     limit_bytes: int
+class NodeUpgradeAsked(OfNode):
+    code = "node.upgrade_asked"
+    words = "the upgrade of {node_id} was [{is_cancelled:if}cancelled][{is_cancelled:unless}started]"
+    is_cancelled: bool
+class NodeUpgradeFailed(OfNode):
+    code, words = "node.upgrade_failed", "the upgrade of {node_id} failed: {reason}"
+    reason: str
 class NodeDraining(OfNode):
     code = "node.draining"
     words = "{node_id} is being drained: it gets no new chunks, and its copies move to other nodes"

@@ -184,8 +184,8 @@ def _conclude(config: Config) -> None:
     taken = {node["node_id"] for node in json.loads(machine.own("admin", "--nodes", "--json"))}
     node_id = next(name for number in range(1, len(taken) + 2) if (name := f"node{number}") not in taken)
     if len(taken) <= (copies := config.cluster.replication_factor):
-        code = machine.own("certs", "invite", node_id).strip()
+        line = machine.own("certs", "invite", node_id, "--line").strip()
         print(f"\nFiles are kept on nodes: {copies} for their copies, and one more for the day that one fails.")
         print("Within 15 minutes, run this on a machine with a disk:")
-        print(f"  echo {code} | sudo cloudgrpc setup node --join - --yes")
-    print("For each further node, get a code with:  cloudgrpc certs invite NAME   and run there:  cloudgrpc setup node")
+        print(f"  {line}")
+    print("For each further node, get such a line with:  cloudgrpc certs invite NAME")

@@ -59,6 +59,9 @@ what differs, and never replaces a secret.
     node.add_argument(
         "--join", metavar="-|FILE", help="the code of cloudgrpc certs invite: from standard input or FILE"
     )
+    node.add_argument(
+        "--upgrades", choices=["yes", "no"], help="let the server upgrade this machine's nodes (default: yes)"
+    )
     node.add_argument("--folder", metavar="DIR", type=Path, help="disk for the chunks (default: the system's)")
     node.add_argument(
         "--capacity", metavar="GB", type=float, help="most storage to use (default: 90%% of what is free)"

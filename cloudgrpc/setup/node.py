@@ -2,11 +2,16 @@
 
 from __future__ import annotations
 
+import os
+import re
 import shutil
+import socket
 import subprocess
+import sys
 import threading
 from functools import partial
 from pathlib import Path
+from pwd import getpwnam
 from typing import TYPE_CHECKING
 
 from dotenv import dotenv_values
@@ -18,7 +23,7 @@ from cloudgrpc.doctor.checks_ports import holder
 from cloudgrpc.errors import JoinCodeUnreadable, SetupFailed
 from cloudgrpc.servers.node import joining
 from cloudgrpc.setup import machine, settings_file
-from cloudgrpc.setup.service_user import HOME, PROGRAM, RECORDS, USER, process_options
+from cloudgrpc.setup.service_user import HOME, PROGRAM, RECORDS, UPGRADES, USER, process_options
 from cloudgrpc.setup.settings_file import SettingsFile
 from cloudgrpc.system.flushing import flush_folder
 from cloudgrpc.terminal import render, terminal
@@ -26,67 +31,130 @@ from cloudgrpc.terminal import render, terminal
 if TYPE_CHECKING:
     import argparse
 
+    from cloudgrpc.core.nodes.join_code import JoinCode
+
 UNIT = "cloudgrpc-node@.service"
 DATA = HOME / "cloudgrpc-data"
 FIRST_PORT, DIRECT_OFFSET = 9001, 200
 SHARE_OF_FREE = 0.9
-JOIN_S = 90.0
+JOIN_S, CONNECT_S = 90.0, 20.0
 
 
 def set_up(args: argparse.Namespace) -> None:
-    known = {path.stem: dotenv_values(path) for path in RECORDS.parent.glob("*.env")}
-    code = joining.read_code(args.join or "-") if args.join or len(known) != 1 else ""
-    node_id = join_code.decoded(code).node_id if code else next(iter(known))
-    if not NODE_ID.match(node_id):
-        raise JoinCodeUnreadable(reason="it names no node")
-    service, store = UNIT.replace("@", f"@{node_id}"), DATA / f"node_storage_{node_id}"
-    options, drop_in = RECORDS.parent / f"{node_id}.env", machine.UNITS / f"{service}.d/disk.conf"
+    """Add the node of a join code, and bring every node of this machine up to date."""
+    known = {
+        path.stem: {key: value or "" for key, value in dotenv_values(path).items()}
+        for path in sorted(RECORDS.parent.glob("*.env"))
+    }
+    code = _code(args, len(known))
     settings = SettingsFile(machine.read(settings_file.PATH), machine.read(HOME / ".env"))
     settings.put_typed(args.set)
-    settings.load()
+    gateways, node_id = settings.load().node.gateways, next(iter(known), "")
+    if code:
+        node_id = _check_code(join_code.decoded(code), gateways)
 
     plan = machine.Plan()
     plan.program()
-    disk = _disk(args, store)
-    if disk and not (store.is_symlink() and disk.is_dir()):  # a replaced disk lacks the folder
-        plan.add(f"keep the chunks in {disk}", partial(_link, store, disk))
-    if disk:
-        # With the dash, the node starts without the folder, and says that it waits for its disk.
-        plan.file(drop_in, f"[Unit]\nRequiresMountsFor={disk}\n\n[Service]\nReadWritePaths=-{disk}\n")
-    values = {key: value or "" for key, value in known.get(node_id, {}).items()} or _first_values(known)
-    values["CAPACITY_GB"] = _capacity(args, values.get("CAPACITY_GB", ""), disk.parent if disk else HOME.parent)
-    lines = [f"{key}={value}" for key, value in values.items()]
-    plan.file(options, "".join(f"{line}\n" for line in lines), details=lines)
+    if code or len(known) == 1:
+        known[node_id] = known.get(node_id) or _first_values(known)
+        _plan_disk(plan, args, node_id, known[node_id])
+    elif args.folder or args.capacity is not None:
+        raise SetupFailed(reason=f"this machine has several nodes; add a join code, or edit {_options('ID')}")
+    upgrades = _upgrades(args, {values.get(UPGRADES, "") for values in known.values()})
+    for name, values in known.items():
+        lines = [f"{key}={value}" for key, value in (values | {UPGRADES: upgrades}).items()]
+        plan.file(_options(name), "".join(f"{line}\n" for line in lines), details=lines)
     plan.file(settings_file.PATH, settings.text, is_private=True, details=settings.changes())
     plan.unit(UNIT)
     if not plan.confirm(args, [f"join the drive as {node_id}"] if code else []):
         return
     plan.apply()
     if code:
-        machine.attempt("systemctl", "stop", service)
+        _join(node_id, known[node_id], code)
+    faults = {name: fault for name, values in known.items() if (fault := _start(name, int(values["PORT"])))}
+    if upgrades == "yes":
+        print("The drive's server may upgrade it, never as root. To refuse:  sudo cloudgrpc setup node --upgrades no")
+    if faults and (not code or node_id in faults):
+        raise SetupFailed(reason="; ".join(faults.values()))
+
+
+def _code(args: argparse.Namespace, nodes: int) -> str:
+    if args.join or not nodes:
+        return joining.read_code(args.join or "-") or " "  # an empty code is an error
+    return joining.read_code("-").strip() if nodes > 1 and not sys.stdin.isatty() else ""
+
+
+def _check_code(code: JoinCode, gateways: str) -> str:
+    """Return the code's node. Raises: JoinCodeUnreadable, and SetupFailed if the node could join but never work."""
+    if not NODE_ID.match(code.node_id):
+        raise JoinCodeUnreadable(reason="it names no node")
+    if code.cluster_place and not gateways:
+        host, port = code.cluster_place
         try:
-            _join(node_id, values, code)
-        except SetupFailed:
-            if (RECORDS / service).exists():  # it ran before, and its certificate is still there
-                machine.attempt("systemctl", "start", service)
-            raise
-    elif not (DATA / "certs" / f"{node_id}.crt").exists():
-        raise SetupFailed(reason=f"{node_id} has not joined yet; add --join - and enter a code")
-    machine.start(service, settings_file.PATH, options, drop_in, machine.UNITS / UNIT)
-    if not machine.wait_for("the service", lambda: holder(int(values["PORT"])), JOIN_S):
-        raise SetupFailed(reason=f"the node does not start as a service; read why with: journalctl -u {service}")
+            socket.create_connection((host.strip("[]"), port), CONNECT_S).close()
+        except OSError as error:
+            raise SetupFailed(
+                reason=f"this machine cannot reach port {port} of {host} ({error.strerror or error}); every firewall"
+                " and proxy on the way must pass it, not only 443. The code is still good"
+            ) from error
+    return code.node_id
+
+
+def _plan_disk(plan: machine.Plan, args: argparse.Namespace, node_id: str, values: dict[str, str]) -> None:
+    store = DATA / f"node_storage_{node_id}"
+    # The services' user can change the link, so root trusts only its own file.
+    earlier = re.search(r"(?m)^RequiresMountsFor=(.+)", machine.read(_drop_in(node_id)))
+    disk = _disk(args, store, Path(earlier[1]) if earlier else None)
+    if disk and not (store.is_symlink() and disk.is_dir()):  # a replaced disk lacks the folder
+        plan.add(f"keep the chunks in {disk}", partial(_link, store, disk))
+    if disk:
+        # With the dash, the node starts without the folder, and says that it waits for its disk.
+        plan.file(_drop_in(node_id), f"[Unit]\nRequiresMountsFor={disk}\n\n[Service]\nReadWritePaths=-{disk}\n")
+    values["CAPACITY_GB"] = _capacity(args, values.get("CAPACITY_GB", ""), disk.parent if disk else HOME.parent)
+
+
+def _upgrades(args: argparse.Namespace, earlier: set[str]) -> str:
+    """Return the holder's choice. It is one for the machine, because its nodes run as one user."""
+    if args.upgrades or earlier - {""}:
+        return args.upgrades or ("no" if "no" in earlier else "yes")
+    is_asking = not args.yes and terminal.can_ask()
+    answer = terminal.ask("May the drive's server upgrade the node? [Y/n] ") if is_asking else ""
+    return "no" if answer.lower().startswith("n") else "yes"
+
+
+def _start(node_id: str, port: int) -> str:
+    """Start a node's service, and return what went wrong, or ""."""
+    if not (DATA / "certs" / f"{node_id}.crt").exists():
+        return f"{node_id} has not joined yet; add --join - and enter a code"
+    machine.start(
+        service := _service(node_id), settings_file.PATH, _options(node_id), _drop_in(node_id), machine.UNITS / UNIT
+    )
+    if not machine.wait_for("the service", lambda: holder(port), JOIN_S):
+        return f"{node_id} does not start as a service; read why with: journalctl -u {service}"
     print(f"\n{node_id} runs, also after a restart. It needs no open port.")
+    return ""
 
 
-def _first_values(known: dict[str, dict[str, str | None]]) -> dict[str, str]:
+def _service(node_id: str) -> str:
+    return UNIT.replace("@", f"@{node_id}")
+
+
+def _options(node_id: str) -> Path:
+    return RECORDS.parent / f"{node_id}.env"
+
+
+def _drop_in(node_id: str) -> Path:
+    return machine.UNITS / f"{_service(node_id)}.d/disk.conf"
+
+
+def _first_values(known: dict[str, dict[str, str]]) -> dict[str, str]:
     taken = {values.get("PORT") for values in known.values()}
     port = next(port for port in range(FIRST_PORT, FIRST_PORT + len(known) + 1) if str(port) not in taken)
     return {"PORT": str(port), "OPTIONS": "--host 0.0.0.0", "CLOUDGRPC_NODE_DIRECT_PORT": str(port + DIRECT_OFFSET)}
 
 
-def _disk(args: argparse.Namespace, store: Path) -> Path | None:
+def _disk(args: argparse.Namespace, store: Path, earlier: Path | None) -> Path | None:
     """Return the folder for the chunks, or None for the data folder. Raises: SetupFailed."""
-    earlier = store.readlink() if store.is_symlink() else None
     folder = args.folder
     if folder is None and not (args.yes or earlier or store.exists()) and terminal.can_ask():
         folder = terminal.ask("Folder of the disk for the chunks, such as /mnt/disk [the system's disk]: ")
@@ -95,10 +163,14 @@ def _disk(args: argparse.Namespace, store: Path) -> Path | None:
     parent = Path(folder).resolve()
     if not parent.is_dir() or not str(parent).replace("/", "").replace("-", "").replace("_", "").isalnum():
         raise SetupFailed(reason=f"{parent} must be a folder that exists, named by letters, digits, - and _")
-    if any(parent.is_relative_to(hidden) for hidden in machine.HIDDEN):
-        raise SetupFailed(reason=f"a service cannot see {parent}; mount the disk below /mnt or /srv")
+    user = USER if RECORDS.is_dir() else "nobody"
+    is_closed = machine.attempt(
+        "test", "-x", str(parent), user=user, group=getpwnam(user).pw_gid, extra_groups=[]
+    ).returncode
+    if is_closed or any(parent.is_relative_to(hidden) for hidden in machine.HIDDEN):
+        raise SetupFailed(reason=f"a service cannot reach {parent}; mount the disk below /mnt or /srv, in /etc/fstab")
     disk = parent / store.name
-    if disk != earlier and (earlier or store.exists()):
+    if disk != (earlier or store.resolve()) and (earlier or store.exists()):
         raise SetupFailed(
             reason=f"this node keeps its chunks in {earlier or store}; drain it before it changes its disk"
         )
@@ -118,15 +190,16 @@ def _capacity(args: argparse.Namespace, earlier: str, folder: Path) -> str:
 def _link(store: Path, disk: Path) -> None:
     for folder in (DATA, disk):
         folder.mkdir(mode=0o700, exist_ok=True)
-        shutil.chown(folder, USER, USER)
+        os.lchown(folder, *getpwnam(USER)[2:4])
     if not store.is_symlink():
-        store.symlink_to(disk)
+        machine.run("ln", "-sT", str(disk), str(store), **process_options())
     flush_folder(DATA)
 
 
 def _join(node_id: str, values: dict[str, str], code: str) -> None:
     """Run the node until the gateway has registered it, so that its errors show here. Raises: SetupFailed."""
     command = [str(PROGRAM), "node", node_id, values["PORT"], values["CAPACITY_GB"], *values["OPTIONS"].split()]
+    machine.attempt("systemctl", "stop", service := _service(node_id))
     pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "stderr": subprocess.STDOUT}
     with subprocess.Popen([*command, "--join", "-"], text=True, **(pipes | process_options())) as node:  # noqa: S603
         timer = threading.Timer(JOIN_S, node.terminate)
@@ -140,4 +213,6 @@ def _join(node_id: str, values: dict[str, str], code: str) -> None:
         finally:
             timer.cancel()
             node.terminate()
+    if (RECORDS / service).exists():  # it ran before, and its certificate is still there
+        machine.attempt("systemctl", "start", service)
     raise SetupFailed(reason="the node did not join; the lines above say why")

@@ -13,7 +13,7 @@ if TYPE_CHECKING:
     import argparse
 
 OF_BOTH = frozenset({"role", "module", "parser", "further", "part", "yes", "dry_run", "set"})
-OF_NODES = frozenset({"join", "folder", "capacity"})
+OF_NODES = frozenset({"join", "folder", "capacity", "upgrades"})
 
 
 def run(_load: object, args: argparse.Namespace) -> int | None:

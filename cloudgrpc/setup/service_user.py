@@ -16,6 +16,7 @@ USER = "cloudgrpc"
 HOME = Path("/var/lib/cloudgrpc")
 PROGRAM = Path("/opt/cloudgrpc/bin/cloudgrpc")
 RECORDS = Path("/etc/cloudgrpc/setup")  # exists on a machine that `setup` manages
+UPGRADES = "NODE_UPGRADES"  # in the environment of a node's service: "yes" or "no"
 OPERATORS_ROLES = frozenset({"admin", "certs", "secrets", "doctor"})
 PASSED_ON = ("PATH", "LANG", "LC_ALL", "TERM", "COLORTERM", "NO_COLOR", "TZ")
 

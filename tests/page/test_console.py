@@ -208,7 +208,7 @@ def test_the_mouse_alone_brings_a_cluster_from_a_dead_node_back_to_health(pair, 
     tab.answer("Remove node2")
     tab.press("Add a node")
     tab.answer("Continue", {"Name": "box", "Its address": "0.0.0.0"})
-    assert tab.copied("Copy") == "sudo cloudgrpc setup node --capacity 2 --join -"
+    assert tab.copied("Copy").endswith(" | sudo cloudgrpc setup node --join - --yes --capacity 2")
     assert tab.copied("Copy this line").startswith("cloudgrpc node box ")
     tab.press("Close")
     tab.press("Add a node")

@@ -152,7 +152,8 @@ class Joining:
             certificates.invite, _digest(secret), node_id, CODE_S * MICROS, operator, limit_bytes
         )
         cluster_id = (await self._db.read(restore_mode.state)).cluster_id
-        code = JoinCode(node_id, cluster_id, host, port, entrance.name, entrance.root, secret)
+        for_nodes = self._cluster_place[0] or host, self._cluster_place[1]
+        code = JoinCode(node_id, cluster_id, host, port, entrance.name, entrance.root, secret, for_nodes)
         return Invitation(join_code.encoded(code), host, port, until)
 
     async def join(

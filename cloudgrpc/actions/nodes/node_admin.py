@@ -34,10 +34,12 @@ class NodeAdmin:
         self._wake_upkeep()
         return draining
 
-    async def change(self, operator: Operator, node_id: str, limit_bytes: int | None, *, trusts: bool) -> None:
-        """Limit a node's capacity, or end its distrust. Raises: InvalidField, NodeUnknown."""
+    async def change(
+        self, operator: Operator, node_id: str, limit_bytes: int | None, *, trusts: bool, upgrade: bool | None
+    ) -> None:
+        """Change a node's limit, distrust or upgrade. Raises: InvalidField, NodeUnknown."""
         check_limit(limit_bytes or 0)
-        await self._db.run(node_admin.change, node_id, limit_bytes, operator.name, trusts=trusts)
+        await self._db.run(node_admin.change, node_id, limit_bytes, operator.name, trusts=trusts, upgrade=upgrade)
         self._wake_upkeep()
 
     async def loss(self, node_id: str, *, is_lost: bool) -> Loss:

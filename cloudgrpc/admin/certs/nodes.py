@@ -41,18 +41,21 @@ def invite(config: Config, args: argparse.Namespace, role_args: argparse.Namespa
             f"This code lets one machine join as {args.node_id}, once, "
             f"until {render.local_time(reply.expires_at)}. Run there:"
         ),
-        "  sudo cloudgrpc setup node --join -",
+        # With --to, the code stays off the screen.
+        "  "
+        + (reply.line or "sudo cloudgrpc setup node --join -").replace(f"echo {reply.code} | " * bool(args.to), ""),
         "That installs a service on Debian or Ubuntu. On other systems, run:",
         f"  cloudgrpc node {args.node_id} PORT CAPACITY_GB --host ITS-ADDRESS --join -",
-        "The command asks for the code. Send the code only over a private channel.",
+        "That command asks for the code. Send the code only over a private channel.",
         f"If the code is lost, revoke it with: {PROG} revoke {args.node_id}",
         *_warnings(reply.address),
     ]:
         print(render.printable(line), file=sys.stderr)
+    result = reply.line if args.line else reply.code
     if args.to:
-        _save(args.to, reply.code)
+        _save(args.to, result)
     else:
-        print(reply.code)
+        print(result)
 
 
 def _save(path: Path, code: str) -> None:

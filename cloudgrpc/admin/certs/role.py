@@ -89,6 +89,9 @@ def _add_nodes(actions: Actions) -> None:
     invite.add_argument(
         "--capacity", metavar="SIZE", type=whole_size, default=0, help="the most that the node may offer, such as 500GB"
     )
+    invite.add_argument(
+        "--line", action="store_true", help="print the whole line for the new machine instead of its code"
+    )
     invite.add_argument("--to", metavar="FILE", type=Path, help="write the code to a new file that only you can read")
     words = "Revoke all certificates and join codes of a node immediately, for example if its machine was stolen."
     revoke = actions.add("revoke", lambda _: None, words, f"{PROG} revoke node4")

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.admin.commands import common
+from cloudgrpc.admin.commands import common, node_upgrades
 from cloudgrpc.admin.commands.accounts import whole_size
 from cloudgrpc.admin.views import node_text
 from cloudgrpc.core.units import format_size
@@ -32,7 +32,7 @@ def _node_parser() -> Parser:
     prog = f"cloudgrpc admin {NODE}"
     parser = Parser(
         prog,
-        "Drain, remove, limit or trust a storage node.",
+        "Drain, remove, limit, trust or upgrade a storage node.",
         f"""
         {prog} drain node3 --wait
         {prog} undrain node3
@@ -62,6 +62,7 @@ def _node_parser() -> Parser:
     limit.add_argument("size", metavar="SIZE", type=whole_size, help="such as 500GB; 0GB for no limit")
     words = "Trust a node again that failed its proofs. It earns its share like a new node."
     _add(actions, "trust", words, f"{prog} trust node3").set_defaults(handler=_trust)
+    node_upgrades.add(actions, prog)
     return parser
 
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from cloudgrpc.admin.views import charts
+from cloudgrpc.core.nodes import upgrades
 from cloudgrpc.core.nodes.node_registration import INBOUND, TUNNEL
 from cloudgrpc.core.units import percent
 from cloudgrpc.terminal.render import local_time, printable
@@ -20,6 +21,15 @@ RIGHT = ["Health", "Used", "Chunks", "Latency", "Seen"]
 BAR = 5  # width of the bar that shows how full a node is
 ONLINE, OFFLINE = "online", "offline"
 WAYS = {INBOUND: "inbound: the gateway calls its address", TUNNEL: "tunnel: the node connects to the gateway"}
+UPGRADES = {
+    upgrades.BY_HAND: "cannot be upgraded from the server",
+    upgrades.REFUSED: "its holder refuses upgrades from the server",
+    upgrades.ALLOWED: "can be upgraded",
+    upgrades.FETCHING: "fetches the upgrade",
+    upgrades.WAITING: "waits for its turn, and until all its files can be read from other nodes",
+    upgrades.SWITCHING: "tries the upgrade",
+    upgrades.FAILED: "the upgrade failed: {reason}",
+}
 
 
 def titles(nodes: Sequence[pb.NodeInfo], bar: int = BAR) -> list[str]:
@@ -39,6 +49,14 @@ def rows(nodes: Sequence[pb.NodeInfo], bar: int = BAR) -> list[list[str]]:
 
 def state(node: pb.NodeInfo) -> str:
     return printable(node.status.replace("_", "-"))
+
+
+def version(node: pb.NodeInfo) -> str:
+    return printable(node.version) or "old"
+
+
+def upgrade(node: pb.NodeInfo) -> str:
+    return printable(UPGRADES.get(node.upgrade, "").format(reason=node.upgrade_reason))
 
 
 def is_well(node: pb.NodeInfo) -> bool:
@@ -134,6 +152,8 @@ def _notes(node: pb.NodeInfo, now: datetime) -> Iterator[str]:
         yield f"accepts no new chunks: {printable(node.reason)}"
     if node.draining_since:
         yield f"draining: {drain(node)}"
+    if node.upgrade in {*upgrades.RUNNING, upgrades.FAILED}:
+        yield upgrade(node)
     if not node.collecting:
         yield "unused chunks are kept, see the events"
     if 0 < node.scrub_progress < 1:

@@ -31,7 +31,8 @@ def show(client: AdminClient, is_json: bool) -> None:
     if not nodes:
         print("No node has joined yet. Start one with: cloudgrpc node node1 9001 2")
         return
-    head, *lines = charts.aligned(node_text.titles(nodes), node_text.rows(nodes), node_text.RIGHT)
+    rows = [[*row, node_text.version(node)] for row, node in zip(node_text.rows(nodes), nodes, strict=True)]
+    head, *lines = charts.aligned([*node_text.titles(nodes), "Version"], rows, node_text.RIGHT)
     print(styled(head, BOLD))
     now = datetime.now(UTC)
     for node, line in zip(nodes, lines, strict=True):
@@ -48,6 +49,7 @@ def facts(node: pb.NodeInfo) -> dict[str, object]:
 
     health, error_rate: 0 to 1.
     way: "inbound" if the gateway calls the node's address, "tunnel" if it uses connections that the node opened.
+    version: null before 0.4.0. upgrade: as in NodeInfo; null if only its holder can upgrade the node.
     failure_zone: equal for nodes that count as one zone, by name or by machine.
     offered_bytes, limit_bytes: what the node reports, and an operator's limit. The capacity is the smaller one.
     earned: how much of its share of chunks its proofs have earned, 0 to 1.
@@ -67,6 +69,9 @@ def facts(node: pb.NodeInfo) -> dict[str, object]:
         "zone": node.zone or None,
         "failure_zone": node.failure_zone or None,
         "status": node.status,
+        "version": node.version or None,
+        "upgrade": node.upgrade or None,
+        "upgrade_reason": node.upgrade_reason or None,
         "reason": node.reason or None,
         "unreachable": node.unreachable,
         "health": node.health_score,

@@ -35,6 +35,7 @@ class JoinCode(Struct, frozen=True, array_like=True):
     name: str
     root: bytes
     secret: str
+    cluster_place: tuple[str, int] | None = None  # host and port for nodes; codes before 0.4.0 lack it
 
     def __repr__(self) -> str:
         return f"JoinCode({self.node_id!r}, {self.host!r}, {self.port})"  # without the secret

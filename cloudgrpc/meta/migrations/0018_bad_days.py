@@ -114,6 +114,9 @@ STATEMENTS: list[str] = [
     "ALTER TABLE node ADD COLUMN proofs_owed BIGINT NOT NULL DEFAULT 0",
     "ALTER TABLE node ADD COLUMN proved_at BIGINT NOT NULL DEFAULT 0",
     "ALTER TABLE node ADD COLUMN distrusted_at BIGINT",
+    "ALTER TABLE node ADD COLUMN version TEXT NOT NULL DEFAULT ''",
+    "ALTER TABLE node ADD COLUMN upgrade TEXT NOT NULL DEFAULT ''",
+    "ALTER TABLE node ADD COLUMN upgrade_reason TEXT NOT NULL DEFAULT ''",
     "ALTER TABLE invite ADD COLUMN limit_bytes BIGINT NOT NULL DEFAULT 0",
     #
     # Terms.

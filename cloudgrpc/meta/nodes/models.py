@@ -83,3 +83,6 @@ class Node(Table):
     proofs_owed = BigIntegerField(default=0)
     proved_at = BigIntegerField(default=0)  # when the gateway last judged a copy, or found none to read back
     distrusted_at = BigIntegerField(null=True)  # since when its copies do not count; null if they do
+    version = TextField(default="")  # "" before 0.4.0
+    upgrade = TextField(default="")  # a state of `core.nodes.upgrades`
+    upgrade_reason = TextField(default="")  # why it failed

@@ -19,7 +19,7 @@ from cloudgrpc.meta.files import tree
 from cloudgrpc.meta.files.ancestry import Ancestry
 from cloudgrpc.meta.files.models import IS_CONTENT, Entry, Extent, Version
 from cloudgrpc.meta.models import Cluster
-from cloudgrpc.meta.nodes import certificates, nodes
+from cloudgrpc.meta.nodes import certificates, nodes, upgrades
 from cloudgrpc.meta.nodes.models import Node, RemovedNode
 from cloudgrpc.meta.prepared import update_row
 from cloudgrpc.meta.replication import audit, scrubs, tallies
@@ -81,14 +81,16 @@ def undrain(node_id: str, factor: int, operator: str) -> Draining:
     return Draining(wanted_copies(factor, staying_nodes()), before, node.draining_at is not None, copies_left(node_id))
 
 
-def change(node_id: str, limit_bytes: int | None, operator: str, *, trusts: bool) -> None:
-    """Limit a node's capacity (0: no limit; None: as it is), or end its distrust. Raises: NodeUnknown."""
+def change(node_id: str, limit_bytes: int | None, operator: str, *, trusts: bool, upgrade: bool | None = None) -> None:
+    """Limit a node's capacity (0: no limit), end its distrust, or upgrade it. None: as it is. Raises: NodeUnknown."""
     node = _locked_node(node_id)
     if limit_bytes not in {None, node.limit_bytes}:
         update_row(Node.node_id, node_id, **nodes.capacity_of(node.offered_bytes, limit_bytes or 0))
         events.record(kinds.NodeLimited(node_id=node_id, limit_bytes=limit_bytes or 0), operator=operator)
     if trusts and node.distrusted_at is not None:
         scrubs.set_trust(node, Trust(), operator)
+    if upgrade is not None:
+        upgrades.ask(node, operator, is_wanted=upgrade)
 
 
 def copies_left(node_id: str) -> int:

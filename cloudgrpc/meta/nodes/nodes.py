@@ -67,6 +67,9 @@ class NodeState:
     proofs_owed: int
     proved_at: int
     distrusted_at: int | None
+    version: str
+    upgrade: str
+    upgrade_reason: str
     failure_zone: str  # its zone, else that of another node on its machine, else its machine; "" if all are unknown
     read_at: int  # when the row was read, by the database's clock like all times here
 

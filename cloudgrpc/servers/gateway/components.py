@@ -56,6 +56,7 @@ from cloudgrpc.actions.nodes.gateway_list import GatewayList
 from cloudgrpc.actions.nodes.node_admin import NodeAdmin
 from cloudgrpc.actions.nodes.node_watch import NodeWatch
 from cloudgrpc.actions.nodes.nodes import Nodes
+from cloudgrpc.actions.nodes.upgrades import NodeUpgrades
 from cloudgrpc.actions.nodes.ways import Ways
 from cloudgrpc.actions.payments.payment_admin import PaymentAdmin
 from cloudgrpc.actions.payments.payment_reconciliation import PaymentReconciler
@@ -113,7 +114,7 @@ from cloudgrpc.integrations.sms import send_sms
 from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
 from cloudgrpc.meta.encryption import sealing
 from cloudgrpc.network.tunnels import Tunnels
-from cloudgrpc.servers.gateway import callback, self_backup
+from cloudgrpc.servers.gateway import callback, offered_release, self_backup
 from cloudgrpc.servers.gateway.alerting import Probes, build_alerts
 from cloudgrpc.servers.gateway.join_endpoint import address_for_nodes, build_joining
 from cloudgrpc.servers.gateway.page_address import page_address
@@ -235,6 +236,7 @@ class ClusterComponents:
             ways=Ways(self.tunnels, partial(callback.answers, current_tls=tls)),
         )
         self.node_admin = NodeAdmin(database, self.nodes)
+        self.upgrades = NodeUpgrades(database, self.nodes, watch, partial(offered_release.offer, config, trust))
         self.gateways = GatewayList(database, address_for_nodes(config, trust) if config.database.host else "")
         self.names = FormerNames(config.web, self.nodes)
         self.joining = build_joining(config, database, base.secret)

@@ -106,6 +106,7 @@ def build_admin_service(components: GatewayComponents) -> list[GuardedRpc]:
         speeds=components.monitoring.speeds,
         feed=components.monitoring.feed,
         node_care=components.cluster.node_admin,
+        upgrades=components.cluster.upgrades,
         shop=components.sales.shop,
         backups=components.database.backups,
         node_backups=components.database.node_backups,
@@ -151,6 +152,7 @@ def _add_node_service(components: GatewayComponents, server: grpc.aio.Server) ->
         gateways=components.cluster.gateways,
         names=components.cluster.names,
         restore_mode=components.restore_mode,
+        upgrades=components.cluster.upgrades,
     )  # type: ignore[abstract]
     services.add_NodeServiceServicer_to_server(service, server)
 

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.config import MIB, Web
 from cloudgrpc.errors import PortInUse
 from cloudgrpc.network import rpc
+from cloudgrpc.servers.gateway import offered_release
 from cloudgrpc.servers.gateway.grpc_servers import build_admin_service, build_calls
 from cloudgrpc.servers.gateway.page_address import has_tls, page_address
 from cloudgrpc.servers.gateway.rotation import IN_SERVICE_PATH, Rotation
@@ -120,7 +121,16 @@ def _page_listener(
     tls = trust.people if trust and has_tls(config, trust) else None
     if tls is None:
         rpc.check_listen(config.web_host, config.cluster.allow_plaintext)
-    from cloudgrpc.api.http import account_export, downloads, previews, security_txt, tus, uploads, zip_downloads
+    from cloudgrpc.api.http import (
+        account_export,
+        downloads,
+        previews,
+        program,
+        security_txt,
+        tus,
+        uploads,
+        zip_downloads,
+    )
     from cloudgrpc.api.http.conversions import Conversions
     from cloudgrpc.api.http.device_cookie import DeviceCookie
     from cloudgrpc.api.http.http_calls import HttpCalls
@@ -181,6 +191,7 @@ def _page_listener(
             *account_export.routes(calls, components.people.accounts, components.people.own_account),
             *tus.routes(calls, components.transfers.ordered_uploads),
             *zip_downloads.routes(calls, components.transfers.archiving, components.transfers.downloads),
+            *program.routes(components.cluster.upgrades, lambda: offered_release.files(config)),
             *security_txt.routes(config.web.security_contact),
             *_console_routes(config, components, calls),
         ],

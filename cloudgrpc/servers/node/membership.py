@@ -5,10 +5,11 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import logging
-from dataclasses import dataclass
+from dataclasses import asdict, dataclass
 from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.core.nodes.node_registration import TUNNEL
+from cloudgrpc.core.nodes.upgrades import Order, Report, Upgrader
 from cloudgrpc.errors import (
     BadInput,
     CertificateRevoked,
@@ -103,6 +104,7 @@ class Membership:
         trust: Trust | None = None,
         dialer: Dialer | None = None,
         on_renamed: Callable[[str, str], None] | None = None,
+        upgrader: Upgrader | None = None,
     ) -> None:
         self._store = store
         self._profile = profile
@@ -113,6 +115,7 @@ class Membership:
         self._dialer = dialer
         self._on_renamed = on_renamed
         self._is_leaving = False  # the gateway has stopped for a move
+        self._upgrader = upgrader
         self._own = OwnAddress(profile.host, gateway_address)
         self._host = ""  # the own one when it registered
         self._peer = ""  # the address that the gateway sees, which is the router's behind NAT
@@ -232,6 +235,8 @@ class Membership:
         if self._trust:
             request.authorities_digest = bundle_digest(self._trust.credentials.bundle)
         response: pb.HeartbeatResponse = await self._call(channel, "Heartbeat", request)
+        if self._upgrader:
+            self._upgrader.hear(Order(response.upgrade.step, response.upgrade.version, response.upgrade.command))
         self._set_revoked(response.revoked_serials)
         if self._trust:
             self._trust.refusals.told(refused)
@@ -281,6 +286,7 @@ class Membership:
             zone=self._profile.zone,
             metrics_address=rpc.address(self._host, http_port) if http_port else "",
             opens_tunnels=self._dialer is not None,
+            program=self._program(),
         )
 
     async def _heartbeat_request(self) -> pb.HeartbeatRequest:
@@ -288,6 +294,7 @@ class Membership:
         return pb.HeartbeatRequest(
             gateway_host=rpc.places(self.gateway)[0][0],
             clock_us=clock.wall_us(),
+            program=self._program(),
             clock_id=clock_id(),
             node_id=self._store.name,
             storage_capacity=await self._capacity_bytes(),
@@ -298,6 +305,9 @@ class Membership:
             read_only_reason=usage.read_only_reason,
             problem=pb.Coded(**usage.problem.coded()) if usage.problem else None,
         )
+
+    def _program(self) -> pb.NodeProgram:
+        return pb.NodeProgram(**asdict(self._upgrader.report if self._upgrader else Report()))
 
     async def _capacity_bytes(self) -> int:
         """Return the node's capacity, but no more than its disk could hold when it was last measured."""

@@ -40,13 +40,14 @@ if TYPE_CHECKING:
     from cloudgrpc.chunks.base import NodeStore
     from cloudgrpc.config import Config
     from cloudgrpc.core.encryption.rotation import AnySecret
+    from cloudgrpc.core.nodes.upgrades import Upgrader
     from cloudgrpc.servers.http_listener import HttpListener
     from cloudgrpc.servers.tls_failures import FailedHandshake
 
 GRACE_S = 1.0
 
 
-def run(config: Config, args: argparse.Namespace) -> None:
+def run(config: Config, args: argparse.Namespace, upgrader: Upgrader | None = None) -> None:
     """Run `cloudgrpc node`.
 
     `args`: node_id, port, capacity_gb, host, cpus (None: all CPU cores of this machine), zone and http_port (None: use
@@ -70,6 +71,7 @@ def run(config: Config, args: argparse.Namespace) -> None:
         code=code,
         store_url=args.store,
         exit_with_parent=with_parent,
+        upgrader=upgrader,
     )
     run_async(role)
 
@@ -87,6 +89,7 @@ async def serve(
     code: str | None = None,
     store_url: str | None = None,
     exit_with_parent: bool = False,
+    upgrader: Upgrader | None = None,
 ) -> None:
     """Run the node until a signal stops it.
 
@@ -145,7 +148,15 @@ async def serve(
                 )
 
             membership = Membership(
-                store, profile, gateway, secret, joined, trust=trust, dialer=dialer, on_renamed=_renaming(config, trust)
+                store,
+                profile,
+                gateway,
+                secret,
+                joined,
+                trust=trust,
+                dialer=dialer,
+                on_renamed=_renaming(config, trust),
+                upgrader=upgrader,
             )
             try:
                 await until_stopped(
@@ -160,6 +171,7 @@ async def serve(
                         else []
                     ),
                     direct.run(),
+                    *([upgrader.run()] if upgrader else []),
                     *([parent_gone(stop)] if exit_with_parent else []),
                 )
             finally:

@@ -88,7 +88,15 @@ async def tunnel_to(port: int, node_id: str = "node1", route: Callable[[int], in
     tunnels, folder, unused = Tunnels(), (node_id, "0" * 32), cast("Any", None)
     server = grpc.aio.server(interceptors=[ErrorsToStatuses(), ClusterSecret(KNOWN)], options=rpc.SERVER_OPTIONS)
     service = NodeService(
-        unused, unused, unused, unused, tunnels=tunnels, gateways=unused, names=unused, restore_mode=unused
+        unused,
+        unused,
+        unused,
+        unused,
+        tunnels=tunnels,
+        gateways=unused,
+        names=unused,
+        restore_mode=unused,
+        upgrades=unused,
     )  # type: ignore[abstract]
     add_NodeServiceServicer_to_server(service, server)
     gateway = rpc.address(HOST, route(server.add_insecure_port(f"{HOST}:0")))

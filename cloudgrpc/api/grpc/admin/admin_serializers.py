@@ -120,6 +120,9 @@ def node_info(node: NodeView) -> pb.NodeInfo:
         limit_bytes=row.limit_bytes,
         earned=node.earned,
         distrusted_since=rfc3339(row.distrusted_at),
+        version=row.version,
+        upgrade=row.upgrade,
+        upgrade_reason=row.upgrade_reason,
     )
 
 

@@ -11,6 +11,7 @@ from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
     from cloudgrpc.actions.nodes.joining import Joining
+    from cloudgrpc.actions.nodes.upgrades import NodeUpgrades
     from cloudgrpc.core.accounts.operators import Operator
     from cloudgrpc.meta.nodes.models import Certificate, Invite
     from cloudgrpc.trust.authority import Known
@@ -21,6 +22,7 @@ MICROS = 1_000_000
 @dataclass(kw_only=True)
 class AdminCertificates:
     joining: Joining
+    upgrades: NodeUpgrades
 
     async def InviteNode(self, request: pb.InviteNodeRequest, operator: Operator) -> pb.InviteNodeResponse:
         invitation = await self.joining.invite(operator.name, request.node_id, request.address, request.limit_bytes)
@@ -28,6 +30,7 @@ class AdminCertificates:
             success=True,
             message=f"One machine may join as {request.node_id} until {minute(invitation.expires_at)}.",
             code=invitation.code,
+            line=(await self.upgrades.offer()).line(invitation.code),
             address=rpc.address(invitation.host, invitation.port),
             expires_at=rfc3339(invitation.expires_at),
         )

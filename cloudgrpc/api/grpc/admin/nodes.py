@@ -33,7 +33,8 @@ class AdminNodes:
 
     async def ChangeNode(self, request: pb.ChangeNodeRequest, operator: Operator) -> pb.ChangeNodeResponse:
         limit_bytes = request.limit_bytes if request.HasField("limit_bytes") else None
-        await self.node_care.change(operator, request.node_id, limit_bytes, trusts=request.trust)
+        upgrade = request.upgrade if request.HasField("upgrade") else None
+        await self.node_care.change(operator, request.node_id, limit_bytes, trusts=request.trust, upgrade=upgrade)
         node = await self.overviews.node(request.node_id)
         return pb.ChangeNodeResponse(
             success=True, message=f"{request.node_id} was changed.", node=views.node_info(node) if node else None

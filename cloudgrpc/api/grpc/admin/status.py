@@ -11,6 +11,7 @@ from cloudgrpc.pb import cloud_storage_pb2 as pb
 if TYPE_CHECKING:
     from cloudgrpc.actions.monitoring.overview import Overviews
     from cloudgrpc.actions.monitoring.speeds import Speeds
+    from cloudgrpc.actions.nodes.upgrades import NodeUpgrades
     from cloudgrpc.core.accounts.operators import Operator
 
 
@@ -18,9 +19,11 @@ if TYPE_CHECKING:
 class AdminViews:
     overviews: Overviews
     speeds: Speeds
+    upgrades: NodeUpgrades
 
     async def GetSystemStatus(self, _request: pb.SystemStatusRequest, _operator: Operator) -> pb.SystemStatusResponse:
         return views.status(await self.overviews.status(), self.speeds, self.overviews.started_at)
 
     async def ListAllNodes(self, _request: pb.ListNodesRequest, _operator: Operator) -> pb.ListNodesResponse:
-        return pb.ListNodesResponse(success=True, nodes=map(views.node_info, await self.overviews.nodes()))
+        nodes, offer = map(views.node_info, await self.overviews.nodes()), await self.upgrades.offer()
+        return pb.ListNodesResponse(success=True, nodes=nodes, offered_version=offer.version, upgrade_line=offer.line())

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import asdict
 from typing import TYPE_CHECKING, Any
 from urllib.parse import unquote
 
@@ -10,6 +11,7 @@ from cloudgrpc.api.grpc.identities import CALLER, node_named
 from cloudgrpc.core.nodes import problems
 from cloudgrpc.core.nodes.node_registration import MAX_BYTES, check_introduction, could_be_a_node, reason_line
 from cloudgrpc.core.nodes.peers import VISITOR
+from cloudgrpc.core.nodes.upgrades import Report
 from cloudgrpc.errors import IdentityWrong, NodeUnknown
 from cloudgrpc.network.tunnels import Origin
 from cloudgrpc.pb import cloud_storage_pb2 as pb
@@ -27,6 +29,7 @@ if TYPE_CHECKING:
     from cloudgrpc.actions.nodes.gateway_list import GatewayList
     from cloudgrpc.actions.nodes.joining import Joining
     from cloudgrpc.actions.nodes.nodes import Nodes
+    from cloudgrpc.actions.nodes.upgrades import NodeUpgrades
     from cloudgrpc.network.tunnels import Tunnels
 
     Context = grpc.aio.ServicerContext[Any, Any]
@@ -44,11 +47,13 @@ class NodeService(NodeServiceServicer):
         gateways: GatewayList,
         names: FormerNames,
         restore_mode: RestoreMode,
+        upgrades: NodeUpgrades,
     ) -> None:
         self._names = names
         self._restore_mode = restore_mode
         self._tunnels = tunnels
         self._gateways = gateways
+        self._upgrades = upgrades
         self._clock = clock
         self._nodes = nodes
         self._audit = audit
@@ -74,6 +79,7 @@ class NodeService(NodeServiceServicer):
             request.cluster_id,
             opens_tunnels=request.opens_tunnels,
         )
+        await self._upgrades.hear(request.node_id, _report(request.program))
         return pb.RegisterNodeResponse(
             success=True,
             message=f"{request.node_id} is registered.",
@@ -102,12 +108,14 @@ class NodeService(NodeServiceServicer):
             request.node_id,
             [Refused(one.error_code, one.message, one.method, one.peer) for one in request.refused],
         )
+        order = await self._upgrades.hear(request.node_id, _report(request.program))
         node = (await self._nodes.view()).get(request.node_id)
         return pb.HeartbeatResponse(
             success=True,
             message="The heartbeat was recorded.",
             new_host=self._names.new_host(request.node_id, request.gateway_host),
             is_stopped=await self._restore_mode.is_stopped(),
+            upgrade=pb.UpgradeOrder(**asdict(order)) if order else None,
             authorities=self._joining.news(request.node_id, request.authorities_digest),
             revoked_serials=await self._joining.revoked(),
             way=self._nodes.way(node) if node else "",
@@ -141,6 +149,10 @@ class NodeService(NodeServiceServicer):
             certificate=issued.certificate,
             authorities=issued.authorities,
         )
+
+
+def _report(program: pb.NodeProgram) -> Report:
+    return Report(reason_line(program.version[:40]), program.stage, reason_line(program.reason))
 
 
 def _problem(request: pb.RegisterNodeRequest | pb.HeartbeatRequest) -> str:

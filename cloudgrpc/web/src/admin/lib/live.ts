@@ -2,7 +2,7 @@
 import { batch, signal } from "@preact/signals";
 import { useEffect } from "preact/hooks";
 import { type Loaded, useLoaded } from "../../lib/loading.ts";
-import type { NodeInfo, SystemStatusResponse } from "../../lib/rpc_types.ts";
+import type { ListNodesResponse, NodeInfo, SystemStatusResponse } from "../../lib/rpc_types.ts";
 import { call } from "./api.ts";
 
 const CLUSTER_MS = 2000;
@@ -11,7 +11,8 @@ const PATIENCE_MS = 20_000;
 
 export const cluster = signal<SystemStatusResponse>({});
 export const nodes = signal<NodeInfo[]>([]);
-/** Why the two above are out of date. */
+export const offer = signal<ListNodesResponse>({});
+/** Why those above are out of date. */
 export const fault = signal<unknown>(undefined);
 const changes = signal(0);
 let looks = 0;
@@ -25,6 +26,7 @@ async function look(): Promise<void> {
     batch(() => {
       cluster.value = status;
       nodes.value = list.nodes ?? [];
+      offer.value = list;
       fault.value = undefined;
     });
   } catch (error) {

@@ -64,6 +64,8 @@ export const frenchEvents: Words<Events> = {
   "node.returned/reachable": "{node_id} est de nouveau joignable",
   "node.distrusted": "{node_id} n’a pas pu rendre des blocs : ses copies sont refaites ailleurs",
   "node.trusted": "{node_id} est de nouveau jugé fiable",
+  "node.upgrade_asked": "Mise à jour de {node_id} [{is_cancelled:if}annulée][{is_cancelled:unless}lancée]",
+  "node.upgrade_failed": "La mise à jour de {node_id} a échoué : {reason}",
   "node.limited": "Capacité de {node_id} : [au plus {limit_bytes:size}][{limit_bytes:unless}celle qu’il propose]",
   "node.undrained": "Vidage de {node_id} annulé",
   "node.unreachable": "{node_id} donne signe de vie, mais aucune passerelle ne peut le lire",

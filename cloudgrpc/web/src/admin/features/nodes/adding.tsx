@@ -76,7 +76,7 @@ export async function addNode(): Promise<unknown> {
       const command = `cloudgrpc node ${node} ${+port} ${+capacity} --host ${host} ${
         invite ? "--join -" : operator.value?.nodeOptions
       }`;
-      const setup = invite && !LOOPBACK.test(host) ? `sudo cloudgrpc setup node --capacity ${+capacity} --join -` : "";
+      const setup = invite && !LOOPBACK.test(host) ? `${invite.line} --capacity ${+capacity}` : "";
       return () => tell(t("Add a node"), <Arrival node={node} setup={setup} command={command} invite={invite} />);
     },
   });
@@ -108,7 +108,7 @@ function Arrival(
   return (
     <>
       <p>{t(invite ? "Paste this line on the new machine." : "Paste this line on the gateway’s machine.")}</p>
-      <Copyable text={setup || command} button={t("Copy")} />
+      <Copyable isSecret={!!setup} text={setup || command} button={t("Copy")} />
       {setup && (
         <>
           <p>{t("That installs a service on Debian or Ubuntu. On other systems, use this line.")}</p>

@@ -14,6 +14,7 @@ import { ActionButton } from "../../ui/questions.tsx";
 import { drain, limit, removeNode, revokeNode, scrub, trustAgain, undrain } from "./actions.tsx";
 import { addNode } from "./adding.tsx";
 import { frenchProblems } from "./problem_words.ts";
+import { Upgrades, versionOf } from "./upgrades.tsx";
 import { type Sentence, t } from "./words.ts";
 
 const STATES: Record<string, [Sentence, string]> = {
@@ -75,6 +76,7 @@ export function NodeTable({ hasActions }: { hasActions?: boolean }): JSX.Element
         [t("Full"), (node) => <Bar name={node.nodeId} part={node.storageUsed} all={node.storageCapacity} />, "fill"],
         [t("Used"), (node) => sizeOf(node.storageUsed, node.storageCapacity), "num"],
         [t("Way"), (node) => t(node.way === "tunnel" ? "tunnel" : "inbound")],
+        [t("Version"), versionOf, "titled"],
         [t("Round trip"), latency, "num titled"],
         [t("Reading"), (node) => speed(node.readBytesS), "num titled"],
         [t("Why"), (node) => why(node) || null, "quiet full"],
@@ -89,6 +91,7 @@ export function NodesPage(): JSX.Element {
   return (
     <Titled title={t("Nodes")} actions={<ActionButton class="main" name={t("Add a node")} run={addNode} />}>
       <NodeTable hasActions />
+      <Upgrades />
       <ul class="items">
         {trust.data?.invites?.map(({ nodeId: node, createdAt, expiresAt }) => (
           <Item
@@ -145,6 +148,7 @@ export function NodePage({ id }: { id: string }): JSX.Element {
                 : "Inbound: the gateway calls its address",
             ),
           ],
+          [t("Version"), versionOf(node)],
           [t("Zone"), node.zone],
           [t("Can fail together with"), mates.map((each) => each.nodeId).join(", ")],
           [t("Share earned by proofs"), percent(node.earned)],

@@ -87,6 +87,23 @@ export const t = translator(outer, {
   "Trust {node} again?": "Refaire confiance à {node} ?",
   "Its copies count again, and it earns its share like a new node.":
     "Ses copies comptent à nouveau, et il gagne sa part comme un nouveau nœud.",
+  "Version": "Version",
+  "old": "ancienne",
+  "Not yet on {version}": "Pas encore en {version}",
+  "Upgrade": "Mettre à jour",
+  "Upgrade these nodes to {version}?": "Mettre ces nœuds à jour vers {version} ?",
+  "One at a time, while all files stay readable. A node that fails goes back.":
+    "Un à la fois, tant que tous les fichiers restent lisibles. Un nœud qui échoue revient à sa version.",
+  "To upgrade a machine by hand, paste this line there.":
+    "Pour mettre une machine à jour à la main, collez-y cette ligne.",
+  "It cannot be upgraded from the server.": "Il ne peut pas être mis à jour depuis le serveur.",
+  "Its holder refuses upgrades from the server.": "Son détenteur refuse les mises à jour depuis le serveur.",
+  "It can be upgraded.": "Il peut être mis à jour.",
+  "It is fetching the upgrade.": "Il télécharge la mise à jour.",
+  "It waits for its turn, and until all its files can be read from other nodes.":
+    "Il attend son tour, et que tous ses fichiers soient lisibles sur d’autres nœuds.",
+  "It is trying the upgrade.": "Il essaie la mise à jour.",
+  "The upgrade failed: {reason}": "La mise à jour a échoué : {reason}",
   "Health": "Santé",
   "Failed calls": "Appels en échec",
   "Last scrub": "Dernière relecture",

@@ -1,0 +1,43 @@
+# Fetch CloudGrpc from its drive, and run `cloudgrpc setup node` with these arguments. The gateway adds the lines above.
+# With --fetch, only leave a link `release` to what suits this machine, in the current folder.
+set -eu
+fail() { echo "error: $1" >&2; exit 1; }
+is_whole() { echo "$sum" | sha256sum -c --status 2>/dev/null; }
+fetch() {
+    sum=$(echo "$SUMS" | grep -m 1 -e "$1") || return 1
+    file=${sum#* }
+    for _ in resumed afresh; do
+        is_whole || $WGET --continue --tries=100 --timeout=60 --retry-connrefused --retry-on-http-error=502,503 \
+            "$URL$file" || fail "$file could not be fetched"
+        is_whole && return
+        rm "$file"
+    done
+    fail "$file arrived damaged"
+}
+
+if [ "${1-}" != --fetch ]; then
+    umask 022; mkdir -p /var/lib/cloudgrpc-download; cd /var/lib/cloudgrpc-download
+fi
+rm -rf release unpacked; mkdir unpacked
+# The executable needs the same kind of processor, and a C library that is not older.
+if fetch "-linux-$(uname -m).tar.gz" && tar -xzf "$file" -C unpacked --strip-components=1 --no-same-owner &&
+    unpacked/cloudgrpc --version </dev/null >&2; then
+    file=unpacked
+else
+    fetch .whl || fail "the drive has no release that runs on this machine, $(uname -m)"
+fi
+ln -s "$file" release
+[ "${1-}" != --fetch ] || exit 0
+
+folder=$PWD/unpacked
+if [ "$file" != unpacked ]; then
+    python3 -Ic "import ensurepip" 2>/dev/null || { apt-get update && apt-get install --yes python3-venv; } </dev/null
+    python3 -Ic "import tomllib" 2>/dev/null || fail "this machine needs Python 3.11 or newer"
+    echo "Installing the Python packages. A Raspberry Pi takes some minutes."
+    folder=$(python3 -Ic "import pathlib, sys; sys.path.insert(0, sys.argv[1])
+from cloudgrpc.setup.releases import Releases
+print(Releases(pathlib.Path('/opt/cloudgrpc')).add(pathlib.Path(sys.argv[1])))" "$PWD/$file")
+fi
+cd - >/dev/null
+"$folder/cloudgrpc" setup node "$@"
+rm -r /var/lib/cloudgrpc-download
