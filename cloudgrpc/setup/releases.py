@@ -57,7 +57,7 @@ class Releases:
         aside.mkdir(parents=True)
         try:
             if source.suffix == ".whl":  # a venv cannot be moved
-                _run("python3", "-m", "venv", folder / "venv")
+                _run("python3", "-I", "-m", "venv", folder / "venv")  # or root would import from the current folder
                 _run(folder / "venv/bin/python", "-I", "-m", "pip", "install", "--quiet", source)
                 os.sync()
                 _link(folder / NAME, folder / "venv/bin" / NAME)
