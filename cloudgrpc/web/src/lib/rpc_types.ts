@@ -3219,6 +3219,8 @@ export interface Events {
   "node.distrusted": { node_id: string };
   "node.trusted": { node_id: string };
   "node.limited": { node_id: string; limit_bytes: number };
+  "node.upgrade_asked": { node_id: string; is_cancelled: boolean };
+  "node.upgrade_failed": { node_id: string; reason: string };
   "node.draining": { node_id: string; copies_wanted: number };
   "node.undrained": { node_id: string };
   "node.drained": { node_id: string };
