@@ -71,7 +71,9 @@ def set_up(args: argparse.Namespace) -> None:
     plan.apply()
     if code:
         _join(node_id, known[node_id], code)
-    faults = {name: fault for name, values in known.items() if (fault := _start(name, int(values["PORT"])))}
+    # A node that its holder has disabled stays so, unless all are.
+    names = [name for name in known if machine.is_enabled(_service(name)) or (code and name == node_id)] or known
+    faults = {name: fault for name in names if (fault := _start(name, int(known[name]["PORT"])))}
     if upgrades == "yes":
         print("The drive's server may upgrade it, never as root. To refuse:  sudo cloudgrpc setup node --upgrades no")
     if faults and (not code or node_id in faults):
