@@ -432,7 +432,8 @@ def test_nobody_learns_whether_an_address_is_enrolled(cluster: Cluster, stranger
         "AuthService/Enroll": lambda email: pb.EnrollRequest(email=email, full_name="X"),
         "AuthService/Login": lambda email: pb.LoginRequest(email=email),
     }
-    assert set(requests) == {*names(Needs.NOTHING, Needs.PROOF)} - {TIERS, "AuthService/BeginPasskey"}  # no address
+    without_address = {TIERS, "AuthService/BeginPasskey", "AuthService/GetTerms"}
+    assert set(requests) == {*names(Needs.NOTHING, Needs.PROOF)} - without_address
     for name, make in requests.items():
         known, unknown = (call(stranger, name, [make(email)]) for email in (alice.email, NOBODY))
         assert (known.status, known.code) == (unknown.status, unknown.code), name

@@ -64,9 +64,9 @@ def told(owner):
     return str(owner.cluster.history.ListNotices(pb.ListNoticesRequest(session_token=owner.token)))
 
 
-def counted(owner, at_least):
+def counted(owner, min_bytes):
     """Wait until the account's links have sent this much, and return its figures."""
-    owner.cluster.wait(lambda: int(queue(owner)["busiest"][0]["sent_bytes"]) >= at_least, what="the count")
+    owner.cluster.wait(lambda: int(queue(owner)["busiest"][0]["sent_bytes"]) >= min_bytes, what="the count")
     (figures,) = queue(owner)["busiest"]
     return int(figures["today_bytes"]), int(figures["sent_bytes"])
 

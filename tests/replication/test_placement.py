@@ -205,6 +205,7 @@ def test_with_too_few_nodes_nothing_is_kept_and_it_is_not_told_as_a_lack_of_spac
             for node_id in ("node1", "node2"):
                 await here.add(node_id)
             meta.sql("UPDATE node SET is_online = FALSE WHERE node_id = 'node1'")
+            here.components.cluster.nodes.forget_view()
             with pytest.raises(NodesTooFew, match="Only 1 of the 2 required storage nodes are online"):
                 await here.upload()
 
