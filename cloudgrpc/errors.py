@@ -724,7 +724,8 @@ class JoiningClosed(NotNow):
 
 
 class TermsChanged(NotNow):
-    code, words, hint = "terms_changed", "The terms have changed meanwhile.", "Read them again."
+    code, words = "terms_changed", "The terms have changed meanwhile."
+    hint = "Read them again."
 
 
 class TermsDeclined(NotNow):

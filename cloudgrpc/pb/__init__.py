@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: f56509f2afc6d9973e9f9f72928428f0528031bbb22321195f44a94dad99fc65
+# sha256 of the proto: bd97dedc19af8d8b31ef24e38474514a267ab10ac61b387c20f480be94c4617a

@@ -9874,6 +9874,8 @@ Global___EndLinksResponse: _TypeAlias = EndLinksResponse  # noqa: Y015
 
 @_typing.final
 class ListReportsRequest(_message.Message):
+    """`user`, an ID or an e-mail address, selects one account."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     ADMIN_KEY_FIELD_NUMBER: _builtins.int
@@ -9896,6 +9898,8 @@ Global___ListReportsRequest: _TypeAlias = ListReportsRequest  # noqa: Y015
 
 @_typing.final
 class ListReportsResponse(_message.Message):
+    """`busiest`: the accounts whose links have sent the most."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -9970,6 +9974,8 @@ Global___LinkReport: _TypeAlias = LinkReport  # noqa: Y015
 
 @_typing.final
 class LinkTraffic(_message.Message):
+    """What the links of one account have sent: since midnight UTC, and in all."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     EMAIL_FIELD_NUMBER: _builtins.int

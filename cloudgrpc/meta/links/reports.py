@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
+from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.accounts import notices as words
 from cloudgrpc.core.accounts.rate_limit import RateLimit, in_seconds, per_day
-from cloudgrpc.core.event_kinds import LinkHandled
 from cloudgrpc.errors import InvalidField, LinkEnded, LinkUnknown, TooManyCalls
 from cloudgrpc.meta.accounts import notices, rate_limits, users
 from cloudgrpc.meta.accounts.models import Account
@@ -62,7 +62,8 @@ def handle(selected: links.LinkFilter, action: str, reason: str, operator: str) 
         raise InvalidField(field="action", reason="must be review, dismiss, take_down, restore, suspend or resume")
     report.is_open = report.is_open and action in {"review", "restore", "resume"}
     report.save()
-    events.record(LinkHandled(link_id=link_id, email=owner.email, action=action, reason=reason), operator=operator)
+    handled = kinds.LinkHandled(link_id=link_id, email=owner.email, action=action, reason=reason)
+    events.record(handled, operator=operator)
     return str(link_id)
 
 
