@@ -50,8 +50,8 @@ SETTINGS = {
 }
 
 
-def started(folder: Path, nodes: int, capacity_mb: int) -> Iterator[Cluster]:
-    cluster = Cluster(folder, nodes=nodes, capacity_gb=capacity_mb / 1024, web_port=free_port(), **SETTINGS)
+def started(folder: Path, nodes: int, capacity_mb: int, **changed: float) -> Iterator[Cluster]:
+    cluster = Cluster(folder, nodes=nodes, capacity_gb=capacity_mb / 1024, web_port=free_port(), **SETTINGS | changed)
     try:
         yield cluster.start()
     finally:
@@ -66,8 +66,8 @@ def large(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
 
 @pytest.fixture
 def small(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
-    """Start two nodes that FILM nearly fills."""
-    yield from started(tmp_path_factory.mktemp("small"), 2, 14)
+    """Start two nodes that FILM nearly fills. Uploads wait only two heartbeats for freed space, so these are long."""
+    yield from started(tmp_path_factory.mktemp("small"), 2, 14, cluster_heartbeat_s=4, drive_silence_s=5)
 
 
 def someone(cluster: Cluster) -> User:
