@@ -31,7 +31,7 @@ def install(words: list[str]) -> None:
 def main(words: list[str]) -> None:
     try:
         is_installing = words[:1] in (["setup"], ["upgrade"]) and not {"-h", "--help"} & set(words)
-        if is_installing and shutil.which("apt-get") and not os.geteuid():
+        if sys.platform == "linux" and is_installing and shutil.which("apt-get") and not os.geteuid():
             install(words)
         environment.ensure("run")
     except KeyboardInterrupt:

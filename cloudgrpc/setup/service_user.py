@@ -29,6 +29,8 @@ def process_options() -> dict[str, Any]:
 @contextmanager
 def as_user() -> Iterator[None]:
     """Let root open files and PostgreSQL as that user."""
+    if sys.platform == "win32":
+        raise NotImplementedError
     import pwd
 
     account = pwd.getpwnam(USER)
