@@ -25,6 +25,7 @@ if TYPE_CHECKING:
     from cloudgrpc.config import Config
 
 CADDYFILE, SITE = Path("/etc/caddy/Caddyfile"), Path("/etc/caddy/cloudgrpc.caddy")
+REMOVED_SITE = RECORDS / SITE.name  # `uninstall` keeps it, because only it names the certificate authority
 DOTENV, KIT = HOME / ".env", HOME / secrets_backup.KIT
 LETS_ENCRYPT = "https://acme-v02.api.letsencrypt.org/directory"
 PACKAGES = {"caddy": "caddy", "ffmpeg": "ffmpeg"}  # the last for previews
@@ -111,7 +112,7 @@ def _domain(config: Config) -> str:
 
 
 def _site(config: Config, acme_url: str | None) -> str:
-    earlier = re.search(r"(?m)^\s*ca (\S+)$", machine.read(SITE))
+    earlier = re.search(r"(?m)^\s*ca (\S+)$", machine.read(SITE) or machine.read(REMOVED_SITE))
     acme_url = acme_url or (earlier[1] if earlier else LETS_ENCRYPT)
     if not re.fullmatch(r"(?a)https://[\w.:/-]+", acme_url):
         raise SetupFailed(reason="--acme-url must be an address that begins with https://")

@@ -43,7 +43,7 @@ def _remove_site() -> None:
     RESTART_FILE.unlink(missing_ok=True)
     machine.attempt("systemctl", "reload-or-restart", "caddy.service")
     (RECORDS / "caddy.service").unlink(missing_ok=True)
-    drive.SITE.unlink()
+    drive.SITE.replace(drive.REMOVED_SITE)
 
 
 def _delete(path: Path) -> None:
