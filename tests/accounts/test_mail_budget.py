@@ -11,7 +11,7 @@ from cloudgrpc.core.accounts import notices as kinds
 from cloudgrpc.core.accounts.mail_order import MailBudget, Rank
 from cloudgrpc.core.nodes.peers import Visitor, email_mark
 from cloudgrpc.errors import MailBudgetSpent
-from cloudgrpc.meta.accounts import mail_budget, notices
+from cloudgrpc.meta.accounts import mail_budget, notice_lists, notices
 from cloudgrpc.meta.accounts.mail_budget import Grant
 from cloudgrpc.meta.accounts.models import Account, MailedCode
 from cloudgrpc.meta.files import sharing
@@ -106,7 +106,7 @@ def test_each_network_gets_two_codes_for_newcomers_after_an_abuser_has_taken_the
 
 
 def test_an_announcement_reaches_every_account_over_days_and_lets_receipts_pass(database: Meta) -> None:
-    budget, emails = MailBudget(per_day=12, reserve_percent=50), [database.enroll().email for _ in range(14)]
+    budget, emails = MailBudget(per_day=16, reserve_percent=50), [database.enroll().email for _ in range(14)]
     assert database.run(notices.announce, "A breach", "Une fuite", "operator") == 14
     days = []
     for day in range(5):
@@ -119,6 +119,28 @@ def test_an_announcement_reaches_every_account_over_days_and_lets_receipts_pass(
     announced = [[one.email for one in day if one.kind == "announced"] for day in days]
     assert [len(day) for day in announced] == [3, 3, 3, 3, 2]
     assert sorted(email for day in announced for email in day) == sorted(emails)
+
+
+def test_a_share_is_mailed_at_once_while_an_announcement_waits_for_the_budget(database: Meta) -> None:
+    budget, emails = MailBudget(per_day=16, reserve_percent=50), [database.enroll().email for _ in range(6)]
+    database.run(notices.announce, "A breach", "", "operator")
+    assert {one.kind for one in mailed(database, budget)} == {"announced"}
+    database.run(notices.add, emails[0], kinds.Shared(owner="a@example.org", name="a"))
+    assert [one.kind for one in mailed(database, budget)] == ["shared"]
+    database.run(notices.add, emails[1], kinds.Shared(owner="a@example.org", name="a"))
+    for table, column in (("mailed_code", "sent_at"), ("notice", "due_at")):
+        database.age(table, column, 25 * HOUR)
+    assert [one.kind for one in mailed(database, budget)] == ["shared", "announced", "announced"]
+
+
+def test_each_account_keeps_the_ten_latest_announcements(database: Meta) -> None:
+    people = [database.enroll() for _ in range(2)]
+    for number in range(12):
+        database.run(notices.announce, f"{number}", "", "operator")
+        database.age("listed_notice", "created_at", HOUR)
+    for person in people:
+        listed = [kinds.stored(one.kind, one.facts) for one in database.read(notice_lists.of, person.account_id)]
+        assert [str(one) for one in listed] == [f"{number}" for number in range(11, 1, -1)]
 
 
 def test_money_leaves_before_older_shares_and_the_rest_is_counted_as_waiting(database: Meta) -> None:

@@ -50,7 +50,7 @@ def add(email: str, notice: notices.Notice) -> int:
     prepared.insert_row(
         ListedNotice,
         account=account.account_id,
-        number=1 + secrets.randbelow((1 << 31) - 1),
+        number=_new_number(),
         kind=notice.code,
         facts=notice.coded()["facts"],
         created_at=now(),
@@ -60,6 +60,16 @@ def add(email: str, notice: notices.Notice) -> int:
     for number, _ in found[KEPT_OF_KIND:]:
         ListedNotice.delete().where(_is(account.account_id, [number])).execute()
     return sum(created_at > now() - DAY_US for _, created_at in found)
+
+
+def add_for_all(accounts: Any, notice: notices.Notice) -> None:
+    """List a notice for a query's accounts. Its kind always goes to all, so their lists have the same times."""
+    row = {"account": Account.account_id, "number": _new_number(), "created_at": now(), "is_read": False}
+    row |= {"kind": notice.code, "facts": notice.coded()["facts"]}
+    ListedNotice.insert_from(accounts.select(*row.values()), list(row)).execute()
+    is_of_kind, at = ListedNotice.kind == notice.code, ListedNotice.created_at
+    kept = ListedNotice.select(at).where(is_of_kind).distinct().order_by(at.desc()).limit(KEPT_OF_KIND)
+    ListedNotice.delete().where(is_of_kind, at.not_in(kept)).execute()
 
 
 @prepared.rows(ListedNotice)
@@ -121,6 +131,10 @@ def sms_wait_us() -> int:
     """Return the age of the oldest SMS that has not left."""
     oldest_at = ListedNotice.select(fn.MIN(ListedNotice.created_at)).where(ListedNotice.sms_due_at > 0).scalar()
     return now() - oldest_at if oldest_at else 0
+
+
+def _new_number() -> int:
+    return 1 + secrets.randbelow((1 << 31) - 1)
 
 
 def _is(account_id: str, numbers: Sequence[int]) -> Any:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any
 
 from peewee import SQL, fn
@@ -17,7 +17,7 @@ from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts import locales, mail_budget, notice_lists, rate_limits
 from cloudgrpc.meta.accounts.models import Account, MutedMailbox, Notice
 from cloudgrpc.meta.clock.confirmed import confirmed_now
-from cloudgrpc.meta.db import now, rows
+from cloudgrpc.meta.db import now
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.models import new_id
 from cloudgrpc.meta.payments.models import Countdown
@@ -53,17 +53,24 @@ def add(email: str, notice: notices.Notice, rank: Rank | None = None) -> None:
     rank = rank or notice.rank or (earned.notices if earned else Rank.NEWS)
     if earned and notice_lists.add(email, notice) > USUAL_PER_DAY:
         rank = max(rank, Rank.NEWS)
-    content = {"kind": notice.code, "line": str(notice), "facts": notice.coded()["facts"], "rank": int(rank)}
-    prepared.insert_row(Notice, notice_id=new_id(), email=email, created_at=now(), due_at=now(), **content)
+    prepared.insert_row(Notice, notice_id=new_id(), email=email, **_content(notice, rank))
 
 
 def announce(english: str, french: str, operator: str) -> int:
-    """Tell all accounts, also closed and disabled ones, and return their number."""
-    emails = rows(Account.select(Account.email).where(Account.root_id != ""))
-    for (email,) in emails:
-        add(email, notices.Announced(text_en=english, text_fr=french))
-    events.record(event_kinds.Announced(count=len(emails), text=english or french), operator=operator)
-    return len(emails)
+    """Tell all accounts, also closed and disabled ones, and return their number. Other writes wait meanwhile."""
+    notice = notices.Announced(text_en=english, text_fr=french)
+    everybody = Account.select().where(Account.root_id != "", ~Account.email.endswith(".invalid"))
+    notice_lists.add_for_all(everybody, notice)
+    row = {"notice_id": Account.account_id.concat(new_id()), "email": Account.email, "has_failed": False}
+    row |= _content(notice, Rank.NEWS)
+    Notice.insert_from(everybody.select(*row.values()), list(row)).execute()
+    events.record(event_kinds.Announced(count=(count := everybody.count()), text=english or french), operator=operator)
+    return int(count)
+
+
+def _content(notice: notices.Notice, rank: Rank) -> dict[str, Any]:
+    content = {"kind": notice.code, "line": str(notice), "facts": notice.coded()["facts"], "rank": int(rank)}
+    return content | {"created_at": now(), "due_at": now()}
 
 
 def is_any_due() -> bool:
@@ -90,6 +97,8 @@ def take(every_us: int, budget: MailBudget | None, default_zone: tzinfo) -> Dige
     if wait_us := rate_limits.wait(pace):
         _postpone(email, kind, now() + min(wait_us, DAY_US))
         return None
+    if budget and kind == notices.Announced.code:  # it may take weeks, and leaves a quarter to the others of its rank
+        budget = replace(budget, per_day=budget.per_day - budget.per_day // 4)
     if budget and (wait_us := mail_budget.take_for_notice(budget, mail_id, Rank(rank))):
         _hold(rank, now(), now() + wait_us)
         return None
@@ -140,7 +149,7 @@ def _is_due(moment: int) -> Any:
 @prepared.row(tuple[str, str, int])
 def _first(moment: int) -> Any:
     query = Notice.select(Notice.email, Notice.kind, Notice.rank).where(Notice.due_at <= moment)
-    return query.order_by(Notice.rank, Notice.created_at).limit(1)
+    return query.order_by(Notice.rank, Notice.kind == notices.Announced.code, Notice.created_at).limit(1)
 
 
 @prepared.rows(tuple[str, str, str, int])
