@@ -48,6 +48,7 @@ class Restored:
         alice.change_link(self.links["narrowed"].link_id, password="a later password")
         alice.share(self.folders["narrowed"], BOB, "read")
         admin(cluster, "user", "disable", MALLORY, "--reason", "fraud", "--yes")
+        admin(cluster, "reports", "suspend", self.links["kept"].link_id, "--reason", "phishing")
         admin(cluster, "backup", self.later)
         lose_the_gateway(cluster, database)
         self.told = admin(cluster, "restore", self.earlier, "--yes")
@@ -115,11 +116,13 @@ def test_what_has_ended_in_a_later_backup_stays_ended(drive: Restored) -> None:
     assert "not later" in admin(cluster, "restored-access", "--later", drive.earlier, "--yes", exit_code=Exit.NOT_NOW)
     ended = admin_json(cluster, "restored-access", "--later", drive.later, "--yes")
     assert ended == {"accounts": 1, "links": 1, "shares": 1}
-    assert (drive.shared(), drive.open_links()) == ({"kept": "write", "narrowed": "read"}, {"kept"})
+    assert (drive.shared(), drive.open_links()) == ({"kept": "write", "narrowed": "read"}, set())
     with refused("PERMISSION_DENIED", "account_disabled") as errors:
         cluster.login(MALLORY)
     assert "fraud" in str(errors[0])
     admin(cluster, "reconcile", "--open", "--force", "--yes")
+    admin(cluster, "reports", "resume", drive.links["kept"].link_id)
+    assert drive.open_links() == {"kept"}
     drive.alice.share(drive.alice.mkdir("new"), BOB)
     admin(cluster, "restored-access", "--later", drive.later, "--yes", exit_code=Exit.NOT_NOW)
     assert "new" in drive.shared()

@@ -41,7 +41,7 @@ TERMS = {
         *("downloads", "uploads", "uploaded_bytes", "hide_position", "is_taken_down"),
     ),
     "album_member": ("member_id",),
-    "account": ("account_id", "email", "closes_at", "disabled_at", "disabled_reason"),
+    "account": ("account_id", "email", "closes_at", "disabled_at", "disabled_reason", "are_links_suspended"),
 }
 
 
@@ -162,6 +162,8 @@ def apply_later(later: Later, operator: str) -> Counts:
     except (*restoring.UNFIT, KeyError) as error:
         raise BackupUnreadable(reason="its rows are inconsistent") from error
     _remove_members(later)
+    for batch in tree.batches([key for key, row in later.rows["account"].items() if row.get("are_links_suspended")]):
+        Account.update(are_links_suspended=True).where(Account.account_id.in_(batch)).execute()
     events.record(kinds.AccessCorrected(backup_made_at=later.header.made_at, **vars(ended)), operator=operator)
     return ended
 
