@@ -127,6 +127,29 @@ def test_beyond_the_allowance_visitors_wait_for_more_storage_or_the_next_day(dri
     assert fetch(link.url).ok
 
 
+def test_a_stranger_who_uses_up_the_allowance_pauses_the_links_for_nobody_else(owner):
+    def status(address):
+        return fetch(url, **{"X-Forwarded-For": address}).status_code
+
+    url = owner.link(owner.upload("film", content(21 * MB)).file_id).url
+    assert [status("198.51.100.1") for _ in range(2)] == [200, 200]
+    counted(owner, 42 * MB)
+    assert [status("198.51.100.1"), status("198.51.100.2")] == [429, 200]
+    counted(owner, 63 * MB)
+    assert status("198.51.100.2") == 429
+    with suppress(requests.RequestException):  # its last megabytes may be cut
+        status("198.51.100.3")
+    counted(owner, 82 * MB)
+    assert status("198.51.100.4") == 429  # twice the allowance
+
+
+def test_many_small_visitors_who_use_up_the_allowance_pause_the_links_for_all(owner):
+    url = owner.link(owner.upload("photo", content(3 * MB)).file_id).url
+    assert all(fetch(url, **{"X-Forwarded-For": f"198.51.100.{number}"}) for number in range(14))
+    counted(owner, 42 * MB)
+    assert fetch(url, **{"X-Forwarded-For": "198.51.100.99"}).status_code == 429
+
+
 def test_downloads_that_began_together_are_cut_at_twice_the_allowance(drive, owner):
     url = owner.link(owner.upload("film", content(39 * MB)).file_id).url
     with begun(url) as first, begun(url) as second:
@@ -171,7 +194,7 @@ def test_every_page_offers_a_report_which_reaches_the_queue_until_it_is_dismisse
     assert not requests.get(others[1].url).ok
 
 
-def test_floods_of_reports_are_limited_by_sender_and_by_account(owner):
+def test_floods_of_reports_are_limited_by_sender_and_keep_the_first_notes(owner):
     file_id = owner.upload("a", BAD).file_id
     url, address = owner.link(file_id).url, next(ADDRESSES)
     assert [report(url, f"n{n}", address).status_code for n in range(7)] == [200] * 5 + [429] * 2
@@ -179,8 +202,17 @@ def test_floods_of_reports_are_limited_by_sender_and_by_account(owner):
     assert all(report(url, f"{n}" * 2000) for n in range(8))
     (found,) = queue(owner)["reports"]
     assert (found["count"], len(found["notes"]), found["notes"][0]) == (13, 10, "7" * 800)
-    assert [report(owner.link(file_id).url).ok for _ in range(21)] == [True] * 19 + [False] * 2
-    assert len(queue(owner)["reports"]) == 20
+    assert found["notes"][-2:] == ["n1", "n0"]
+
+
+def test_an_owner_who_reports_their_own_links_neither_blocks_nor_buries_a_report(drive, owner):
+    other, file_id = someone(drive), owner.upload("a", BAD).file_id
+    older, links = other.link(other.upload("a", BAD).file_id), [owner.link(file_id) for _ in range(22)]
+    assert all(report(link.url) for link in (older, *links))
+    place = [one["link_id"] for one in admin_json(drive, "reports")["reports"]].index
+    assert place(older.link_id) < place(links[-2].link_id)
+    decide(owner, "suspend", links[0])
+    assert [one["is_open"] for one in queue(owner)["reports"] + queue(other)["reports"]] == [False] * 22 + [True]
 
 
 def test_an_operator_opens_only_a_reported_link_for_an_hour_and_uses_nothing_up(drive, owner):
@@ -199,6 +231,20 @@ def test_an_operator_opens_only_a_reported_link_for_an_hour_and_uses_nothing_up(
     assert not fetch(url).ok
     decide(owner, "restore", link)
     admin(drive, "reports", "review", link.link_id, exit_code=Exit.BAD_INPUT)
+
+
+def test_a_review_shows_nothing_in_a_drop_box_in_the_trash_or_beside_the_link(owner):
+    folder = owner.mkdir("in")
+    owner.upload("private", BAD)
+    owner.upload("inside", BAD, folder=folder)
+    drop, link = owner.link(folder, access="drop"), owner.link(folder)
+    assert all([report(drop.url), report(link.url)])
+    of_drop, of_link = decide(owner, "review", drop), decide(owner, "review", link)
+    assert "inside" not in requests.get(of_drop).text
+    assert not any(map(fetch, (of_drop, f"{of_drop}/inside", f"{of_link}/..%2Fprivate")))
+    assert fetch(f"{of_link}/inside").content == BAD
+    owner.delete(folder)
+    assert not any(map(fetch, (of_link, f"{of_link}/inside")))
 
 
 @pytest.mark.parametrize("bad", [BAD, LARGE], ids=["small", "large"])

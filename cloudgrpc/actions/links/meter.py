@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.config import MIB
 from cloudgrpc.core.accounts.rate_limit import in_seconds
 from cloudgrpc.core.clock import DAY_US
+from cloudgrpc.core.nodes.peers import VISITOR
 from cloudgrpc.errors import CloudError, LinkPaused
 from cloudgrpc.meta.links import traffic
 
@@ -19,6 +20,7 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.links.visits import OpenLink
 
 STORE_S = 1.0  # a gallery's pictures then cost one transaction, and a crash forgets no more
+HEAVY_PART, HOSTS_KEPT = 10, 100  # an address is heavy once it has taken a tenth of an allowance
 
 
 class Meter:
@@ -26,11 +28,21 @@ class Meter:
         self._db, self._settings = database, settings
         self._unstored: defaultdict[str, Counter[str]] = defaultdict(Counter)  # by account and link
         self._overrun: set[str] = set()
+        self._day, self._taken = 0, defaultdict[str, Counter[str]](Counter)  # by account and address
 
     def check(self, link: OpenLink) -> None:
-        """Check that a request may begin. Raises: LinkPaused."""
-        if 0 < self._allowance(link.quota_bytes) <= link.today_bytes:
-            raise _paused(link)
+        """Check that a request may begin. Raises: LinkPaused.
+
+        What heavy addresses took pauses only them, up to twice the allowance. Otherwise one stranger could pause all
+        links cheaply, because a request that is broken off counts the megabytes in the network's buffers.
+        """
+        if self._day < link.asked_at // DAY_US:
+            self._day = link.asked_at // DAY_US
+            self._taken.clear()
+        if 0 < (allowance := self._allowance(link.quota_bytes)) <= link.today_bytes:
+            heavy = {host: n for host, n in self._taken[link.guest.account_id].items() if n * HEAVY_PART >= allowance}
+            if VISITOR.get().host in heavy or link.today_bytes >= allowance + min(allowance, sum(heavy.values())):
+                raise _paused(link)
         self._overrun.discard(link.guest.account_id)
 
     def add(self, link: OpenLink, length: int, *, has_more: bool) -> None:
@@ -38,6 +50,10 @@ class Meter:
         if has_more and link.guest.account_id in self._overrun:
             raise _paused(link)
         self._unstored[link.guest.account_id][link.link_id] += length
+        taken = self._taken[link.guest.account_id]
+        taken[VISITOR.get().host] += length
+        if len(taken) > 2 * HOSTS_KEPT:
+            self._taken[link.guest.account_id] = Counter(dict(taken.most_common(HOSTS_KEPT)))
 
     async def run(self) -> None:
         """Store the counts until cancelled."""

@@ -23,7 +23,7 @@ ACTIONS = {
     "dismiss": "Close the report, and leave the link as it is.",
     "take-down": "Stop the link, and keep its owner from linking its content again.",
     "restore": "Undo take-down.",
-    "suspend": "Stop all links of the link's owner.",
+    "suspend": "Stop all links of the link's owner, and close their reports.",
     "resume": "Undo suspend.",
 }
 

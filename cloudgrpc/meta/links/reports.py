@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+from peewee import fn
+
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.accounts import notices as words
-from cloudgrpc.core.accounts.rate_limit import RateLimit, in_seconds, per_day
+from cloudgrpc.core.accounts.rate_limit import RateLimit, in_seconds
 from cloudgrpc.errors import InvalidField, LinkEnded, LinkUnknown, TooManyCalls
 from cloudgrpc.meta.accounts import notices, rate_limits, users
 from cloudgrpc.meta.accounts.models import Account
@@ -14,8 +16,8 @@ from cloudgrpc.meta.files import tree
 from cloudgrpc.meta.links import links, takedowns
 from cloudgrpc.meta.links.models import Link, Report, TakenDown
 
-NOTES, LISTED = 10, 200
-LINKS_PER_DAY = 20  # of one account that enter the queue, or its owner could bury all other reports
+LISTED = 200
+NOTES = 5  # of the first and of the latest, so that a flood does not push out the note that opened the report
 
 
 def add(digest: str, note: str, limits: list[RateLimit]) -> None:
@@ -24,19 +26,24 @@ def add(digest: str, note: str, limits: list[RateLimit]) -> None:
     if not found or found[0].state not in {"active", "used_up"}:
         raise LinkEnded
     report = _locked(found[0].link_id)
-    queued = [] if report.is_open else [per_day(f"reports about {report.account_id}", LINKS_PER_DAY)]
-    if wait_us := rate_limits.take([*limits, *queued]):
+    if wait_us := rate_limits.take(limits):
         raise TooManyCalls(seconds=in_seconds(wait_us))
-    notes = "\n".join(list(dict.fromkeys([note, *report.notes.splitlines()]))[:NOTES])
-    change = Report.update(notes=notes, count=Report.count + 1, is_open=True, reported_at=now())
+    notes = report.notes.splitlines() if report.is_open else []
+    notes = notes if note in notes else [note, *notes]
+    del notes[NOTES:-NOTES]
+    change = Report.update(notes="\n".join(notes), count=Report.count + 1, is_open=True, reported_at=now())
     change.where(Report.link_id == report.link_id).execute()
 
 
 def listed(user: str) -> list[Report]:
-    """Return the open reports and then the latest others, with their `account`. Raises: UserUnknown."""
+    """Return the open reports and then the latest others, with their `account`. Raises: UserUnknown.
+
+    Accounts take turns, or an owner could bury all other reports under those of their own links.
+    """
+    turn = fn.ROW_NUMBER().over(partition_by=[Report.account, Report.is_open], order_by=[Report.reported_at.desc()])
     wanted = Account.account_id == users.find(user).account_id if user else users.IS_NOT_REMOVED
     query = Report.select(Report, Account).join(Account).where(wanted)
-    return list(query.order_by(Report.is_open.desc(), Report.reported_at.desc()).limit(LISTED))
+    return list(query.order_by(Report.is_open.desc(), turn, Report.reported_at.desc()).limit(LISTED))
 
 
 def count_open() -> int:
@@ -55,6 +62,8 @@ def handle(selected: links.LinkFilter, action: str, reason: str, operator: str) 
         if owner.are_links_suspended != (is_on := action == "suspend"):
             Account.update(are_links_suspended=is_on).where(Account.account_id == owner.account_id).execute()
             notices.add(owner.email, words.LinksSuspended(reason=reason) if is_on else words.LinksBack(name=""))
+        if is_on:
+            Report.update(is_open=False).where(Report.account == owner.account_id).execute()
     elif action in {"take_down", "restore"}:
         if report.is_taken_down != (action == "take_down"):
             _turn(report, link, reason)

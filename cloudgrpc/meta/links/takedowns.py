@@ -21,8 +21,7 @@ if TYPE_CHECKING:
 def add(link: Link) -> None:
     """Record all that a link gives, or would if it were not in the trash. Empty files are no content."""
     for version in _versions(link, Version.size_bytes > 0, tops=True):
-        content = {"size_bytes": version.size_bytes, "digest": _digest(link.account_id, version)}
-        TakenDown.insert(account=link.account_id, link_id=link.link_id, **content).on_conflict_ignore().execute()
+        _record(link.account_id, link.link_id, version.size_bytes, _digest(link.account_id, version))
 
 
 def check(link: Link) -> None:
@@ -55,6 +54,13 @@ def _is_among(account_id: str, version: Version) -> bool:
 
 def _digest(account_id: str, version: Version) -> str:
     return digests.trusted_digest(version, sealing.wrapped_of(account_id), None)
+
+
+@prepared.change
+def _record(account_id: str, link_id: str, size_bytes: int, digest: str) -> Any:
+    return TakenDown.insert(
+        account=account_id, link_id=link_id, size_bytes=size_bytes, digest=digest
+    ).on_conflict_ignore()
 
 
 @prepared.exists
