@@ -10805,7 +10805,7 @@ class SiteResponse(_message.Message):
 
     @_builtins.property
     def terms(self) -> Global___TermsResponse:
-        """as customers read them"""
+        """as customers read them; without a version, the unpublished template"""
 
     def __init__(
         self,

@@ -72,7 +72,8 @@ def test_the_template_names_the_seller_the_services_and_the_real_times_but_no_se
 
 def test_an_account_of_a_released_client_keeps_its_files_and_is_asked_for_each_version(anna):
     cluster = anna.cluster
-    assert not is_due(anna)
+    assert all(part in admin(cluster, "site", "terms") for part in ("Version: none", "A lawyer", "Un juriste"))
+    assert (is_due(anna), current(cluster).english) == (False, "")
     try:
         admin(cluster, "site", "set", "--server-countries", "Cameroun", "--yes")
         first, newcomer = current(cluster), someone(cluster)

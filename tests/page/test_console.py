@@ -111,6 +111,8 @@ def test_an_operator_publishes_terms_and_writes_to_all_and_nobody_is_locked_out(
     def change(setting, label, text):
         row = operator.page.get_by_role("listitem").filter(has_text=operator.say(setting))
         row.get_by_role("button", name=operator.say("Change")).click()
+        if label == "Pays":
+            expect(operator.page.locator("dialog")).to_contain_text("Pays de nos serveurs")
         operator.page.locator("dialog").get_by_label(label).fill(text)
         operator.answer("Save")
 
@@ -189,6 +191,12 @@ def test_a_report_without_script_leads_to_a_takedown_that_the_owner_understands(
             tab.answer(undo)
         visitor.goto(url)
         expect(visitor.get_by_role("heading")).to_have_text("gagnez.txt")
+
+        tab.page.goto("/admin/links")  # for a complaint that came by mail
+        tab.press("Take down")
+        tab.answer("Take down", {reason: "Plainte"})
+        with refused("PERMISSION_DENIED", "content_taken_down"):
+            owner.link(owner.resolve("/gagnez.txt").file.file_id)
 
 
 def test_the_mouse_alone_brings_a_cluster_from_a_dead_node_back_to_health(pair, console):

@@ -52,6 +52,9 @@ class SiteAdmin:
         settings, _ = self._cached.value
         return settings
 
+    def preview_terms(self, settings: SiteSettings) -> terms.Terms:
+        return terms.preview(settings, self._config)
+
     async def terms(self) -> terms.Terms:
         return terms.of(await self.for_pages(), self._config)
 

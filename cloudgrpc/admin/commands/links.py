@@ -33,7 +33,7 @@ def parser_of(_subcommand: str) -> Parser:
     parser.add_argument("--user", metavar="WHO", default="", help="only those of this account")
     parser.add_argument("--link", metavar="LINK", default="", help=f"only this one: {LINK}")
     common.add_json(parser)
-    words = "End one link, or all links of an account. This cannot be undone."
+    words = "End one link, or all links of an account. This cannot be undone. Against abuse, see `admin reports`."
     end = Actions(parser, lambda _: None).add("end", lambda _: None, words, f"{PROG} end --user alice@example.org")
     end.set_defaults(handler=_end)
     end.add_argument("named", metavar="LINK", nargs="?", default="", help=LINK)

@@ -56,7 +56,9 @@ def parser_of(_subcommand: str) -> Parser:
     reset.set_defaults(handler=_reset)
     reset.add_argument("names", metavar="SETTING", nargs="+", choices=SETTINGS, help=", ".join(SETTINGS))
     common.add_yes(reset)
-    actions.add("terms", lambda _: None, "Print the terms in force.", f"{PROG} terms").set_defaults(handler=_terms)
+    actions.add("terms", lambda _: None, "Print the terms or their template.", f"{PROG} terms").set_defaults(
+        handler=_terms
+    )
     example = f'{PROG} announce --en "We stop on Sunday at 8." --fr "Arrêt dimanche à 8 h."'
     announce = actions.add("announce", lambda _: None, "Write to all customers, in the page and by mail.", example)
     announce.set_defaults(handler=_announce)

@@ -64,6 +64,13 @@ def of(site: SiteSettings, config: Config) -> Terms:
     return Terms(hashlib.sha256(f"{english}\0{french}".encode()).hexdigest()[:12], english, french)
 
 
+def preview(site: SiteSettings, config: Config) -> Terms:
+    """Return the terms in force, or else the template without a version, for an operator to read first."""
+    if site.has_terms:
+        return of(site, config)
+    return of(site.with_values({"server_countries": "…"}), config)._replace(version="")
+
+
 def _facts(site: SiteSettings, config: Config) -> Entry:
     services = {
         "e-mail": config.mail.is_on and config.mail.host,

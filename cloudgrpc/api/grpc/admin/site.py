@@ -59,7 +59,7 @@ class AdminSite:
     async def _site_response(self) -> pb.SiteResponse:
         site, overridden = await self.site.read()
         settings = pb.SiteSettings(**msgspec.to_builtins(site) | {"logo": b""})
-        terms = pb.TermsResponse(success=True, **(await self.site.terms())._asdict())
+        terms = pb.TermsResponse(success=True, **self.site.preview_terms(site)._asdict())
         return pb.SiteResponse(
             success=True, settings=settings, overridden=overridden, logo_path=site.logo_path, terms=terms
         )

@@ -9,6 +9,7 @@ import { count, dated } from "../../lib/texts.ts";
 import { Field, Filters } from "../../ui/fields.tsx";
 import { Badge, Paged, Table, Titled } from "../../ui/parts.tsx";
 import { ActionButton, question } from "../../ui/questions.tsx";
+import { decisions } from "./reports.tsx";
 import { type Sentence, t } from "./words.ts";
 
 const STATES: Record<string, [Sentence, string]> = {
@@ -59,11 +60,15 @@ export function LinkList({ user, link }: EndLinksRequest): JSX.Element {
               [t("Sent"), (each) => size(each.sentBytes), "titled"],
               [t("Uploads"), (each) => count(each.uploads), "titled"],
               ["", (each) => (
-                <ActionButton
-                  class="plain"
-                  name={t("End")}
-                  run={() => end({ link: each.linkId }, `${nameOf(each)} · ${each.ownerEmail}`)}
-                />
+                <>
+                  {each.state !== "taken_down" &&
+                    decisions(each.linkId, [nameOf(each), each.ownerEmail])("take_down", "Take down", true)}
+                  <ActionButton
+                    class="plain"
+                    name={t("End")}
+                    run={() => end({ link: each.linkId }, `${nameOf(each)} · ${each.ownerEmail}`)}
+                  />
+                </>
               ), "num"],
             ]}
           />

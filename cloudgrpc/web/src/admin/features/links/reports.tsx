@@ -40,14 +40,19 @@ export function ReportsPage(): JSX.Element {
   );
 }
 
+/** Return a function that makes the buttons by which an operator decides about a link. */
+export function decisions(link: string | undefined, lines: (string | undefined)[]) {
+  return (action: string, words: Sentence, isLoss?: boolean): JSX.Element => {
+    const submit = (fields: object) => call("HandleReport", { link, action, ...fields });
+    const asked = { title: t(words), lines, fields: isLoss && <ReasonField required />, isLoss };
+    return <ActionButton name={t(words)} run={() => question({ ...asked, button: t(words), submit })} />;
+  };
+}
+
 function Report(report: LinkReport): JSX.Element {
   const { linkId: link, ownerEmail, count = 0, isOpen, isTakenDown, areLinksSuspended } = report;
   const name = withoutMarks(report.name ?? "");
-  const button = (action: string, words: Sentence, isLoss?: boolean) => {
-    const submit = (fields: object) => call("HandleReport", { link, action, ...fields });
-    const asked = { title: t(words), lines: [name, ownerEmail], fields: isLoss && <ReasonField required />, isLoss };
-    return <ActionButton name={t(words)} run={() => question({ ...asked, button: t(words), submit })} />;
-  };
+  const button = decisions(link, [name, ownerEmail]);
   const review = async () => {
     const { url } = await call("HandleReport", { link, action: "review" });
     tell(name, <a class="button main" href={url} target="_blank">{t("Open it. Its files may be harmful.")}</a>);

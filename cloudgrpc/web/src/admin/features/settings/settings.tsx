@@ -2,6 +2,7 @@
 import type { ComponentChildren, JSX } from "preact";
 import { useState } from "preact/hooks";
 import { ApiError } from "../../../lib/api.ts";
+import { inLanguage } from "../../../lib/language.ts";
 import type { SiteResponse, SiteSettings, TierSetting } from "../../../lib/rpc_types.ts";
 import { call } from "../../lib/api.ts";
 import { useLive } from "../../lib/live.ts";
@@ -128,6 +129,7 @@ function Settings({ site }: { site: SiteResponse }): JSX.Element {
       <Setting site={site} icon="info" title="Countries of the servers" text={countries} names={["server_countries"]}>
         <Field label={t("Countries")} name="serverCountries" defaultValue={countries} />
         <p class="hint">{t("This publishes a template of the terms. A lawyer must read it.")}</p>
+        {!version && <p class="welcome small">{inLanguage([english ?? "", french ?? ""])}</p>}
       </Setting>
       <Setting
         site={site}
