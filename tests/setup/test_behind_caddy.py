@@ -9,7 +9,7 @@ import socket
 import ssl
 import threading
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import closing
+from contextlib import closing, contextmanager
 from pathlib import Path
 from urllib.parse import urlsplit
 
@@ -22,6 +22,7 @@ from cloudgrpc.actions.events.event_feed import MAX_FOLLOWERS
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb import cloud_storage_pb2_grpc as stubs
 from support.clients.admin_cli import admin_key
+from support.clients.grpc_user import refused
 from support.cluster import CALM
 from support.program import Program, free_port, free_ports
 from support.servers import caddy
@@ -176,16 +177,22 @@ def secured(proxy):
     return ssl.create_default_context(cafile=proxy.ca).wrap_socket(line, server_hostname=place.hostname)
 
 
+@contextmanager
+def admin_through(proxy):
+    trust = grpc.ssl_channel_credentials(Path(proxy.ca).read_bytes())
+    with grpc.secure_channel(urlsplit(proxy.url).netloc, trust, [("grpc.enable_http_proxy", 0)]) as channel:
+        yield stubs.AdminServiceStub(channel)
+
+
 def test_followers_of_events_that_have_left_free_their_places(served):
     cluster, proxy = served
     past = cluster.admin.StreamSystemEvents(pb.StreamEventsRequest(admin_key=admin_key(cluster), after_id=0))
     first = next(past)  # of a type that comes only once, because any further event would reveal who has left
     past.cancel()
     request = pb.StreamEventsRequest(admin_key=admin_key(cluster), after_id=0, types=[first.event_type])
-    trust = grpc.ssl_channel_credentials(Path(proxy.ca).read_bytes())
-    with grpc.secure_channel(urlsplit(proxy.url).netloc, trust, [("grpc.enable_http_proxy", 0)]) as channel:
+    with admin_through(proxy) as admin:
         for _ in range(2 * MAX_FOLLOWERS):
-            events = stubs.AdminServiceStub(channel).StreamSystemEvents(request, timeout=CALL_S)
+            events = admin.StreamSystemEvents(request, timeout=CALL_S)
             assert next(events).event_id == first.event_id
             events.cancel()
 
@@ -207,3 +214,11 @@ def test_caddy_closes_a_connection_whose_headers_never_end(served):
         line.sendall(b"GET / HTTP/1.1\r\nHost: ")
         while line.recv(1000):
             pass
+
+
+def test_a_refused_call_keeps_its_status_behind_caddy(served):
+    with admin_through(served[1]) as admin:
+        with refused("UNAUTHENTICATED"):
+            next(admin.StreamSystemEvents(pb.StreamEventsRequest(), timeout=CALL_S))
+        with refused("UNAUTHENTICATED"):
+            admin.ListAllUsers(pb.ListUsersRequest(), timeout=CALL_S)
