@@ -246,7 +246,7 @@ def _help(parser: argparse.ArgumentParser, role: str) -> NoReturn:
 
 
 def _print_error(error: CloudError) -> int:
-    print(f"{error}\n{service_user.advice(error) or error.advice}", file=sys.stderr)
+    print(f"{error}\n{error.advice}", file=sys.stderr)
     return error.exit_code
 
 

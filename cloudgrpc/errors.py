@@ -7,7 +7,7 @@ client builds it again. This module does not import gRPC, so that the command li
 from __future__ import annotations
 
 from enum import StrEnum
-from os import PathLike
+from os import PathLike, environ
 from typing import Any, ClassVar, Self
 
 from cloudgrpc.catalogue import Entry
@@ -1750,6 +1750,12 @@ class LocalFile(CloudError):
     hint = "Check the path and its permissions."
     path: Place
     reason: Cause
+
+    @property
+    def advice(self) -> str:
+        if isinstance(self.__cause__, PermissionError) and (user := environ.get("SWITCHED_TO")):  # see service_user.py
+            return f"This command runs as the user {user}, also when root starts it. Use its own file in ~{user}."
+        return super().advice
 
 
 class NameUnfit(LocalFile):

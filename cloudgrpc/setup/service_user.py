@@ -62,13 +62,9 @@ def take_over(args: argparse.Namespace, argv: Sequence[str]) -> None:
     os.execve(PROGRAM, [str(PROGRAM), *argv], _environment())  # noqa: S606 - our own program
 
 
-def advice(error: BaseException) -> str:
-    """Return what root must know about a file that was refused to that user, or ""."""
-    is_refused = isinstance(error.__cause__ or error.__context__, PermissionError)
-    if not is_refused or os.environ.get("HOME") != str(HOME):
-        return ""
-    return f"This command runs as the user {USER}, also when root starts it. Use a file of that user in {HOME}."
-
-
 def _environment() -> dict[str, str]:
-    return {"HOME": str(HOME), **{name: os.environ[name] for name in PASSED_ON if name in os.environ}}
+    return {
+        "HOME": str(HOME),
+        "SWITCHED_TO": USER,
+        **{name: os.environ[name] for name in PASSED_ON if name in os.environ},
+    }
