@@ -56,6 +56,15 @@ def test_another_problem_is_told_although_a_node_is_gone():
     assert "Still open:\n- box is offline." in second.text
 
 
+def test_nodes_are_not_blamed_while_the_database_cannot_record_their_heartbeats():
+    failing = [GONE, MISSING, concerns.DatabaseFails(error="It is full."), concerns.DiskLow(free_bytes=0, folder="/")]
+    (_, first), (_, later) = messages([failing] * 30 + [[GONE]] * 30)
+    assert "own disk" in first.text
+    assert GONE.message not in first.text
+    assert MISSING.message not in first.text
+    assert later.subject == "box is offline"
+
+
 def test_a_quiet_drive_reports_once_a_week():
     assert [(minute, one.text) for minute, one in messages([[]] * 8 * DAY)] == [
         (7 * DAY, "Accounts: 3\n\nNothing needs you.")

@@ -13,10 +13,10 @@ from msgspec import Struct
 from msgspec.structs import replace
 
 from cloudgrpc.core.clock import DAY_US
-from cloudgrpc.core.monitoring.concerns import CopiesMissing, NodeOffline, NodeUnreachable, NoWrites
+from cloudgrpc.core.monitoring.concerns import CopiesMissing, DatabaseFails, NodeOffline, NodeUnreachable, NoWrites
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
+    from collections.abc import Collection, Iterable
 
     from cloudgrpc.core.monitoring.concerns import Concern
 
@@ -51,15 +51,18 @@ class Message:
     text: str
 
 
-def observe(state: AlertState, concerns: Iterable[Concern], now: int) -> AlertState:
+def observe(state: AlertState, concerns: Collection[Concern], now: int) -> AlertState:
     """Return the state with what is seen now. Moments from a clock that was ahead become the present."""
     alerts = {
         key: replace(alert, gone_at=min(alert.gone_at or now, now))
         for key, alert in state.alerts.items()
         if alert.is_told
     }
+    is_deaf = any(isinstance(concern, DatabaseFails) for concern in concerns)  # no heartbeat can be recorded
     for concern in concerns:
         key, advice = f"{concern.kind} {concern.node_id}", concern.fill(concern.extra_hint)
+        if is_deaf and key not in alerts and (concern.node_id or concern.kind in CONSEQUENCES):
+            continue
         known = state.alerts.get(key, Alert("", "", now))
         alerts[key] = Alert(concern.message, advice, min(known.began_at, now), known.is_told)
         if concern.kind in GONE:  # its other problems are not over, but out of sight
