@@ -53,7 +53,9 @@ def broken_rules(config: Config) -> list[str]:
             _is_address(config.node.address) and re.fullmatch(r"[A-Za-z0-9.:\[\]-]{0,255}", config.node.address),
             "[node] address: must be HOST:PORT",
         ),
-        (_is_address(cluster.listen), "[cluster] listen: must be HOST:PORT"),
+        # Root writes these two into a unit during an upgrade.
+        (_is_address(cluster.listen) and is_one_line(cluster.listen), "[cluster] listen: must be HOST:PORT"),
+        (is_one_line(config.gateway.host), "[gateway] host: must contain only printable characters"),
         (config.gateway.number <= config.gateway.processes, "[gateway] number: must not be more than processes"),
         (
             config.gateway.processes == 1

@@ -9,6 +9,7 @@ import shutil
 import subprocess
 import sys
 import time
+from contextlib import nullcontext
 from dataclasses import dataclass, field
 from functools import cache, partial
 from pathlib import Path
@@ -19,7 +20,7 @@ from dotenv import dotenv_values
 from cloudgrpc import __version__
 from cloudgrpc.errors import SetupFailed
 from cloudgrpc.setup.releases import OFFERED, Releases
-from cloudgrpc.setup.service_user import HOME, PROGRAM, RECORDS, USER, process_options
+from cloudgrpc.setup.service_user import HOME, PROGRAM, RECORDS, USER, as_user, process_options
 from cloudgrpc.terminal import render, terminal
 from cloudgrpc.trust import private_files
 
@@ -94,7 +95,8 @@ class Plan:
 
 def read(path: Path) -> str:
     """Return a file's text, or "" if it does not exist."""
-    return path.read_text(encoding="utf-8") if path.exists() else ""
+    with as_user() if path.is_relative_to(HOME) else nullcontext():
+        return path.read_text(encoding="utf-8") if path.exists() else ""
 
 
 def write(path: Path, content: bytes, *, is_private: bool = False) -> None:

@@ -28,14 +28,12 @@ def process_options() -> dict[str, Any]:
 
 @contextmanager
 def as_user() -> Iterator[None]:
-    """Let root open files and PostgreSQL as that user."""
-    if sys.platform == "win32":
-        raise NotImplementedError
-    import pwd
-
-    account = pwd.getpwnam(USER)
-    os.setegid(account.pw_gid)
-    os.seteuid(account.pw_uid)
+    """Let root open files and PostgreSQL as the owner of HOME, who decides where the names in it lead."""
+    if sys.platform == "win32" or os.geteuid() or not HOME.is_dir():
+        yield
+        return
+    os.setegid(HOME.stat().st_gid)
+    os.seteuid(HOME.stat().st_uid)
     try:
         yield
     finally:

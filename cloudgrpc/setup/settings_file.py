@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc import config
 from cloudgrpc.about import settings as defaults
 from cloudgrpc.errors import SettingsWrong, UsageWrong
-from cloudgrpc.setup.service_user import HOME
+from cloudgrpc.setup.service_user import HOME, as_user
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -61,7 +61,7 @@ class SettingsFile:
 
     def load(self, tolerated: list[str] | None = None) -> config.Config:
         """Return the settings as the services will read them. `tolerated`: as in `config.load`."""
-        with tempfile.TemporaryDirectory() as name:
+        with as_user(), tempfile.TemporaryDirectory() as name:
             folder = Path(name)
             (folder / PATH.name).write_bytes(self.text.encode())
             (folder / ".env").write_text(self.dotenv, encoding="utf-8")
@@ -77,6 +77,12 @@ class SettingsFile:
             for key, value in _values(self.text).items()
             if self._before.get(key) != value
         ]
+
+
+def installed() -> config.Config:
+    """Return the settings of this machine's services."""
+    with as_user():
+        return config.load(None, {}, None, HOME)
 
 
 def _written(value: object) -> str:

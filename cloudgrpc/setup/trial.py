@@ -15,7 +15,7 @@ import requests
 from cloudgrpc.errors import SetupFailed
 from cloudgrpc.servers.data_folder import ON_TRIAL
 from cloudgrpc.setup import gateways, machine
-from cloudgrpc.setup.service_user import PROGRAM, process_options
+from cloudgrpc.setup.service_user import PROGRAM, as_user, process_options
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -33,11 +33,14 @@ def close(config: Config) -> None:
     values = {**PORTS, "CLOUDGRPC_WEB_HOST": "127.0.0.1", "CLOUDGRPC_CLUSTER_LISTEN": f"{host}:{port}"}
     for path in DROP_INS:
         machine.write(path, f"[Service]\nEnvironment={' '.join(map('='.join, values.items()))}\n".encode())
-    machine.write(config.data_folder / ON_TRIAL, b"")
+    with as_user():
+        machine.write(config.data_folder / ON_TRIAL, b"")
 
 
 def end(config: Config) -> None:
-    for path in (config.data_folder / ON_TRIAL, *DROP_INS):
+    with as_user():
+        (config.data_folder / ON_TRIAL).unlink(missing_ok=True)
+    for path in DROP_INS:
         path.unlink(missing_ok=True)
 
 

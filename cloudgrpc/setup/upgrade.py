@@ -17,7 +17,6 @@ from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from cloudgrpc import config as settings
 from cloudgrpc.admin.commands import backup_file
 from cloudgrpc.doctor.checks_ports import holder
 from cloudgrpc.errors import CloudError, DatabaseInUse, SetupFailed, UpgradeUndone
@@ -35,6 +34,8 @@ if TYPE_CHECKING:
     import argparse
     from collections.abc import Iterator
 
+    from cloudgrpc.config import Config
+
 BACKUPS = HOME / "before-upgrade"
 SNAPSHOT = BACKUPS / "snapshot"
 JOURNAL = RECORDS.parent / "upgrade.json"
@@ -51,6 +52,7 @@ def run(args: argparse.Namespace) -> int | None:
     source = machine.own_release() if is_own else args.release.resolve(strict=True)
     if not (args.back or args.resume or source.is_relative_to(RELEASES.root / "releases")):
         return _hand_over(source, args)
+    os.chdir(HOME)  # the settings name files from here
     with _alone():
         _settle()
         if not args.resume:
@@ -109,6 +111,7 @@ def _switch(target: Path | None, args: argparse.Namespace) -> None:
     try:
         for words in (["daemon-reload"], ["enable", GUARD.name], ["restart", GUARD.name]):
             machine.run("systemctl", *words)
+        os.sync()
         _prepare(earlier)
         _try(target, earlier, running, before, backup, is_back=args.back)
         private_files.forget(JOURNAL)
@@ -122,7 +125,7 @@ def _switch(target: Path | None, args: argparse.Namespace) -> None:
 
 def _consequences(target: Path, *, is_back: bool) -> tuple[list[str], Path | None, str]:
     """Return what to tell the operator, the backup that the release needs if any, and the database's schema."""
-    config, facts = _config(), _schema(target / NAME)
+    config, facts = settings_file.installed(), _schema(target / NAME)
     if "fault" in facts:
         raise SetupFailed(reason=f"that release cannot work here: {facts['fault'].rstrip('.')}")
     if not (config.data_folder / "certs").is_dir():
@@ -133,8 +136,10 @@ def _consequences(target: Path, *, is_back: bool) -> tuple[list[str], Path | Non
     if not (is_back and (backup := BACKUPS / f"{facts['known']}.backup").exists()):
         way = f"{BACKUPS} has no backup for it" if is_back else "go back with: cloudgrpc upgrade --back"
         raise SetupFailed(reason=f"that release is older than the database; {way}")
-    made_at = backup_file.read(backup).made_at
+    if recovery.status().get("mode") == "moving":  # the backup would let a second server accept changes
+        raise SetupFailed(reason="this drive is moving, or has moved; to keep it here: cloudgrpc move --cancel")
     with _database():
+        made_at = backup_file.read(backup).made_at
         files, accounts, payments = snapshots.created_since(int(datetime.fromisoformat(made_at).timestamp() * 1e6))
     lines += [
         f"put the drive back to {render.local_time(made_at)}, and LOSE every change since then:",
@@ -149,7 +154,7 @@ def _consequences(target: Path, *, is_back: bool) -> tuple[list[str], Path | Non
 def _prepare(earlier: Path) -> None:
     """Close the drive, and save all that `_settle` needs."""
     if _has_gateway():
-        trial.close(_config())
+        trial.close(settings_file.installed())
         gateways.stop_all()
         machine.wait_for("the database to be unused", _is_unused, 15)
         with _database() as config, held(config.data_folder):
@@ -175,7 +180,7 @@ def _try(
     RELEASES.switch(target, earlier)
     plan = machine.Plan()
     if _has_gateway():
-        gateways.add_units(plan, _config())
+        gateways.add_units(plan, settings_file.installed())
     if machine.nodes():
         plan.unit(node.UNIT)
     plan.apply()
@@ -185,13 +190,13 @@ def _try(
             with _database():
                 keys = snapshots.read_keys()
                 resetting.reset("PostgreSQL")
-        trial.start_gateways(_config(), gateways.START_S + _snapshot_bytes() / MIGRATED_BYTES_S)
+        trial.start_gateways(settings_file.installed(), gateways.START_S + _snapshot_bytes() / MIGRATED_BYTES_S)
         if backup:
             trial.admin("restore", str(backup), "--yes")
             with _database():
                 snapshots.add_keys(keys)
         else:
-            trial.check_files(_config(), before)
+            trial.check_files(settings_file.installed(), before)
     for service, port in machine.nodes().items():
         if service not in running:
             print(f"{service} did not run before, so it is not checked.")
@@ -227,11 +232,11 @@ def _settle() -> None:
         _start_with_files(earlier)
         private_files.forget(JOURNAL)
     if _has_gateway():
-        trial.end(_config())
+        trial.end(settings_file.installed())
         os.sync()
         machine.run("systemctl", "daemon-reload")
         try:
-            gateways.start_in_turn(_config(), settings_file.PATH, drive.DOTENV)
+            gateways.start_in_turn(settings_file.installed(), settings_file.PATH, drive.DOTENV)
         except SetupFailed as error:  # another attempt would not mend it
             print(error)
     machine.run("systemctl", "disable", GUARD.name)
@@ -240,8 +245,9 @@ def _settle() -> None:
 
 def _conclude(release: str, *, is_restored: bool, is_back: bool) -> None:
     RELEASES.prune()
-    for path in sorted(BACKUPS.glob("*.backup"))[:-2]:
-        path.unlink()
+    with as_user():
+        for path in sorted(BACKUPS.glob("*.backup"))[:-2]:
+            path.unlink()
     opening = partial(machine.ask_own, "admin", "reconcile", "--open", "--yes", "--json")
     if is_restored and not machine.wait_for("the nodes to be compared with the backup", opening, recovery.NODES_S):
         print("The drive is still read-only. See why, and open it, with: cloudgrpc admin reconcile")
@@ -264,14 +270,9 @@ def _schema(program: Path) -> dict[str, Any]:
     return dict(json.loads(machine.run(str(program), "version", "--json", **process_options()))["schema"])
 
 
-def _config() -> settings.Config:
-    with as_user():
-        return settings.load(None, {})
-
-
 @contextmanager
-def _database() -> Iterator[settings.Config]:
-    config = _config()
+def _database() -> Iterator[Config]:
+    config = settings_file.installed()
     with as_user(), resetting.opened(config.database, config.data_folder):
         yield config
 
@@ -292,8 +293,6 @@ def _alone() -> Iterator[None]:
     RELEASES.root.mkdir(exist_ok=True)
     lock = os.open(RELEASES.root, os.O_RDONLY)
     try:
-        with suppress(FileNotFoundError):
-            os.chdir(HOME)  # the settings name files from here
         fcntl.flock(lock, fcntl.LOCK_EX)
         yield
     finally:

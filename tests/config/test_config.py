@@ -183,6 +183,8 @@ def test_all_faults_are_told_at_once_each_by_its_place(tmp_path: Path) -> None:
         ("[cluster]\nreplication_factor = 2\nwrite_quorum = 3", "[cluster] write_quorum"),
         ("[cluster]\nheartbeat_s = 9\noffline_after_s = 9", "[cluster] offline_after_s"),
         ("[drive]\nupload_lease_s = 100\n[upkeep]\ngrace_s = 100", "[upkeep] grace_s"),
+        ('[cluster]\nlisten = "a\\nb:1"', "[cluster] listen"),
+        ('[gateway]\nhost = "a\\nb"', "[gateway] host"),
         ('[cluster]\nsecret = "short"', "[cluster] secret"),
         ('[cluster]\nold_secrets = ["short"]', "[cluster] old_secrets"),
         ('[gateway]\ndigest_key = "short"', "[gateway] digest_key"),
