@@ -111,6 +111,10 @@ def _domain(config: Config) -> str:
     return urlsplit(config.web.public_url).hostname or ""
 
 
+def host_names(config: Config) -> str:
+    return ", ".join(dict.fromkeys([_domain(config), *config.web.former_hosts]))
+
+
 def _site(config: Config, acme_url: str | None) -> str:
     earlier = re.search(r"(?m)^\s*ca (\S+)$", machine.read(SITE) or machine.read(REMOVED_SITE))
     acme_url = acme_url or (earlier[1] if earlier else LETS_ENCRYPT)
@@ -124,7 +128,7 @@ def site_text(config: Config, acme_url: str) -> str:
     checks = [f"uri {IN_SERVICE_PATH}", f"port {config.http.port}", "interval 1s", "timeout 20s"]
     can_check = config.http.port and config.http.host in {"127.0.0.1", "localhost", "0.0.0.0"}
     return Template(machine.read(machine.FILES / SITE.name)).substitute(
-        domain=", ".join(dict.fromkeys([_domain(config), *config.web.former_hosts])),
+        domain=host_names(config),
         email=config.alerts.emails[0],
         acme_url=acme_url,
         grpc_port=config.gateway.port,

@@ -6,7 +6,7 @@ import json
 from typing import TYPE_CHECKING
 
 from cloudgrpc.errors import SetupFailed
-from cloudgrpc.setup import drive, gateways, machine
+from cloudgrpc.setup import drive, gateways, machine, settings_file
 from cloudgrpc.terminal import terminal
 
 if TYPE_CHECKING:
@@ -14,10 +14,12 @@ if TYPE_CHECKING:
 
 STEPS = """The drive is read-only, and its last backup is on the nodes. Next:
   1. Copy the kit to the new server:  {kit}
-  2. At your registrar, point the drive's name to the new server.
+  2. At your registrar, point to the new server:  {names}
   3. Run there:  cloudgrpc setup --recover {kit.name} --moved {backup}
-  4. When the drive is open there, run here:  cloudgrpc uninstall
+  4. When the drive is open there, {last}
 To call the move off:  cloudgrpc move --cancel"""
+UNINSTALL = "run here:  cloudgrpc uninstall"
+DRAIN = "drain the nodes of this server. It has files until then, so KEEP it:  cloudgrpc admin node drain ID"
 
 
 def run(_load: object, args: argparse.Namespace) -> None:
@@ -36,4 +38,6 @@ def run(_load: object, args: argparse.Namespace) -> None:
         print(machine.own("admin", "move", "--cancel", "--yes", *["--force"] * args.force), end="")
         return
     drive.write_kit()
-    print(STEPS.format(kit=drive.KIT, **json.loads(machine.own("admin", "move", "--yes", "--json"))))
+    names, last = drive.host_names(settings_file.installed()), DRAIN if machine.nodes() else UNINSTALL
+    moved = json.loads(machine.own("admin", "move", "--yes", "--json"))
+    print(STEPS.format(kit=drive.KIT, names=names, last=last, **moved))

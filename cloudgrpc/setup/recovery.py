@@ -49,29 +49,31 @@ def restore_drive(moved: str | None, *, is_asking: bool) -> None:
         for node_id in _admin("backups").get("nodes_suspect", ()):
             print(BackupForged(node_id=node_id))
         print(machine.own("admin", "backups", "--restore", "newest", "--yes").partition("\n")[0], flush=True)
-    if status()["mode"] == "restored":
-        # A restore marks every node offline, and the comparison waits only for those that are online.
-        machine.wait_for("the nodes to return", lambda: not _offline(), NODES_S)
-        machine.wait_for("the nodes to be compared with the backup", _is_compared, COMPARING_S)
-        found = _admin("reconcile")
-        if moved and _made_at(moved) != found.get("backup_made_at"):
-            raise SetupFailed(
-                reason=f"this server has restored another backup than {moved}; begin anew on an empty one"
-            )
-        made_at = render.local_time(found.get("backup_made_at") or "")
-        if is_losing := not moved and found.get("later_chunks"):
-            print(LATER_FILES.format(made_at=made_at), flush=True)
-        may_open = not is_losing or (is_asking and terminal.confirm_change("Is the old server lost for good?"))
-        force = ["--force"] if moved else []  # nothing is missing, so no node or payment needs to be waited for
-        if may_open and machine.wait_for(
-            "the drive to open", lambda: _admin("reconcile", "--open", "--yes", *force), 30
-        ):
-            back = f"The drive is back as of {made_at}, without later changes. People must sign in again."
-            print("The drive has moved here." if moved else f"{back} See also: cloudgrpc admin restored-access")
-            if _admin("--payments", "--attention").get("payments"):
-                print("Some payments need your decision: cloudgrpc admin --payments --attention")
-        else:
-            print("The drive is back, but read-only. See why, and open it, with: cloudgrpc admin reconcile")
+    if (mode := status()["mode"]) == "moving":
+        print("This is the old server's own database. Stop the gateways there, and run here: cloudgrpc move --cancel")
+    elif mode == "restored":
+        _open(moved, is_asking=is_asking)
+
+
+def _open(moved: str | None, *, is_asking: bool) -> None:
+    # A restore marks every node offline, and the comparison waits only for those that are online.
+    machine.wait_for("the nodes to return", lambda: status()["can_write"] if moved else not _offline(), NODES_S)
+    machine.wait_for("the nodes to be compared with the backup", _is_compared, COMPARING_S)
+    found = _admin("reconcile")
+    if moved and _made_at(moved) != found.get("backup_made_at"):
+        raise SetupFailed(reason=f"this server has restored another backup than {moved}; begin anew on an empty one")
+    made_at = render.local_time(found.get("backup_made_at") or "")
+    if is_losing := not moved and found.get("later_chunks"):
+        print(LATER_FILES.format(made_at=made_at), flush=True)
+    may_open = not is_losing or (is_asking and terminal.confirm_change("Is the old server lost for good?"))
+    force = ["--force"] if moved else []  # nothing is missing, so no node or payment needs to be waited for
+    if may_open and machine.wait_for("the drive to open", lambda: _admin("reconcile", "--open", "--yes", *force), 30):
+        back = f"The drive is back as of {made_at}, without later changes. People must sign in again."
+        print("The drive has moved here." if moved else f"{back} See also: cloudgrpc admin restored-access")
+        if _admin("--payments", "--attention").get("payments"):
+            print("Some payments need your decision: cloudgrpc admin --payments --attention")
+    else:
+        print("The drive is back, but read-only. See why, and open it, with: cloudgrpc admin reconcile")
 
 
 def _made_at(name: str) -> str:
