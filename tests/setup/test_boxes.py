@@ -3,10 +3,8 @@
 from __future__ import annotations
 
 import io
-import json
 import re
 import subprocess
-import tarfile
 import zipfile
 
 import msgspec
@@ -15,9 +13,9 @@ import pytest
 from cloudgrpc import __version__
 from cloudgrpc.core.nodes import join_code
 from support.installed import installed
-from support.servers.machines import LAUNCHER, ROOT
+from support.servers.drive import Drive
+from support.servers.machines import ROOT
 from support.servers.world import DOMAIN
-from support.waiting import wait_until
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(1200)]
 
@@ -54,44 +52,17 @@ def wheel(version):
 
 def offer(server, version, flaw=""):
     """Let the server offer only an archive for its own kind of processor. `flaw`: Python that runs first."""
-    first = f"import cloudgrpc; cloudgrpc.__version__ = {version!r}\n{flaw}\n"
-    program = LAUNCHER.replace("from cloudgrpc.cli", f"{first}from cloudgrpc.cli").encode()
-    with tarfile.open(fileobj=(packed := io.BytesIO()), mode="w:gz") as archive:
-        entry = tarfile.TarInfo("top/cloudgrpc")
-        entry.size, entry.mode = len(program), 0o755
-        archive.addfile(entry, io.BytesIO(program))
-    put(server, "/srv/archive", packed.getvalue())
-    server.sh(
-        f"mkdir -p {OFFERED}; rm -f {OFFERED}/*; cp archive {OFFERED}/cloudgrpc-{version}-linux-$(uname -m).tar.gz"
-    )
+    server.sh(f"mkdir -p {OFFERED}; rm -f {OFFERED}/*; mv {server.pack(version, flaw)} {OFFERED}")
 
 
-class Drive:
-    def __init__(self, world, server):
-        self.world, self.server = world, server
-
-    def box(self):
-        return self.world.machine(self.world.internet.host(nat=True))
-
-    def invite(self, node_id, flag="--line"):
-        return self.server.sh(f"cloudgrpc certs invite {node_id} {flag} 2>/dev/null").strip()
-
-    def nodes(self):
-        return {node["node_id"]: node for node in json.loads(self.server.sh("cloudgrpc admin --nodes --json"))}
-
-    def upgrade(self, words, exit_code=0):
-        return self.server.sh(f"cloudgrpc admin node upgrade --yes {words}", exit_code=exit_code)
-
-    def wait(self, node_id, **facts):
-        wait_until(
-            lambda: facts.items() <= self.nodes()[node_id].items(), seconds=180, describe=lambda: str(self.nodes())
-        )
+def upgrade(drive, words, exit_code=0):
+    return drive.server.sh(f"cloudgrpc admin node upgrade --yes {words}", exit_code=exit_code)
 
 
 @pytest.fixture
 def drive(world):
     installed("wget")
-    return Drive(world, world.machine(world.rented))
+    return Drive(world)
 
 
 def test_a_drive_installed_by_pip_gives_a_raspberry_pi_its_program_and_upgrades(drive):
@@ -101,18 +72,18 @@ def test_a_drive_installed_by_pip_gives_a_raspberry_pi_its_program_and_upgrades(
     ending = server.sh(f"/opt/cloudgrpc/bin/cloudgrpc setup {drive.world.setup_flags(server)} {QUICK}")
     pi.sh(f"{PIP}; cat > /usr/local/bin/uname; chmod 755 /usr/local/bin/uname", "#!/bin/sh\necho aarch64\n")
     assert "node1 runs" in pi.sh(re.search(r"wget .*--yes", ending)[0])
-    drive.wait("node1", version=__version__, upgrade="allowed")
+    drive.wait_for_node("node1", version=__version__, upgrade="allowed")
 
     offer(server, "9.0")
     put(server, f"{OFFERED}/cloudgrpc-9.0-py3-none-any.whl", wheel("9.0"))
-    assert "1 of 1 nodes run 9.0" in drive.upgrade("--wait")
+    assert "1 of 1 nodes run 9.0" in upgrade(drive, "--wait")
 
 
 def test_boxes_behind_nat_are_upgraded_in_turn_and_go_back_from_every_failure(drive):
-    server, customer, home, shop, old = drive.server, drive.world.customer, drive.box(), drive.box(), drive.box()
+    server, customer, home, shop = drive.server, drive.customer, drive.box(), drive.box()
     server.sh(f"sudo cloudgrpc setup {drive.world.setup_flags(server)} {QUICK}")
     offer(server, __version__)
-    line = drive.invite("home")
+    line = drive.invite("home", "--line")
 
     # None of these uses the code up.
     assert "did NOT match" in home.sh(re.sub(r"[0-9a-f]{64}", "0" * 64, line), exit_code=1)
@@ -125,7 +96,7 @@ def test_boxes_behind_nat_are_upgraded_in_turn_and_go_back_from_every_failure(dr
     assert "cannot reach port 50059" in home.sh(line.replace(code, closed), exit_code=15)
     home.sh(f"test ! -e {HOME}")
     assert "home runs" in home.sh(line)
-    assert "shop runs" in shop.sh(drive.invite("shop"))
+    assert "shop runs" in shop.sh(drive.invite("shop", "--line"))
 
     server.sh("cloudgrpc admin user add alice@example.org Alice --yes")
     key = server.sh("cloudgrpc admin access-key add alice@example.org phone 2>/dev/null").strip()
@@ -134,41 +105,35 @@ def test_boxes_behind_nat_are_upgraded_in_turn_and_go_back_from_every_failure(dr
 
     home.sh(f"mkdir -p {HOME}/upgrades; mount -t tmpfs -o size=1m tmpfs {HOME}/upgrades")
     offer(server, "9.0", AS_A_NODE + "print('no such library', file=sys.stderr); sys.exit(15)")
-    words = drive.upgrade("--wait", exit_code=1)
+    words = upgrade(drive, "--wait", exit_code=1)
     assert re.search(r"home .* failed: it needs 600 MB free", words)
     assert re.search(r"shop .* failed: .* exit code 15: no such library", words)
     home.sh(f"umount -l {HOME}/upgrades; chown cloudgrpc {HOME}/upgrades")
 
     offer(server, "9.1", AS_A_NODE + "import time; open('hangs', 'w'); time.sleep(3000)")
-    drive.upgrade("home")
-    wait_until(lambda: "hangs" in home.sh(f"ls {HOME}"), seconds=180, describe=home.logs)
+    upgrade(drive, "home")
+    drive.wait(lambda: "hangs" in home.sh(f"ls {HOME}"))
     shop.sh("cloudgrpc setup node --yes --set cluster.heartbeat_s=0.02 --set cluster.offline_after_s=0.1")
-    drive.upgrade("shop")
-    drive.wait("shop", upgrade="waiting")
+    upgrade(drive, "shop")
+    drive.wait_for_node("shop", upgrade="waiting")
     customer.sh(f"{curl} | cmp photo")
     assert "hangs" not in shop.sh(f"ls {HOME}")
     home.sh(
         "kill -9 -$(cat /run/cloudgrpc-node@home.service.pid); sleep 1; systemctl restart cloudgrpc-node@home.service"
     )
-    drive.wait("home", version=__version__, upgrade="failed", upgrade_reason="it restarted during the trial")
-    drive.wait("shop", version=__version__, upgrade="failed")
+    drive.wait_for_node("home", version=__version__, upgrade="failed", upgrade_reason="it restarted during the trial")
+    drive.wait_for_node("shop", version=__version__, upgrade="failed")
     assert "did not reach the gateway" in drive.nodes()["shop"]["upgrade_reason"]
-    shop.sh("cloudgrpc setup node --yes --set cluster.heartbeat_s=5 --set cluster.offline_after_s=15")
+    shop.sh("cloudgrpc setup node --yes --upgrades no --set cluster.heartbeat_s=5 --set cluster.offline_after_s=15")
+    drive.wait_for_node("shop", upgrade="refused")
 
-    released = old.release("released", commit="67a93f1")
-    for node_id in ("old1", "old2"):
-        old.sh(f"{released} setup node --yes --join -", drive.invite(node_id, flag=""))
     offer(server, "9.2", "open('/dev/shm/ran-as-%d' % os.geteuid(), 'a').close()")
-    words = drive.upgrade("--wait")
-    assert "2 of 4 nodes run 9.2" in words
-    assert "old1 (old, online): cannot be upgraded from the server" in words
+    words = upgrade(drive, "--wait")
+    assert "1 of 2 nodes run 9.2" in words
+    assert re.search(r"shop .*: its holder refuses", words)
     assert __version__ in home.sh(
         "cloudgrpc --version; cloudgrpc doctor >/dev/null || true; test ! -e /dev/shm/ran-as-0"
     )
-    home.sh("systemctl restart cloudgrpc-node@home.service")
-    old.sh(f"{words.splitlines()[-1]} --upgrades no")
-    for node_id, upgrade in {"home": "allowed", "old1": "refused", "old2": "refused"}.items():
-        drive.wait(node_id, version="9.2", upgrade=upgrade)
-    offer(server, "9.3")
-    assert "old2 (9.2, online): its holder refuses" in drive.upgrade("old2 --wait")
-    customer.sh(f"{curl} --retry 5 | cmp photo")
+    home.sh("rm /dev/shm/ran-as-*; systemctl restart cloudgrpc-node@home.service")
+    drive.wait(lambda: "ran-as" in home.sh("ls /dev/shm"))
+    customer.sh(f"{curl} --retry 8 | cmp photo")

@@ -5,6 +5,7 @@ The program is installed there as pip would, in /opt/venv. Closing a machine kil
 
 from __future__ import annotations
 
+import platform
 import shlex
 import subprocess
 import sys
@@ -47,13 +48,13 @@ main()
 class Machine:
     def __init__(self, host: Host) -> None:
         self.host = host
-        unshare = [installed("unshare"), "--mount", "--pid", "--fork", "--kill-child", "--mount-proc"]
+        unshare = [installed("unshare"), "--mount", "--ipc", "--pid", "--fork", "--kill-child", "--mount-proc"]
         command = [*host.inside.prefix, *unshare, "sh", "-ec", SYSTEM]
         self._holder = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, env={"PATH": PATH})
         assert self._holder.stdout.readline(), "the machine's file systems could not be mounted"
         spaces = f"/proc/{self._holder.pid}/ns"
-        self.prefix = [*host.inside.prefix, f"--mount={spaces}/mnt", f"--pid={spaces}/pid_for_children"]
-        self.prefix += ["env", "-i", f"PATH={PATH}", "HOME=/run", "LANG=C.UTF-8"]
+        self.prefix = [*host.inside.prefix, f"--mount={spaces}/mnt", f"--ipc={spaces}/ipc"]
+        self.prefix += [f"--pid={spaces}/pid_for_children", "env", "-i", f"PATH={PATH}", "HOME=/run", "LANG=C.UTF-8"]
         systemctl = f"#!{PYTHON} -IS\n{Path(__file__).with_name('systemctl.py').read_text()}"
         self.sh("cat > /usr/local/sbin/systemctl; chmod 755 /usr/local/sbin/systemctl", systemctl)
         self.sh("cat > /opt/venv/cloudgrpc; chmod 755 /opt/venv/cloudgrpc; rm -f /usr/local/bin/cloudgrpc", LAUNCHER)
@@ -84,6 +85,13 @@ class Machine:
         self.sh(f"cat > /opt/{name}/cloudgrpc; chmod 755 /opt/{name}/cloudgrpc", launcher)
         return f"/opt/{name}/cloudgrpc"
 
+    def pack(self, version: str, flaw: str = "") -> str:
+        """Put an archive of the working tree with another version into /srv, and return its name."""
+        name = f"cloudgrpc-{version}-linux-{platform.machine()}"
+        program = self.release(name, flaw=f"import cloudgrpc; cloudgrpc.__version__ = {version!r}\n{flaw}")
+        self.sh(f"tar -czf {name}.tar.gz -C /opt {program.removeprefix('/opt/')}")
+        return f"{name}.tar.gz"
+
     def power_cut(self, *others: str) -> None:
         """Kill the program's services and these further processes at one moment, and start the enabled services."""
         pids = " ".join(others)
@@ -92,7 +100,7 @@ class Machine:
             self.sh(f"systemctl restart {name}")
 
     def logs(self) -> str:
-        return self.sh("tail -n 25 /run/*.log | cut -c 1-300")
+        return self.sh("tail -n 25 /run/*.log 2>&1 | cut -c 1-300")
 
     def close(self) -> None:
         if self._holder.returncode is None:

@@ -82,7 +82,10 @@ class World:
         names = f"127.0.0.1 localhost\n{self.outside.address} acme.example.org\n"
         names += "".join(f"{host.address} {name}\n" for name, host in self.names.items())
         for machine in self._machines:
-            machine.sh("cat > /etc/hosts", names)
+            machine.sh("cat > /etc/hosts.new; mv /etc/hosts.new /etc/hosts", names)
+
+    def logs(self):
+        return "\n".join(f"##### {machine.host.address}\n{machine.logs()}" for machine in self._machines)
 
     def news(self, part):
         """Return the mails whose part with this title names the second node."""

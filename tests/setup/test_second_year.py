@@ -1,0 +1,149 @@
+"""Take a released drive through upgrades, a new name and a new server, while a customer keeps uploading."""
+
+from __future__ import annotations
+
+import json
+import re
+
+import pytest
+
+from cloudgrpc import __version__
+from support.installed import installed
+from support.servers.drive import EMAIL, ENDS_AFTER_MIGRATING, RELEASED, Drive
+from support.servers.world import ACME, DOMAIN, KIT
+
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(2700)]
+
+NEW, NEXT = "files.example.net", "9.0"
+NODES = {"home": ["home"], "shop": ["shop"], "farm": ["farm1", "farm2"]}  # by box
+SETTINGS = "--set cluster.heartbeat_s=2 --set cluster.offline_after_s=60"
+
+
+class Year(Drive):
+    """A drive of the earlier release with three boxes behind NAT. Its customer signs in only once."""
+
+    def __init__(self, world):
+        super().__init__(world)
+        self.boxes, self.links, self.keys = {name: self.box() for name in NODES}, {}, []
+        self.server.sh(f"{self.server.release('first', RELEASED)} setup {world.setup_flags(self.server)} {SETTINGS}")
+        for name, box in self.boxes.items():
+            program = box.release("first", RELEASED)
+            for node_id in NODES[name]:
+                box.sh(f"{program} setup node --yes --capacity 5 --join -", self.invite(node_id))
+        self.add_customer()
+        self.call("SendOTP", email=EMAIL)
+        mail = self.wait(lambda: [one for one in world.mail.received if one.recipients == [EMAIL]])[0]
+        proof = self.call("VerifyOTP", email=EMAIL, otp=mail.code)["verificationToken"]
+        self.call("Login", email=EMAIL, verificationToken=proof)
+
+    def go_on(self, version):
+        """Assert the release, wait until the uploads go on, and add a device that shares the newest file."""
+        assert self.status()["version"] == version
+        count = len(self.stored)
+        self.wait(lambda: len(self.stored) > count)
+        self.keys.append(key := self.call("AddAccessKey", options={"name": "Phone", "forDevice": True})["key"])
+        name, shares = self.stored[-1], f"https://{DOMAIN}/ocs/v2.php/apps/files_sharing/api/v1/shares?format=json"
+        share = self.customer.sh(f"{self.curl(key)} -H 'OCS-APIRequest: true' -d shareType=3 -d path={name} {shares}")
+        self.links[json.loads(share)["ocs"]["data"]["url"]] = name
+
+    def call(self, method, **fields):
+        """Call AuthService as the page does, with the browser's cookies."""
+        curl = "curl -sS --fail-with-body -b jar -c jar -H 'Sec-Fetch-Site: same-origin' --json @-"
+        return json.loads(self.customer.sh(f"{curl} https://{DOMAIN}/api/AuthService/{method}", json.dumps(fields)))
+
+    def point(self, host, *names):
+        self.world.names |= dict.fromkeys(names, host)
+        self.world.publish_names()
+
+    def wait_for_new_name(self, box):
+        self.wait(lambda: NEW in self.boxes[box].sh("cat /var/lib/cloudgrpc/cloudgrpc-data/certs/joined.json"))
+
+    def wait_for_nodes(self, **facts):
+        self.wait(lambda: all(facts.items() <= node.items() for node in self.nodes().values()))
+
+
+def fail_to_upgrade(drive):
+    server = drive.server
+    broken = server.release("broken", flaw=ENDS_AFTER_MIGRATING)
+    assert "runs cloudgrpc 0.3.0 again" in server.sh(f"{broken} upgrade --yes", exit_code=15)
+    drive.wait(lambda: drive.status()["can_write"])  # or the next trial would not check files
+    server.power_cut(*drive.interrupt_upgrade())
+    drive.wait_for_guard()
+
+
+def upgrade_by_hand(drive):
+    server = drive.server
+    server.sh(f"tar -xzf {server.pack(__version__)} --strip-components=1; ./cloudgrpc upgrade --yes")
+    words = server.sh("cloudgrpc admin node upgrade --wait --yes")
+    assert re.search(r"farm2 \(old, \w+\): cannot be upgraded from the server", words)
+    for box in drive.boxes.values():
+        box.sh(words.splitlines()[-1])
+    drive.wait_for_nodes(version=__version__, upgrade="allowed")
+
+
+def upgrade_from_the_server(drive):
+    server = drive.server
+    server.sh(f"sudo cloudgrpc upgrade {server.pack(NEXT)} --yes")
+    assert f"4 of 4 nodes run {NEXT}" in server.sh("sudo cloudgrpc admin node upgrade --wait --yes")
+
+
+def rename(drive):
+    drive.point(drive.world.rented, NEW)
+    assert f"also answers at {DOMAIN}" in drive.server.sh(f"cloudgrpc setup --domain {NEW} --yes")
+    drive.wait_for_new_name("home")
+    drive.wait_for_new_name("farm")
+
+
+def move(drive):
+    old, new = drive.server, drive.world.machine(drive.world.rent_another())
+    steps = old.sh("cloudgrpc move --yes")
+    assert f"{NEW}, {DOMAIN}" in steps
+    assert not drive.put("after-the-last-backup")
+    assert drive.customer.sh(f"{drive.curl()} --retry 8 {drive.url('first')} 2>/run/curl.log") == "first"
+
+    new.sh("base64 -d > recovery.kit", old.sh(f"base64 {KIT}"))
+    new.sh(f"tar -xzf {new.pack(NEXT)} --strip-components=1")
+    command = f"./{re.search(r'cloudgrpc setup --recover .*', steps)[0]} --yes {ACME}"
+    assert "points to another machine" in new.sh(f"{command} --dry-run")
+    drive.point(new.host, NEW, DOMAIN)
+    assert "The drive has moved here" in new.sh(command)
+    old.sh("cloudgrpc uninstall --yes")
+    drive.server = new
+
+
+def test_a_released_drive_keeps_every_file_link_and_key_through_upgrades_a_rename_and_a_move(world):
+    installed("wget")
+    drive = Year(world)
+    with drive.uploading():
+        drive.go_on("0.3.0")
+        fail_to_upgrade(drive)
+        drive.go_on("0.3.0")
+        upgrade_by_hand(drive)
+        drive.go_on(__version__)
+        upgrade_from_the_server(drive)
+        drive.go_on(NEXT)
+
+        drive.boxes["shop"].sh("systemctl kill cloudgrpc-node@shop.service")  # it misses the rename and the move
+        rename(drive)
+        drive.go_on(NEXT)
+        move(drive)
+        drive.go_on(NEXT)
+        drive.boxes["shop"].sh("systemctl start cloudgrpc-node@shop.service")
+        drive.wait_for_new_name("shop")
+
+    for url, name in drive.links.items():
+        assert world.customer.sh(f"curl -fsS --retry 8 '{url}?download=1' 2>/run/curl.log") == name
+    assert {url.split("/")[2] for url in drive.links} == {DOMAIN, NEW}
+
+    del world.names[DOMAIN]
+    world.publish_names()
+    drive.domain = NEW
+    for name, box in drive.boxes.items():
+        box.sh("; ".join(f"systemctl restart cloudgrpc-node@{node_id}.service" for node_id in NODES[name]))
+    drive.check_files()
+    for key in drive.keys:
+        assert world.customer.sh(f"{drive.curl(key)} --retry 8 {drive.url('first')} 2>/run/curl.log") == "first"
+    drive.wait_for_nodes(version=NEXT, status="online")
+    assert (drive.status()["users"], drive.status()["chunks"]["lost"]) == (1, 0)
+    assert not [mail for mail in world.mail.received if "upgrade.invalid" in mail.recipients[0]]
+    assert not [mail for mail in world.mail.received if "--lost" in mail.part("plain")]

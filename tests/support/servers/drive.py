@@ -1,0 +1,116 @@
+"""A drive in a `World`, with a customer who remembers every upload that was acknowledged."""
+
+from __future__ import annotations
+
+import json
+import re
+import time
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager
+from threading import Event
+
+from support.servers.world import DOMAIN
+from support.waiting import wait_until
+
+RELEASED, EMAIL = "67a93f1", "alice@example.org"
+PATIENCE_S = 600
+HALFWAY = "/var/lib/cloudgrpc/halfway"
+ENDS_AFTER_MIGRATING = """
+if sys.argv[1:] == ["gateway"]:
+    from cloudgrpc.servers.gateway import role
+    role.build_services = None
+"""
+HANGS_WHILE_CHECKED = f"""
+if sys.argv[1:4] == ["admin", "user", "add"]:
+    with open("{HALFWAY}", "w") as file:
+        print(os.getppid(), os.getpid(), file=file)
+    __import__("time").sleep(9999)
+"""
+
+
+class Drive:
+    """`domain`: the name by which the customer calls it. `key`: of the device that the customer uses."""
+
+    def __init__(self, world):
+        self.world, self.server, self.customer = world, world.machine(world.rented), world.customer
+        self.domain, self.key, self.stored = DOMAIN, "", []
+
+    def box(self):
+        return self.world.machine(self.world.internet.host(nat=True))
+
+    def invite(self, node_id, flag=""):
+        return self.server.sh(f"cloudgrpc certs invite {node_id} {flag} 2>/dev/null").strip()
+
+    def nodes(self):
+        return {node["node_id"]: node for node in json.loads(self.server.sh("cloudgrpc admin --nodes --json"))}
+
+    def status(self):
+        return json.loads(self.server.sh("cloudgrpc admin --status --json || true"))
+
+    def wait(self, condition):
+        """Do as `wait_until` for a condition that starts programs."""
+        return wait_until(lambda: condition() or time.sleep(1), seconds=PATIENCE_S, describe=self.world.logs)
+
+    def wait_for_node(self, node_id, **facts):
+        self.wait(lambda: facts.items() <= self.nodes()[node_id].items())
+
+    def add_customer(self):
+        """Add an account with a device and the file "first"."""
+        self.server.sh(f"cloudgrpc admin user add {EMAIL} Alice --no-mail --yes")
+        self.key = self.device("phone")
+        self.wait(lambda: self.put("first"))
+
+    def device(self, name):
+        return self.server.sh(f"cloudgrpc admin access-key add {EMAIL} {name} 2>/dev/null").strip()
+
+    def curl(self, key=""):
+        return f"curl -fsS --max-time 120 -u {EMAIL}:{key or self.key}"
+
+    def url(self, name):
+        return f"https://{self.domain}/dav/{name}"
+
+    def put(self, name=""):
+        """Upload a file that holds its name, and return whether that was acknowledged."""
+        name = name or f"file-{time.time_ns()}"
+        if is_stored := "done" in self.customer.sh(f"{self.curl()} -T - {self.url(name)} && echo done || true", name):
+            self.stored.append(name)
+        return is_stored
+
+    def names(self):
+        listing = self.customer.sh(f"{self.curl()} --retry 8 -X PROPFIND -H 'Depth: 1' {self.url('')}")
+        return set(re.findall(r"/dav/(file-\d+)", listing))
+
+    @contextmanager
+    def uploading(self):
+        stop = Event()
+
+        def upload():
+            while not stop.wait(1):
+                self.put()
+
+        with ThreadPoolExecutor() as pool:
+            uploads = pool.submit(upload)
+            try:
+                yield
+            finally:
+                stop.set()
+            uploads.result()
+
+    def check_files(self):
+        """Assert that the drive takes a file, and returns all that it has acknowledged."""
+        self.wait(self.put)
+        names = list(self.stored)
+        urls = "".join(f"url = {self.url(name)}\n" for name in names)
+        found = self.customer.sh(f"{self.curl()} --retry 8 --fail-early -K - 2>/run/curl.log", urls)
+        assert found == "".join(names)
+
+    def interrupt_upgrade(self):
+        """Start an upgrade, and return the IDs of its processes once it hangs after the migration."""
+        program = self.server.release("hanging", flaw=HANGS_WHILE_CHECKED)
+        self.server.sh(f"rm -f {HALFWAY}; setsid -f {program} upgrade --yes > /run/upgrade.log 2>&1")
+        pids = self.wait(lambda: self.server.sh(f"cat {HALFWAY} 2>/dev/null || true"))
+        assert not self.put("during-the-trial")
+        return pids.split()
+
+    def wait_for_guard(self):
+        self.wait(lambda: "cloudgrpc-upgrade" not in self.server.sh("ls /etc/systemd/system"))
