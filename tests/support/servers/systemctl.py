@@ -11,6 +11,7 @@ import signal
 import subprocess
 import sys
 import time
+from contextlib import suppress
 from pathlib import Path
 
 
@@ -24,14 +25,18 @@ def read_unit(name):
 
 
 def running(name):
-    record = Path("/run", f"{name}.pid")
-    status = Path("/proc", record.read_text(), "status") if record.exists() else record
-    return int(record.read_text()) if status.exists() and "zombie" not in status.read_text() else 0
+    with suppress(OSError):  # the process may end at any moment
+        pid = Path("/run", f"{name}.pid").read_text()
+        status = Path("/proc", pid, "status").read_text()
+        if "zombie" not in status or "Threads:\t1\n" not in status:  # its ports are open until the last thread ends
+            return int(pid)
+    return 0
 
 
-def stop(name):
+def stop(name, number=signal.SIGTERM):
     if pid := running(name):
-        os.kill(pid, signal.SIGTERM)
+        with suppress(ProcessLookupError):
+            os.kill(pid, number)
     while running(name):
         time.sleep(0.05)
 
@@ -79,7 +84,7 @@ if __name__ == "__main__":
     elif verb == "is-active":
         sys.exit(0 if running(name) else 3)
     elif verb == "kill":
-        os.kill(running(name), signal.SIGKILL)
+        stop(name, signal.SIGKILL)
     else:
         if verb in {"stop", "restart", "reload-or-restart"}:
             stop(name)
