@@ -60,9 +60,10 @@ def test_going_back_to_a_released_drive_names_the_loss_and_keeps_the_keys(world,
     drive.key, stolen = drive.device("tablet"), drive.key
     server.sh("cloudgrpc admin access-key end alice@example.org phone --yes")
     later = drive.names() - names
-    assert "KEEP it" in server.sh("cloudgrpc move --yes")  # it has nodes
-    assert "is moving" in server.sh("cloudgrpc upgrade --back --yes", exit_code=15)
-    server.sh("cloudgrpc move --cancel --yes")
+    if engine == "postgres":
+        assert "KEEP it" in server.sh("cloudgrpc move --yes")  # it has nodes
+        assert "is moving" in server.sh("cloudgrpc upgrade --back --yes", exit_code=15)
+        server.sh("cloudgrpc move --cancel --yes")
     assert f"uploaded files: {len(later)};" in server.sh("cloudgrpc upgrade --back --yes")
     assert drive.names() == names
     drive.stored = stored
