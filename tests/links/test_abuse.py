@@ -6,10 +6,11 @@ import html
 import http.client
 import io
 import itertools
+import re
 import socket
 import zipfile
 from contextlib import closing, contextmanager, suppress
-from urllib.parse import urlsplit
+from urllib.parse import urljoin, urlsplit
 
 import pytest
 import requests
@@ -331,3 +332,15 @@ def test_suspension_stops_all_links_of_an_account_until_they_are_resumed(drive, 
     decide(owner, "resume", invitation)
     assert "All links" in told(owner)
     assert all([fetch(link.url), owner.link(folder)])
+
+
+def test_a_visitor_reads_the_terms_without_script_as_plain_text(owner):
+    cluster, url = owner.cluster, owner.link(owner.upload("a.txt", b"a").file_id).url
+    admin(cluster, "site", "set", "--terms-fr", "<b>Nos règles", "--terms-en", "Our rules", "--yes")
+    try:
+        for language, label, text in (("fr", "Conditions", "<b>Nos règles"), ("en", "Terms", "Our rules")):
+            (address,) = re.findall(rf'href="([^"]+)"[^>]*>{label}<', requests.get(url, {"lang": language}).text)
+            answer = requests.get(urljoin(url, address))
+            assert (answer.text, answer.headers["Content-Type"]) == (text, "text/plain; charset=utf-8")
+    finally:
+        admin(cluster, "site", "reset", "terms_en", "terms_fr", "--yes")

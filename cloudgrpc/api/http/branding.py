@@ -1,10 +1,11 @@
-"""Give the pages the operator's name and logo."""
+"""Give the pages the operator's name, logo and terms."""
 
 from __future__ import annotations
 
 import json
 from typing import TYPE_CHECKING
 
+from starlette.responses import PlainTextResponse
 from starlette.routing import Route
 
 from cloudgrpc.api.http import conditional
@@ -36,7 +37,17 @@ def routes(calls: HttpCalls, site: SiteAdmin) -> list[Route]:
         headers = {"Content-Type": KINDS[".webmanifest"], "Cache-Control": REVALIDATED}
         return conditional.from_memory(request, json.dumps(named).encode(), headers)
 
-    return [calls.route(LOGO_PATH, logo, "AdminService/GetSite"), Route(f"/{MANIFEST}", manifest)]
+    async def plain_terms(request: Request) -> Response:
+        """For the visitors of links, whose browsers may run no script."""
+        terms = await site.terms()
+        text = terms.french if request.query_params.get("lang") == "fr" else terms.english
+        return PlainTextResponse(text, 200 if text else 404, {"Cache-Control": REVALIDATED})
+
+    return [
+        calls.route(LOGO_PATH, logo, "AdminService/GetSite"),
+        Route(f"/{MANIFEST}", manifest),
+        Route("/terms.txt", plain_terms),
+    ]
 
 
 def public_facts(site: SiteSettings) -> dict[str, str]:
