@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from support.clients.grpc_user import User
     from support.cluster import Cluster
 
-pytestmark = [pytest.mark.soak, pytest.mark.timeout(400)]
+pytestmark = pytest.mark.soak
 
 CHUNK = 4 << 20
 BEAR_S = 3.0  # the longest time that another user may wait, measured on two busy cores

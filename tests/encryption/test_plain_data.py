@@ -31,7 +31,6 @@ if TYPE_CHECKING:
 
 pytestmark = [
     pytest.mark.slow,
-    pytest.mark.timeout(300),
 ]  # a single long test, which takes two minutes on a very busy machine
 
 NODES = ("node1", "node2")

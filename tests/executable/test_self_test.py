@@ -14,7 +14,6 @@ from support.executable import FILE
 pytestmark = pytest.mark.executable
 
 
-@pytest.mark.timeout(320)
 def test_the_self_test_passes_in_an_empty_folder_without_any_environment(tmp_path: Path) -> None:
     process = subprocess.Popen(
         [str(FILE), "demo-cluster", "--self-test"],

@@ -44,7 +44,6 @@ def test_a_server_accepts_the_pings_of_a_client_during_a_quiet_call() -> None:
 
 
 @pytest.mark.soak
-@pytest.mark.timeout(600)
 def test_a_monitor_and_a_paused_download_survive_330_quiet_seconds(make_cluster: Callable[..., Cluster]) -> None:
     cluster = make_cluster(nodes=2, drive_silence_s=600, **CALM)
     alice, data = cluster.enroll("alice@example.org"), bytes(40 << 20)

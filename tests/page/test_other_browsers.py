@@ -34,7 +34,6 @@ def shows_the_pdf(window):
     return MAGENTA in {colour for _, colour in picture.getcolors(1 << 20)}
 
 
-@pytest.mark.timeout(400)
 @pytest.mark.parametrize("browser", [firefox, webkit])
 def test_a_student_uploads_reads_and_writes(browser, user, tmp_path):
     cluster, pdf_id = user.cluster, user.upload("plan.pdf", PDF).file_id

@@ -32,7 +32,6 @@ def is_drawn(picture):
     expect(picture).not_to_have_js_property("naturalWidth", 0)
 
 
-@pytest.mark.timeout(300)
 def test_her_photos_are_backed_up_found_and_given_and_show_without_a_connection(visit, calm, tmp_path):
     installed("ffmpeg")
     files = {

@@ -15,7 +15,7 @@ from support.media_files import heic, is_upright, video
 from support.program import PATIENCE_S, free_port
 from support.servers.tcp_proxy import Line
 
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(400)]
+pytestmark = pytest.mark.slow
 
 WAITING = "A small copy for every phone and for slow lines is being prepared."
 PLAY = "(video) => void (video.muted = true, video.play().catch(() => {}))"

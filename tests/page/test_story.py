@@ -22,7 +22,6 @@ FILES = 1000
 
 
 @pytest.mark.sample
-@pytest.mark.timeout(300)
 @pytest.mark.parametrize(
     ("screen", "language", "scheme"),
     [

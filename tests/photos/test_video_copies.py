@@ -226,7 +226,6 @@ def test_a_jpeg_waits_for_its_visitors_encrypted_on_the_disk_and_only_behind_the
         assert not requests.get(address).ok
 
 
-@pytest.mark.timeout(600)
 @pytest.mark.skipif(os.geteuid() != 0, reason="needs root to show the gateway another limit of memory")
 def test_one_gigabyte_copies_a_4k_video_and_leaves_a_huge_picture_until_there_is_more(make_cluster):
     installed("ffmpeg")

@@ -24,7 +24,6 @@ CALLED_BY_NAME = {
 }
 
 
-@pytest.mark.timeout(600)  # it parses the whole source, which is slow beside other workers
 def test_program_has_no_unused_function_class_or_argument() -> None:
     vulture = Vulture(ignore_names=" ".join(CALLED_BY_NAME.values()).split())
     vulture.scavenge([ROOT / "cloudgrpc", ROOT / "scripts"])

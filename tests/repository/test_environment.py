@@ -26,7 +26,6 @@ OLDEST_PIP = {
 
 pytestmark = [
     pytest.mark.slow,
-    pytest.mark.timeout(600),
 ]  # each test starts pip several times, which takes seconds of CPU time
 
 

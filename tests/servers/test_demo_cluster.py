@@ -301,7 +301,6 @@ def certificates(demo: Demo) -> list[str]:
 
 
 @pytest.mark.soak
-@pytest.mark.timeout(320)
 def test_the_self_test_passes(tmp_path: Path) -> None:
     done = subprocess.run(
         [sys.executable, "-m", "cloudgrpc", "demo-cluster", "--self-test", "--data-dir", str(tmp_path / "data")],

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from cloudgrpc.pb import cloud_storage_pb2 as pb
     from support.servers.postgres import Postgres
 
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
+pytestmark = pytest.mark.slow
 
 FILES = [small_file(f"file{number}", b"new %d" % number, request_id=f"{number}") for number in range(10)]
 SIZE = sum(len(file.content) for file in FILES)

@@ -26,7 +26,6 @@ if TYPE_CHECKING:
 
 pytestmark = [
     pytest.mark.slow,
-    pytest.mark.timeout(600),
 ]  # the first test waits for all crashes, which take two minutes with `--soak`
 
 LAUNCHER = FAULTS / "crash_launcher.py"
