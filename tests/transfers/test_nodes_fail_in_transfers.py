@@ -20,6 +20,7 @@ pytestmark = pytest.mark.slow
 
 NODE_TIMEOUT_S = 4.0
 BIG = "node3"  # a node with so much more free space that almost every chunk is offered to it first
+CAPACITY_GB = {"node1": 0.2, "node2": 0.2, BIG: 200}
 
 
 @pytest.fixture(scope="module")
@@ -28,7 +29,7 @@ def lopsided(make_shared_cluster: Callable[..., Cluster]) -> Cluster:
     settings: dict[str, Any] = {**UNHURRIED, **NOTHING_MOVES, "cluster_node_timeout_s": NODE_TIMEOUT_S}
     settings["drive_silence_s"] = 300  # a reader waits until the others have finished
     cluster = make_shared_cluster(nodes=0, drive_overcommit=1000, **settings)
-    for node, capacity_gb in (("node1", 0.2), ("node2", 0.2), (BIG, 200)):
+    for node, capacity_gb in CAPACITY_GB.items():
         cluster.start_node(node, capacity_gb=capacity_gb)
     return cluster
 
@@ -40,7 +41,7 @@ def test_a_node_that_comes_back_with_its_folder_keeps_its_chunks_and_nothing_is_
     assert set(lopsided.chunks_of(file_id)) <= before[BIG]
     lopsided.kill(BIG)
     wait_offline(lopsided, BIG)
-    lopsided.start_node(BIG)
+    lopsided.start_node(BIG, capacity_gb=CAPACITY_GB[BIG])
 
     back_at = time.time_ns() // 1000
     lopsided.wait(lambda: all(at > back_at for at in inventories(lopsided)), what="an inventory of every node")
@@ -65,7 +66,7 @@ def test_an_upload_goes_on_with_the_other_nodes_when_one_is_killed(lopsided: Clu
     assert alice.download(file_id) == data
     for chunk_id in lopsided.chunks_of(file_id)[1:]:
         assert lopsided.holders(chunk_id) == ["node1", "node2"]
-    lopsided.start_node(BIG)
+    lopsided.start_node(BIG, capacity_gb=CAPACITY_GB[BIG])
 
 
 def test_downloads_go_on_from_the_other_copies_when_a_node_is_killed(lopsided: Cluster) -> None:
@@ -81,7 +82,7 @@ def test_downloads_go_on_from_the_other_copies_when_a_node_is_killed(lopsided: C
         for begun, reader in zip(started, readers, strict=True):
             assert begun + b"".join(piece.chunk_data for piece in reader) == data
         was_needed = failures_of(lopsided, node) > failures
-        lopsided.start_node(node)
+        lopsided.start_node(node, capacity_gb=CAPACITY_GB[node])
         return was_needed
 
     # The gateway avoids a node that was slow a moment ago, so kill one after another until the readers needed one.
