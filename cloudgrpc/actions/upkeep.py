@@ -96,6 +96,10 @@ class Upkeep:
             rounds.create_task(self._maintain_copies())
             rounds.create_task(self._every(self._alert_once, lease=""))
 
+    async def run_on_trial(self) -> None:
+        """Only mark silent nodes as offline, which changes nothing outside the database."""
+        await self._every(self._watch_nodes, lease="")
+
     async def _alert_once(self) -> None:
         try:
             if await self._leads(LEASE):

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import json
 import os
+import shutil
 from typing import TYPE_CHECKING
 
 import pytest
@@ -18,6 +19,7 @@ from cloudgrpc.config import Upkeep
 from cloudgrpc.errors import NodeIdTaken
 from cloudgrpc.meta.accounts import overcommit
 from cloudgrpc.meta.nodes import nodes
+from cloudgrpc.servers.data_folder import ON_TRIAL
 from cloudgrpc.system.meters import Meters
 from support.cluster import PATIENT
 from support.faults.backdating import execute
@@ -144,3 +146,14 @@ def test_a_node_that_sends_heartbeats_but_cannot_be_read_is_reported_and_repaire
     probed.unlink()
     probed.with_name("away").rename(probed)
     cluster.wait(lambda: len(cluster.online()) == 3, what="node1 counting again")
+
+
+def test_a_node_with_a_new_disk_joins_while_a_release_is_on_trial(make_cluster: Callable[..., Cluster]) -> None:
+    cluster = make_cluster(nodes=1)
+    cluster.stop_gateway()
+    cluster.kill("node1")
+    (cluster.data / ON_TRIAL).touch()
+    cluster.start_gateway()
+    shutil.rmtree(cluster.node_folder("node1"))
+    cluster.start_node("node1")
+    assert cluster.online() == ["node1"]

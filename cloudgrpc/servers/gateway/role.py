@@ -151,7 +151,9 @@ def _work(config: Config, components: GatewayComponents, trust: GatewayTrust | N
         components.monitoring.health.run(),
     ]
     # Only the first gets heartbeats, so only it can tell that a node is offline.
-    if config.gateway.number == 1 and not (config.data_folder / ON_TRIAL).exists():
+    if config.gateway.number == 1 and (config.data_folder / ON_TRIAL).exists():
+        work.append(components.upkeep.run_on_trial())
+    elif config.gateway.number == 1:
         work += [components.upkeep.run(), components.photos.videos.run()]
         if trust:
             work.append(keep_renewed(trust.credentials, by_authority(authority_of(config), trust.credentials)))
