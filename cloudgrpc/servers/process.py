@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import logging
 import os
 import resource
 import signal
@@ -11,21 +12,38 @@ import sys
 import threading
 from typing import TYPE_CHECKING, Any
 
+from grpc.aio import InternalError
+
 if TYPE_CHECKING:
     from collections.abc import Coroutine
 
 OPEN_FILES = 65_536
+LAST_CALLS_S = 0.2
 
 
 def run_async(main: Coroutine[Any, Any, None]) -> None:
     """Run a coroutine on uvloop, if it is installed: it allows 40-55 % more unary gRPC calls a second."""
     allow_many_files()
+    for handler in logging.getLogger().handlers:
+        handler.addFilter(_is_news)
     try:
         import uvloop
     except ImportError:
-        asyncio.run(main)
+        asyncio.run(_with_last_calls(main))
     else:
-        uvloop.run(main)
+        uvloop.run(_with_last_calls(main))
+
+
+def _is_news(record: logging.LogRecord) -> bool:
+    """Return False for gRPC's report that it could not send to a caller, who has just left."""
+    return not (record.name.startswith("grpc.") and isinstance(record.exc_info and record.exc_info[1], InternalError))
+
+
+async def _with_last_calls(main: Coroutine[Any, Any, None]) -> None:
+    """Let abandoned calls end. A stopping server does not wait for them, and gRPC logs one that is cancelled late."""
+    await main
+    if left := asyncio.all_tasks() - {asyncio.current_task()}:
+        await asyncio.wait(left, timeout=LAST_CALLS_S)
 
 
 def allow_many_files() -> None:

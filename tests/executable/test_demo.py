@@ -128,4 +128,5 @@ def test_one_ctrl_c_stops_it_in_order(demo: Demo) -> None:
         terminal._process.kill()
     assert demo.folders() == []
     logs = {path.name: path.read_text() for path in (demo.folder / "cloudgrpc-data" / "logs").iterdir()}
-    assert [name for name, log in logs.items() if re.search("Traceback|killed", log)] == []
+    for name, log in logs.items():
+        assert not re.search("Traceback|killed", log), f"{name}:\n{log}"

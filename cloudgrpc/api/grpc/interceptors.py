@@ -137,6 +137,8 @@ class ErrorsToStatuses(grpc.aio.ServerInterceptor):
     async def _fail(self, context: Context, method: str, error: Exception) -> NoReturn:
         if isinstance(error, grpc.aio.AbortError):
             raise error
+        if isinstance(error, grpc.aio.InternalError):  # a write has failed before gRPC cancelled the call
+            await context.abort(grpc.StatusCode.CANCELLED, "The connection was lost.")
         failure = calls.reported(method, error, self._on_error)
         _clear_frames(error)
         await _abort(context, failure)

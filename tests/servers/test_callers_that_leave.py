@@ -1,0 +1,79 @@
+"""A caller that leaves is no failure of the server, so it puts no traceback into the log."""
+
+import asyncio
+import contextlib
+import logging
+
+import grpc
+import pytest
+
+from cloudgrpc.api.grpc.interceptors import ErrorsToStatuses
+from cloudgrpc.servers.process import run_async
+from support.program import HOST
+
+pytestmark = pytest.mark.quick
+
+
+@contextlib.asynccontextmanager
+async def serving(answer):
+    """Yield a function that starts a call, which `answer` serves."""
+    server = grpc.aio.server(interceptors=[ErrorsToStatuses()])
+    handlers = {"Ask": grpc.unary_stream_rpc_method_handler(answer)}
+    server.add_generic_rpc_handlers([grpc.method_handlers_generic_handler("Test", handlers)])
+    port = server.add_insecure_port(f"{HOST}:0")
+    await server.start()
+    async with grpc.aio.insecure_channel(f"{HOST}:{port}") as channel:
+        yield lambda: channel.unary_stream("/Test/Ask")(b"")
+    await server.stop(None)
+
+
+async def until_cancelled(context):
+    await context.write(b"first")
+    with contextlib.suppress(asyncio.CancelledError):
+        await asyncio.Event().wait()
+
+
+@pytest.mark.parametrize("rounds", range(5))
+def test_a_server_that_ends_together_with_an_abandoned_call_logs_nothing(rounds, caplog):
+    async def main():
+        may_end = asyncio.Event()
+
+        async def answer(_request, context):
+            await until_cancelled(context)
+            await may_end.wait()
+            for _ in range(rounds):
+                await asyncio.sleep(0)
+            raise asyncio.CancelledError
+
+        async with serving(answer) as ask:
+            await (call := ask()).read()
+            call.cancel()
+        may_end.set()
+
+    run_async(main())
+    assert caplog.text == ""
+
+
+def test_an_answer_that_cannot_be_sent_logs_nothing(caplog):
+    async def main():
+        failed = asyncio.get_running_loop().create_future()
+
+        async def answer(_request, context):
+            if failed.done():  # the second call, of which gRPC knows no end
+                raise failed.result()
+            await until_cancelled(context)
+            try:
+                await context.write(b"second")
+            except grpc.aio.InternalError as error:
+                failed.set_result(error)
+                raise
+
+        async with serving(answer) as ask:
+            await (call := ask()).read()
+            call.cancel()
+            await failed
+            assert await ask().code() is grpc.StatusCode.CANCELLED
+            logging.getLogger("grpc.server").error("as gRPC does for a last answer", exc_info=failed.result())
+
+    run_async(main())
+    assert caplog.text == ""
