@@ -62,14 +62,21 @@ def run(args: argparse.Namespace) -> int | None:
 
 def before_setup(args: argparse.Namespace) -> bool:
     """Upgrade if `setup` would change the release or the schema of running services. Return whether it may go on."""
-    if not _is_due():
+    is_returning = not args.part and gateways.has_run() and not _has_gateway()  # after `uninstall`
+    if not (is_returning or _is_due()):
         return True
     if args.dry_run:
         print("This would first do as: cloudgrpc upgrade")
         return True
-    if _hand_over(machine.own_release(), args):
-        raise SetupFailed(reason="the services cannot be brought to this release; the lines above say why")
-    return not _is_due()
+    try:
+        if is_returning:
+            shutil.copyfile(machine.FILES / gateways.FIRST, UNITS / gateways.FIRST)
+        if _hand_over(machine.own_release(), args):
+            raise SetupFailed(reason="the services cannot be brought to this release; the lines above say why")
+        return not _is_due()
+    finally:
+        if is_returning and not (machine.is_enabled(gateways.FIRST) or GUARD.exists()):
+            (UNITS / gateways.FIRST).unlink(missing_ok=True)
 
 
 def _is_due() -> bool:
@@ -263,7 +270,7 @@ def _conclude(release: str, *, is_restored: bool, is_back: bool) -> None:
 
 
 def _has_gateway() -> bool:
-    return gateways.has_run() or machine.is_enabled(gateways.FIRST)
+    return (gateways.has_run() and (UNITS / gateways.FIRST).exists()) or machine.is_enabled(gateways.FIRST)
 
 
 def _schema(program: Path) -> dict[str, Any]:

@@ -98,14 +98,16 @@ def test_several_gateways_survive_a_killed_upgrade_and_go_back_without_a_loss_if
     check(drive, NEW_STATE)
 
 
-def test_an_uninstalled_drive_comes_back_with_its_files(world):
-    drive = open_drive(world)
+def test_an_uninstalled_drive_comes_back_with_its_files_but_not_with_its_nodes_alone(world):
+    drive = open_drive(world, RELEASED)
     server = drive.server
-    server.sh("cloudgrpc uninstall --yes")
+    server.sh("/opt/venv/cloudgrpc uninstall --yes")
     assert "cloudgrpc" not in server.sh("find /etc/systemd/system /usr/local/bin ! -type d")
     assert "import" not in server.sh("cat /etc/caddy/Caddyfile")
     server.sh("! curl -s 127.0.0.1:9090/healthz; test ! -e /opt/cloudgrpc/releases")
-    server.sh("sudo cloudgrpc setup --yes; cloudgrpc setup node --yes")
+    server.sh(f"sudo cloudgrpc setup node --yes; cloudgrpc upgrade {server.release('next')} --yes")
+    assert "gateway" not in server.sh("find /etc/systemd/system"), "a former server may serve as a box"
+    assert "back the database up" in server.sh("sudo cloudgrpc setup --yes")
     check(drive, NEW_STATE)
 
 
