@@ -147,3 +147,28 @@ def test_what_left_a_linked_album_in_a_later_backup_stays_out(
     admin(cluster, "restored-access", "--later", later, "--yes")
     shown = requests.get(link.url, timeout=60).text
     assert ("kept" in shown, "removed" in shown, cluster.login(ALICE).links()[0].hide_position) == (True, False, True)
+
+
+def test_a_takedown_follows_a_later_backup_with_its_content_and_can_be_undone(
+    make_cluster: Callable[..., Cluster], database: Database | None
+) -> None:
+    cluster = make_cluster(nodes=1, web_port=free_port(), **SETTINGS)
+    alice, (earlier, later) = cluster.enroll(ALICE), (cluster.folder / name for name in ("earlier", "later"))
+    bad, cleared = (alice.upload(name, name.encode()).file_id for name in ("bad", "cleared"))
+    bad_link, cleared_link = alice.link(bad).link_id, alice.link(cleared).link_id
+    admin(cluster, "reports", "take-down", cleared_link, "--reason", "a mistake")
+    admin(cluster, "backup", earlier)
+    admin(cluster, "reports", "restore", cleared_link)
+    admin(cluster, "reports", "take-down", bad_link, "--reason", "phishing")
+    admin(cluster, "backup", later)
+    lose_the_gateway(cluster, database)
+    admin(cluster, "restore", earlier, "--yes")
+    admin(cluster, "restored-access", "--later", later, "--yes")
+    admin(cluster, "reconcile", "--open", "--force", "--yes")
+
+    alice = cluster.login(ALICE)
+    with refused("PERMISSION_DENIED", "content_taken_down"):
+        alice.link(bad)
+    alice.link(cleared)
+    admin(cluster, "reports", "restore", bad_link)
+    assert {link.state for link in alice.links()} == {"active"}

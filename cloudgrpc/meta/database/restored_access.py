@@ -21,6 +21,7 @@ from cloudgrpc.meta.db import locked, now, rows
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files import tree
 from cloudgrpc.meta.files.models import Share
+from cloudgrpc.meta.links import reports
 from cloudgrpc.meta.links.links import described
 from cloudgrpc.meta.links.models import AlbumMember, Link
 from cloudgrpc.meta.models import Cluster
@@ -162,6 +163,7 @@ def apply_later(later: Later, operator: str) -> Counts:
     except (*restoring.UNFIT, KeyError) as error:
         raise BackupUnreadable(reason="its rows are inconsistent") from error
     _remove_members(later)
+    reports.follow_links()
     for batch in tree.batches([key for key, row in later.rows["account"].items() if row.get("are_links_suspended")]):
         Account.update(are_links_suspended=True).where(Account.account_id.in_(batch)).execute()
     events.record(kinds.AccessCorrected(backup_made_at=later.header.made_at, **vars(ended)), operator=operator)

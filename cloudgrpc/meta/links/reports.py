@@ -66,7 +66,9 @@ def handle(selected: links.LinkFilter, action: str, reason: str, operator: str) 
             Report.update(is_open=False).where(Report.account == owner.account_id).execute()
     elif action in {"take_down", "restore"}:
         if report.is_taken_down != (action == "take_down"):
-            _turn(report, link, reason)
+            _turn(report, link)
+            down, back = words.TakenDown(name=report.name, reason=reason), words.LinksBack(name=report.name)
+            notices.add(owner.email, down if report.is_taken_down else back)
     elif action != "dismiss":
         raise InvalidField(field="action", reason="must be review, dismiss, take_down, restore, suspend or resume")
     report.is_open = report.is_open and action in {"review", "restore", "resume"}
@@ -76,7 +78,15 @@ def handle(selected: links.LinkFilter, action: str, reason: str, operator: str) 
     return str(link_id)
 
 
-def _turn(report: Report, link: Link | None, reason: str) -> None:
+def follow_links() -> None:
+    """Make reports and blocked contents agree with the links, which a later backup has taken down or restored."""
+    down = Report.select(Report.link_id).where(Report.is_taken_down)
+    for link in list(Link.select().where(Link.is_taken_down != Link.link_id.in_(down))):
+        _turn(report := _locked(link.link_id), link)
+        report.save()
+
+
+def _turn(report: Report, link: Link | None) -> None:
     is_down = report.is_taken_down = not report.is_taken_down
     Link.update(is_taken_down=is_down).where(Link.link_id == report.link_id).execute()
     if not is_down:
@@ -85,8 +95,6 @@ def _turn(report: Report, link: Link | None, reason: str) -> None:
         raise InvalidField(field="link", reason="has ended, so its content is unknown; dismiss the report, or suspend")
     elif link.access != "drop":
         takedowns.add(link)
-    notice = words.TakenDown(name=report.name, reason=reason) if is_down else words.LinksBack(name=report.name)
-    notices.add(report.account.email, notice)
 
 
 def _locked(link_id: str) -> Report:
