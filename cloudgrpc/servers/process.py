@@ -24,14 +24,12 @@ LAST_CALLS_S = 0.2
 def run_async(main: Coroutine[Any, Any, None]) -> None:
     """Run a coroutine on uvloop, if it is installed: it allows 40-55 % more unary gRPC calls a second."""
     allow_many_files()
-    for handler in logging.getLogger().handlers:
-        handler.addFilter(_is_news)
     try:
         import uvloop
     except ImportError:
-        asyncio.run(_with_last_calls(main))
+        asyncio.run(_quietly(main))
     else:
-        uvloop.run(_with_last_calls(main))
+        uvloop.run(_quietly(main))
 
 
 def _is_news(record: logging.LogRecord) -> bool:
@@ -39,11 +37,16 @@ def _is_news(record: logging.LogRecord) -> bool:
     return not (record.name.startswith("grpc.") and isinstance(record.exc_info and record.exc_info[1], InternalError))
 
 
-async def _with_last_calls(main: Coroutine[Any, Any, None]) -> None:
-    """Let abandoned calls end. A stopping server does not wait for them, and gRPC logs one that is cancelled late."""
-    await main
-    if left := asyncio.all_tasks() - {asyncio.current_task()}:
-        await asyncio.wait(left, timeout=LAST_CALLS_S)
+async def _quietly(main: Coroutine[Any, Any, None]) -> None:
+    """Keep gRPC's tracebacks about callers that have left out of the log."""
+    with contextlib.ExitStack() as filters:
+        for handler in logging.getLogger().handlers:
+            handler.addFilter(_is_news)
+            filters.callback(handler.removeFilter, _is_news)
+        await main
+        # A stopping server does not wait for abandoned calls, and gRPC logs one that is cancelled just as it ends.
+        if left := asyncio.all_tasks() - {asyncio.current_task()}:
+            await asyncio.wait(left, timeout=LAST_CALLS_S)
 
 
 def allow_many_files() -> None:
