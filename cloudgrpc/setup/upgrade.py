@@ -41,6 +41,7 @@ SNAPSHOT = BACKUPS / "snapshot"
 JOURNAL = RECORDS.parent / "upgrade.json"
 GUARD = UNITS / "cloudgrpc-upgrade.service"
 OF_A_RELEASE = [UNITS / gateways.FIRST, UNITS / gateways.FURTHER, UNITS / node.UNIT, drive.SITE]
+WANTS_GATEWAY = "_CLOUDGRPC_WANTS_GATEWAY"  # tells the upgrade that `setup` brings an uninstalled gateway back
 MIGRATED_BYTES_S = 200_000  # at least, on a small server
 
 
@@ -62,21 +63,16 @@ def run(args: argparse.Namespace) -> int | None:
 
 def before_setup(args: argparse.Namespace) -> bool:
     """Upgrade if `setup` would change the release or the schema of running services. Return whether it may go on."""
-    is_returning = not args.part and gateways.has_run() and not _has_gateway()  # after `uninstall`
-    if not (is_returning or _is_due()):
+    if not args.part:
+        os.environ[WANTS_GATEWAY] = "1"
+    if not _is_due():
         return True
     if args.dry_run:
         print("This would first do as: cloudgrpc upgrade")
         return True
-    try:
-        if is_returning:
-            shutil.copyfile(machine.FILES / gateways.FIRST, UNITS / gateways.FIRST)
-        if _hand_over(machine.own_release(), args):
-            raise SetupFailed(reason="the services cannot be brought to this release; the lines above say why")
-        return not _is_due()
-    finally:
-        if is_returning and not (machine.is_enabled(gateways.FIRST) or GUARD.exists()):
-            (UNITS / gateways.FIRST).unlink(missing_ok=True)
+    if _hand_over(machine.own_release(), args):
+        raise SetupFailed(reason="the services cannot be brought to this release; the lines above say why")
+    return not _is_due()
 
 
 def _is_due() -> bool:
@@ -105,8 +101,12 @@ def _switch(target: Path | None, args: argparse.Namespace) -> None:
     lines.insert(0, f"restart every service with {new}, instead of {old}")
     if earlier == target:
         lines.append("have no way back, because pip or uninstall has removed the earlier release")
+    elif has_gateway and not (args.back or recovery.status()):
+        lines.append("have no way back from a migration that works, because the gateway is down and makes no backup")
     if not machine.Plan().confirm(args, lines):
         return
+    if has_gateway and not (UNITS / gateways.FIRST).exists():  # or GUARD would not know of the gateway
+        machine.write(UNITS / gateways.FIRST, (machine.FILES / gateways.FIRST).read_bytes())
     before = recovery.status() if has_gateway else {}
     if before:
         with as_user():
@@ -270,7 +270,8 @@ def _conclude(release: str, *, is_restored: bool, is_back: bool) -> None:
 
 
 def _has_gateway() -> bool:
-    return (gateways.has_run() and (UNITS / gateways.FIRST).exists()) or machine.is_enabled(gateways.FIRST)
+    is_wanted = (UNITS / gateways.FIRST).exists() or WANTS_GATEWAY in os.environ
+    return (gateways.has_run() and is_wanted) or machine.is_enabled(gateways.FIRST)
 
 
 def _schema(program: Path) -> dict[str, Any]:

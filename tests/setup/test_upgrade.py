@@ -107,7 +107,7 @@ def test_an_uninstalled_drive_comes_back_with_its_files_but_not_with_its_nodes_a
     server.sh("! curl -s 127.0.0.1:9090/healthz; test ! -e /opt/cloudgrpc/releases")
     server.sh(f"sudo cloudgrpc setup node --yes; cloudgrpc upgrade {server.release('next')} --yes")
     assert "gateway" not in server.sh("find /etc/systemd/system"), "a former server may serve as a box"
-    assert "back the database up" in server.sh("sudo cloudgrpc setup --yes")
+    assert "no way back from a migration" in server.sh("/opt/venv/cloudgrpc setup --yes")
     check(drive, NEW_STATE)
 
 
