@@ -386,7 +386,7 @@ def _add_pay(roles: argparse._SubParsersAction[argparse.ArgumentParser], common:
         epilog="""examples:
   cloudgrpc pay tiers
   cloudgrpc pay buy --tier basic --phone 237670000001
-  cloudgrpc pay --gateway drive.example.org:50051 history
+  cloudgrpc pay --gateway drive.example.org:443 --tls history
   cloudgrpc pay buy --help
 """,
         formatter_class=argparse.RawDescriptionHelpFormatter,
