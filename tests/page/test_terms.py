@@ -31,6 +31,7 @@ def test_a_newcomer_reads_the_terms_and_gets_no_account_without_accepting(drive,
         her.page.locator("label a").click()
     for part in ("Un juriste doit le relire", "Ndi <b>SARL", "Cameroun", "après 30 jours"):
         expect(opened.value.locator("main")).to_contain_text(part)
+    expect(opened.value.get_by_role("heading", name="Vos données", exact=True)).to_be_visible()
     opened.value.close()
     her.page.locator("input[name=version]").check()
     her.press("Open my files")

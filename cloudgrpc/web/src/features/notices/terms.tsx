@@ -12,6 +12,17 @@ import { FieldError } from "../../ui/parts.tsx";
 import { announcement } from "./bell.tsx";
 import { t } from "./words.ts";
 
+/** A short first line without punctuation is the heading of its paragraph. */
+function paragraph(text: string): JSX.Element {
+  const [, heading, rest = text] = /^([^\n.,:;!?]{1,60})\n([^]+)/.exec(text) ?? [];
+  return (
+    <>
+      {heading && <h2 dir="auto">{heading}</h2>}
+      <p class="welcome" dir="auto">{rest}</p>
+    </>
+  );
+}
+
 export function TermsPage(): JSX.Element {
   const loaded = useLoaded(() => call("AuthService/GetTerms", {}));
   const work = useWork();
@@ -23,7 +34,7 @@ export function TermsPage(): JSX.Element {
       <Shown of={loaded}>
         {({ version, english = "", french = "" }) => (
           <>
-            <p class="welcome" dir="auto">{inLanguage([english, french]) || t("This drive has no terms.")}</p>
+            {(inLanguage([english, french]) || t("This drive has no terms.")).split(/\n\s*\n/).map(paragraph)}
             <FieldError id="terms-error" error={work.error} />
             {account.value?.termsDue && (
               <button
