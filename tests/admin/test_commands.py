@@ -387,8 +387,11 @@ def test_a_gateway_that_is_not_empty_is_not_restored_to(site: Cluster, alice: Us
     assert "not restored" in admin(site, "reconcile", exit_code=Exit.NOT_NOW)
 
 
-def test_a_restore_says_what_the_file_is_and_what_comes_next(site: Cluster, alice: User, tmp_path: Path) -> None:
-    alice.upload("kept.txt", b"kept")
+def test_a_restore_says_what_the_file_is_and_what_comes_next(
+    make_cluster: Callable[..., Cluster], tmp_path: Path
+) -> None:
+    site = make_cluster(nodes=3, **UNHURRIED)  # its own, because the restored gateway replaces it
+    site.enroll("alice@example.org").upload("kept.txt", b"kept")
     path = tmp_path / "drive.backup"
     admin(site, "backup", path)
     ((cluster_id,),) = site.rows("SELECT cluster_id FROM cluster")
