@@ -9,7 +9,7 @@ import pytest
 
 from cloudgrpc.api.grpc.interceptors import ErrorsToStatuses
 from cloudgrpc.servers.process import run_async
-from support.program import HOST
+from support.program import HOST, PATIENCE_S
 
 pytestmark = pytest.mark.quick
 
@@ -34,7 +34,9 @@ async def until_cancelled(context):
 
 
 @pytest.mark.parametrize("rounds", range(5))
-def test_a_server_that_ends_together_with_an_abandoned_call_logs_nothing(rounds, caplog):
+def test_a_server_that_ends_together_with_an_abandoned_call_logs_nothing(rounds, caplog, monkeypatch):
+    monkeypatch.setattr("cloudgrpc.servers.process.LAST_CALLS_S", PATIENCE_S)
+
     async def main():
         may_end = asyncio.Event()
 
