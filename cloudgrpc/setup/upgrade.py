@@ -102,7 +102,7 @@ def _switch(target: Path | None, args: argparse.Namespace) -> None:
     if earlier == target:
         lines.append("have no way back, because pip or uninstall has removed the earlier release")
     elif has_gateway and not (args.back or recovery.status()):
-        lines.append("have no way back from a migration that works, because the gateway is down and makes no backup")
+        lines.append("have no way back from a migration that works: the gateway is down, and `--back` needs its backup")
     if not machine.Plan().confirm(args, lines):
         return
     if has_gateway and not (UNITS / gateways.FIRST).exists():  # or GUARD would not know of the gateway
