@@ -65,6 +65,21 @@ def test_a_node_without_heartbeats_is_not_called_unreachable(database: Meta) -> 
     assert not database.run(nodes.call_unreachable, "node1", HOUR, HOUR)
 
 
+@pytest.mark.parametrize("way", ["heartbeat", "restart", "new disk"])
+def test_a_node_that_returns_is_not_called_unreachable_for_the_time_it_was_away(database: Meta, way: str) -> None:
+    database.add_node("node1")
+    database.set_offline("node1")
+    if way == "heartbeat":
+        database.run(nodes.heartbeat, "node1", "folder of node1", 0, 0, is_read_only=False)
+    else:
+        database.add_node("node1", instance_id="another folder" if way == "new disk" else "")
+    assert not database.run(nodes.call_unreachable, "node1", HOUR, HOUR)
+
+    database.age("node", "answered_at", 2 * HOUR)
+    database.run(nodes.register, introduction("node1", database.read(nodes.all_nodes)[0].instance_id))
+    assert database.run(nodes.call_unreachable, "node1", HOUR, HOUR), "registering again gains it no time"
+
+
 def test_one_gateway_that_is_cut_off_takes_no_node_offline(database: Meta) -> None:
     database.add_node("node1")
     now = [0.0]
@@ -156,4 +171,4 @@ def test_a_node_with_a_new_disk_joins_while_a_release_is_on_trial(make_cluster: 
     cluster.start_gateway()
     shutil.rmtree(cluster.node_folder("node1"))
     cluster.start_node("node1")
-    assert cluster.online() == ["node1"]
+    cluster.wait(lambda: cluster.online() == ["node1"])

@@ -132,11 +132,14 @@ def register(intro: NodeRegistration, silence_us: int = 0) -> int:
         "last_heartbeat_at": moment,
         **({} if is_unreachable else _ONLINE),
     }
+    is_back = existing is not None and not (existing.is_online or is_unreachable)
+    if is_back:
+        facts["answered_at"] = moment
     if existing is None:
         insert_row(Node, node_id=intro.node_id, registered_at=moment, proved_at=moment, **facts)
     else:
         update_row(Node.node_id, intro.node_id, **facts)
-    if existing is None or not (existing.is_online or is_unreachable):
+    if existing is None or is_back:
         kind = kinds.NodeJoined if existing is None else kinds.NodeReturned
         events.record(
             kind(node_id=intro.node_id, capacity_bytes=min(intro.capacity_bytes, limit_bytes or intro.capacity_bytes))
@@ -173,6 +176,7 @@ def heartbeat(
     if existing is None or (not existing.is_online and existing.offline_since_at == (Cluster.get().restored_at or -1)):
         raise NodeUnknown(node_id=node_id)
     _follow_reboot(existing, machine, silence_us)
+    is_back = not (existing.is_online or existing.is_unreachable)
     Node.update(
         used_bytes=used_bytes,
         chunk_count=chunk_count,
@@ -182,8 +186,8 @@ def heartbeat(
         machine=machine,
         **(capacity_of(offered_bytes, existing.limit_bytes) if offered_bytes else {}),
         **({} if existing.is_unreachable else _ONLINE),
+        **({"answered_at": now()} if is_back else {}),
     ).where(Node.node_id == node_id).execute()
-    is_back = not (existing.is_online or existing.is_unreachable)
     if is_back:
         events.record(kinds.NodeReturned(node_id=node_id))
     _record_read_only(existing, node_id, is_read_only=is_read_only, reason=read_only_reason)
