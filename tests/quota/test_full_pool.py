@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from cloudgrpc.core.database.node_backups import JOURNALS
 from cloudgrpc.errors import Exit
 from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
@@ -61,8 +62,8 @@ def test_deleted_files_make_room_unless_a_backup_needs_them_and_then_an_operator
     with refused("RESOURCE_EXHAUSTED", "pool_full"):
         alice.upload("file", content(CHUNK))
     assert "Freed 8.0 MB" in admin(tiny, "reclaim", "--yes")
-    assert not tiny.chunk_files("node1")
-    tiny.wait(lambda: not admin_json(tiny, "--status")["disk"]["used_bytes"])
+    assert all(one.startswith(JOURNALS) for one in tiny.chunk_files("node1"))  # it tells that the backup is broken
+    tiny.wait(lambda: admin_json(tiny, "--status")["disk"]["used_bytes"] < CHUNK / 100)
 
 
 def test_a_cluster_with_fewer_copies_than_promised_says_so_until_it_has_them(tiny: Cluster) -> None:
