@@ -69,15 +69,16 @@ def test_a_node_without_heartbeats_is_not_called_unreachable(database: Meta) -> 
 def test_a_node_that_returns_is_not_called_unreachable_for_the_time_it_was_away(database: Meta, way: str) -> None:
     database.add_node("node1")
     database.set_offline("node1")
+    again = introduction("node1", "another folder" if way == "new disk" else "")
     if way == "heartbeat":
-        database.run(nodes.heartbeat, "node1", "folder of node1", 0, 0, is_read_only=False)
+        database.run(nodes.heartbeat, "node1", again.instance_id, 0, 0, is_read_only=False, silence_us=HOUR)
     else:
-        database.add_node("node1", instance_id="another folder" if way == "new disk" else "")
-    assert not database.run(nodes.call_unreachable, "node1", HOUR, HOUR)
+        database.run(nodes.register, again, HOUR)
+    assert not database.run(nodes.call_unreachable, "node1", HOUR, 2 * HOUR)
 
-    database.age("node", "answered_at", 2 * HOUR)
-    database.run(nodes.register, introduction("node1", database.read(nodes.all_nodes)[0].instance_id))
-    assert database.run(nodes.call_unreachable, "node1", HOUR, HOUR), "registering again gains it no time"
+    database.age("node", "answered_at", HOUR + 1)
+    database.run(nodes.register, again, HOUR)
+    assert database.run(nodes.call_unreachable, "node1", HOUR, 2 * HOUR), "registering again gains it no time"
 
 
 def test_one_gateway_that_is_cut_off_takes_no_node_offline(database: Meta) -> None:

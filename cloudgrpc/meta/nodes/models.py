@@ -74,7 +74,7 @@ class Node(Table):
     scrubbed_at = BigIntegerField(null=True)  # when the last complete scrub ended
     scrub_asked_at = BigIntegerField(null=True)  # set if an operator requested a scrub, which then runs at full speed
     scrub_bad = BigIntegerField(default=0)  # number of bad copies that the running or the last scrub found
-    answered_at = BigIntegerField(default=0)  # when it last answered a probe of any gateway, or came back
+    answered_at = BigIntegerField(default=0)  # when it last answered a probe of any gateway; a return moves it up
     is_unreachable = BooleanField(default=False)  # no gateway could read it; only an answer ends that, no heartbeat
     machine = TextField(default="")  # equal for the nodes of one machine, until it boots again; "" if unknown
     offered_bytes = BigIntegerField(default=0)  # the capacity that the node reports

@@ -133,8 +133,8 @@ def register(intro: NodeRegistration, silence_us: int = 0) -> int:
         **({} if is_unreachable else _ONLINE),
     }
     is_back = existing is not None and not (existing.is_online or is_unreachable)
-    if is_back:
-        facts["answered_at"] = moment
+    if existing is not None and is_back:
+        facts |= _time_to_answer(existing, silence_us)
     if existing is None:
         insert_row(Node, node_id=intro.node_id, registered_at=moment, proved_at=moment, **facts)
     else:
@@ -186,7 +186,7 @@ def heartbeat(
         machine=machine,
         **(capacity_of(offered_bytes, existing.limit_bytes) if offered_bytes else {}),
         **({} if existing.is_unreachable else _ONLINE),
-        **({"answered_at": now()} if is_back else {}),
+        **(_time_to_answer(existing, silence_us) if is_back else {}),
     ).where(Node.node_id == node_id).execute()
     if is_back:
         events.record(kinds.NodeReturned(node_id=node_id))
@@ -293,6 +293,11 @@ def list_gateway(address: str, lease_us: int) -> tuple[list[str], bool]:
     for name in (GATEWAY_LEASE, ZSTD_LEASE):
         take_lease(name + address, address, lease_us)
     return sorted(addresses - {address}), has_older
+
+
+def _time_to_answer(node: Node, silence_us: int) -> dict[str, int]:
+    """Leave a returning node the rounds of probes that `call_unreachable` waits for beyond `silence_us`."""
+    return {"answered_at": max(node.answered_at, now() - silence_us)}
 
 
 def _follow_reboot(node: Node | None, machine: str, silence_us: int) -> None:
