@@ -313,10 +313,11 @@ def short(message: str) -> str:
 
 
 def status_seen(failure: grpc.Call | grpc.aio.AioRpcError) -> grpc.StatusCode:
-    """Return the status of a failed call, and UNAVAILABLE if a stopping server has cancelled it."""
-    # A cancellation on this side has other details.
-    is_dropped = failure.code() is grpc.StatusCode.CANCELLED and failure.details() == "CANCELLED"
-    return grpc.StatusCode.UNAVAILABLE if is_dropped else failure.code()
+    """Return the status of a failed call: UNAVAILABLE also if a stopping server or a damaged TLS record ended it."""
+    status, details = failure.code(), failure.details() or ""
+    is_dropped = status is grpc.StatusCode.CANCELLED and details == "CANCELLED"  # our own has other details
+    is_damaged = status is grpc.StatusCode.UNKNOWN and details.startswith("Stream removed")
+    return grpc.StatusCode.UNAVAILABLE if is_dropped or is_damaged else status
 
 
 def error_of(failure: grpc.Call | grpc.aio.AioRpcError, peer: str) -> CloudError:

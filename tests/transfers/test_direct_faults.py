@@ -198,6 +198,15 @@ def test_tls_proves_each_node_and_a_node_out_of_reach_is_served_by_the_gateway(t
         check_stored(user)
 
 
+def test_a_download_goes_on_after_the_line_has_changed_a_byte_of_tls(tmp_path: Path, film: Path) -> None:
+    with closing(TlsCluster(tmp_path / "tls", nodes=1, node_direct=False, **CALM)) as cluster:
+        user = cluster.start().enroll("alice@example.org")
+        with connected(user, cluster.people) as (transfers, line):
+            line.down.garbles_after = len(FILM) // 2
+            assert read(transfers, transfers.upload_file(film).file_id) == FILM
+            assert line.down.garbles_after is None
+
+
 def test_nodes_pass_chunks_on_by_tls_instead_of_reading_them_again(tmp_path: Path, film: Path) -> None:
     def fetched_copies() -> float:
         metrics = "".join(requests.get(f"http://{HOST}:{port}/metrics", timeout=20).text for port in ports.values())

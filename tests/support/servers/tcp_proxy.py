@@ -43,8 +43,7 @@ class Line:
         self._listener.shutdown(socket.SHUT_RDWR)
         self._listener.close()
         self._accepting.join(PATIENCE_S)
-        for way in (self.up, self.down):
-            way.release()
+        self.cut()  # a pump that still waits could read from the next socket that gets the same number
         for each in self._sockets:
             each.close()
 
@@ -95,6 +94,7 @@ class _Way:
         self.count = 0  # forwarded bytes
         self.reads = 0  # forwarded pieces; at least one for each round trip
         self.bytes_s = 0  # the speed of each connection; 0 for no limit
+        self.garbles_after: int | None = None  # the first piece after this count has a wrong byte
         self._limit: int | None = None
         self._is_held = threading.Event()
         self._goes_on = threading.Event()
@@ -120,6 +120,8 @@ class _Way:
                     self._goes_on.wait()
                 if self.bytes_s:
                     time.sleep(len(data) / self.bytes_s)
+                if self.garbles_after is not None and self.count > self.garbles_after:
+                    self.garbles_after, data = None, data[:-1] + bytes([data[-1] ^ 1])
                 target.sendall(data)
                 self.count += len(data)
                 self.reads += 1
