@@ -25,7 +25,7 @@ from cloudgrpc.meta.tables import TABLES
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.cookie_client import Browser
 from support.clients.dav_client import LOCK, Dav
-from support.clients.direct_client import ask, call, deliver
+from support.clients.direct_client import ask, call, deliver, wait_for_direct_nodes
 from support.clients.file_transfers import CHUNK, MIB, Unfinished, digest, someone
 from support.clients.grpc_user import CALL_S, small_file
 from support.cluster import UNHURRIED
@@ -90,6 +90,7 @@ class Account(RuleBasedStateMachine):
         super().__init__()
         self.earlier_chunks, self.earlier_bytes = set(self.chunk_sizes()), self.database_bytes()
         self.owner, self.guest = someone(self.cluster), someone(self.cluster)
+        wait_for_direct_nodes(self.owner)
         self.dav, self.browser = Dav(self.owner), Browser(self.owner)
         self.unfinished: list[Unfinished] = []
         self.make_folder()

@@ -104,6 +104,8 @@ def test_an_upload_goes_on_at_the_next_gateway_without_starting_over(
 def test_one_gateway_takes_the_receipt_for_a_ticket_of_another(pair: Pair) -> None:
     first, second = pair
     user = first.enroll("tina@example.org")
+    for cluster in pair:
+        direct_client.wait_for_direct_nodes(replace(user, cluster=cluster))
     upload_id = user.begin("film", len(direct_client.DATA))
     (chunk,) = direct_client.call(user, "GetUploadTickets", upload_id=upload_id, first=2, count=1).chunks
     sent = [direct_client.deliver(chunk, bytes(21))]
