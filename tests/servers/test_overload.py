@@ -4,7 +4,10 @@ from __future__ import annotations
 
 import asyncio
 import threading
+from base64 import b64encode
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
+from http.client import HTTPConnection
 from typing import TYPE_CHECKING
 
 import pytest
@@ -135,7 +138,7 @@ def test_a_standing_queue_refuses_files_but_not_sign_in_or_payment_and_clients_w
     status = pb.SystemStatusRequest(admin_key=admin_key(cluster))
     listing = pb.ListFilesRequest(session_token=alice.token)
     http = requests.Session()
-    http.trust_env, http.auth = False, (alice.email, dav.key)
+    http.trust_env, login = False, b64encode(f"{alice.email}:{dav.key}".encode()).decode()
 
     def after_waits(condition: Callable[[], object]) -> None:
         def is_met() -> object:
@@ -152,9 +155,12 @@ def test_a_standing_queue_refuses_files_but_not_sign_in_or_payment_and_clients_w
         with cluster.transaction("rw") as database:
             database.execute("BEGIN IMMEDIATE")
             after_waits(lambda: sum(change.done() for change in changes) >= WARNING_REFUSALS)
-            poll = thread.submit(http.request, "PROPFIND", dav.address, headers={"Depth": "0"}, timeout=CALL_S)
-            after_waits(poll.done)
-            assert poll.result().status_code == 503
+            with closing(HTTPConnection(HOST, dav.port, timeout=CALL_S)) as line:
+                # Sent before the clock moves again, because the gateway closes a connection whose request is late.
+                line.request("PROPFIND", dav.root, headers={"Depth": "0", "Authorization": f"Basic {login}"})
+                poll = thread.submit(line.getresponse)
+                after_waits(poll.done)
+            assert poll.result().status == 503
             assert 1 <= int(poll.result().headers["Retry-After"]) <= 5
             assert cluster.auth.WhoAmI(pb.WhoAmIRequest(session_token=alice.token)).email == alice.email
             cluster.payments.GetStorageTiers(pb.GetStorageTiersRequest())
