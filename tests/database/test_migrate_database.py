@@ -9,6 +9,7 @@ import sqlite3
 import subprocess
 import sys
 from contextlib import closing, redirect_stderr, redirect_stdout
+from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
 import psycopg2
@@ -19,6 +20,7 @@ from cloudgrpc.errors import Exit
 from cloudgrpc.meta.database import copy_target
 from cloudgrpc.meta.models import DATABASE
 from support.cluster import CALM
+from support.waiting import wait_until
 from upgrades.kept import unpack
 from upgrades.test_upgrades import KEPT
 
@@ -169,24 +171,30 @@ def test_a_data_folder_that_cannot_be_looked_into_is_told(tmp_path: Path) -> Non
     assert "File name too long" in told(closed, "reset-database", "--yes", exit_code=Exit.NOT_NOW)
 
 
-@pytest.fixture(params=["sqlite", "postgres"])
-def old_drive(request: pytest.FixtureRequest, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
-    """Create the data folder of a stopped gateway, once with SQLite and once with PostgreSQL."""
-    database = request.getfixturevalue("postgres_database") if request.param == "postgres" else None
-    unpack(KEPT[-1], request.param, tmp_path, database)
+def reset_when_unused(folder: Path, database: Database | None) -> str:
+    """Reset a database once its sessions are gone. PostgreSQL ends a session a moment after its client has left."""
+    if database:
+        sessions = f"SELECT 1 FROM pg_stat_activity WHERE datname = '{database.name}'"
+        wait_until(lambda: not ask(replace(database, name="postgres"), sessions), "the sessions ending")
+    return told(folder, "reset-database", "--yes")
+
+
+@pytest.mark.parametrize("engine", ["sqlite", "postgres"])
+def test_a_development_database_is_emptied_and_says_what_is_lost(
+    engine: str, request: pytest.FixtureRequest, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    database = request.getfixturevalue("postgres_database") if engine == "postgres" else None
+    unpack(KEPT[-1], engine, tmp_path, database)
     for name, value in (database.environment if database else {}).items():
         monkeypatch.setenv(name, value)
-    return tmp_path / "data"
-
-
-def test_a_development_database_is_emptied_and_says_what_is_lost(old_drive: Path) -> None:
-    said = told(old_drive, "reset-database", "--yes")
+    old_drive = tmp_path / "data"
+    said = reset_when_unused(old_drive, database)
     for line in ("accounts  4", "files     7, 13.5 KB", "payments  3", "nodes     2"):
         assert line in said
     assert "Keep the nodes' folders" in said
     assert not re.search("(?i)delete|rm -r", said)
     assert (old_drive / "node_storage_node1").is_dir()
-    assert "there are no accounts" in told(old_drive, "reset-database", "--yes")
+    assert "there are no accounts" in reset_when_unused(old_drive, database)
 
 
 def test_a_reset_keeps_the_tables_of_other_programs(
@@ -203,7 +211,7 @@ def test_a_reset_keeps_the_tables_of_other_programs(
         )
     ):
         assert "psql of ann on 127.0.0.1" in told(tmp_path / "data", "reset-database", "--yes", exit_code=Exit.NOT_NOW)
-    told(tmp_path / "data", "reset-database", "--yes")
+    reset_when_unused(tmp_path / "data", postgres_database)
     assert ask(postgres_database, "SELECT tablename FROM pg_tables WHERE schemaname = 'public'") == [("theirs",)]
 
 
