@@ -188,8 +188,10 @@ def test_a_gateway_that_was_replaced_by_a_recovery_learns_it_from_the_nodes_and_
         alice.delete(file_id, permanent=True)
     admin(old, "user", "add", "bob@example.org", "Bob", "--yes", exit_code=Exit.UNAVAILABLE)
 
-    # A node invents later marks.
-    ((mark, path),) = (one for one in old.chunk_files("node2").items() if one[0].startswith(MARKS))
+    # A node invents later marks. The old gateway may have read the true one on node1 before node2 had it.
+    ((mark, path),) = old.wait(
+        lambda: [one for one in old.chunk_files("node2").items() if one[0].startswith(MARKS)], what="the mark on node2"
+    )
     ((cluster_id,),) = new.rows("SELECT cluster_id FROM cluster")
     for forged in (f"{MARKS}e{mark[13:]}", mark_id(0xE000_0000, cluster_id, b"a guess")):
         shutil.copy(path, path.with_name(path.name.replace(mark, forged)))
