@@ -75,7 +75,9 @@ def shared(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
 @pytest.fixture
 def user(shared: Cluster) -> User:
     shared.start_nodes(*(node for node in NODES if not shared.node(node).is_running))
-    return shared.enroll(f"{uuid.uuid4().hex}@example.org")
+    user = shared.enroll(f"{uuid.uuid4().hex}@example.org")
+    wait_for_direct_nodes(user)
+    return user
 
 
 @pytest.fixture(params=["1", pytest.param("0", marks=SOAK)], ids=["direct", "gateway"])
@@ -168,6 +170,7 @@ def test_a_node_that_fails_midway_costs_seconds_and_no_byte(
     assert not is_soak or time.monotonic() - began < PATIENCE_S
     cluster.kill("node1")
     cluster.start_node("node1")
+    wait_for_direct_nodes(user)
     began = time.monotonic()
     with connected(user) as (transfers, down):
         assert read(transfers, file_id, meter=Midway(lambda: getattr(cluster, fault)("node2"), 0)) == FILM
