@@ -246,7 +246,8 @@ def test_a_download_goes_on_after_ctrl_c(alice: Person, user: User, line: Line, 
     line.down.count = 0
     told = alice.shell("--gateway", line.address, "download", "/down.bin", str(target))
     assert "was already here" in told
-    assert line.down.count < len(FILM) - size + 3 * MIB, "a start of it, since only the answer tells the version"
+    # Only the answer tells the version, and gRPC may fetch 8 MiB ahead before the shell closes that first stream.
+    assert line.down.count < len(FILM) - size + 3 * CHUNK_BYTES
     assert target.read_bytes() == FILM
     assert list(here.iterdir()) == [target]
 
