@@ -34,7 +34,8 @@ def drive(request, make_shared_cluster):
     """A drive whose accounts have 40 MB, and whose links may send 41 MB a day. Its day has just begun."""
     settings = {"links_daily_mb": 1, "links_daily_quotas": 1, "drive_new_account_mb": 40, "gateway_behind_proxy": True}
     database = request.getfixturevalue("postgres").fresh_database() if request.param == "postgres" else None
-    cluster = make_shared_cluster(nodes=1, movable=True, database=database, web_port=free_port(), **CALM, **settings)
+    settings |= {**CALM, "cluster_offline_after_s": 7 * DAY_S}  # longer than all moves of the clock together
+    cluster = make_shared_cluster(nodes=1, movable=True, database=database, web_port=free_port(), **settings)
     cluster.advance(DAY_S - cluster.rows("SELECT created_at FROM cluster")[0][0] // 10**6 % DAY_S + 60)
     return cluster
 
