@@ -13,7 +13,9 @@ from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin
 from support.clients.cookie_client import Browser
 from support.clients.file_transfers import someone
+from support.cluster import CALM
 from support.media_files import bare_video, box, encoded, heic, jpeg, live_video, scene
+from support.program import free_port
 
 VALENTINE_S = 1_550_136_600  # 2019-02-14 at 9:30 UTC, which is 10:30 in Douala
 VALENTINE = "2019-02-14T10:30:00"
@@ -167,11 +169,12 @@ def test_a_video_that_is_not_the_photos_own_stays_an_item(anna, taken, seconds):
     assert [len(one.motions) for one in call(anna, "ListPhotos", join_live_photos=True).found] == [0, 0]
 
 
-def test_the_operators_command_has_failed_previews_made_again(calm):
-    user = someone(calm)
+def test_the_operators_command_has_failed_previews_made_again(make_cluster):
+    cluster = make_cluster(nodes=1, web_port=free_port(), **CALM)  # the command retries the files of all accounts
+    user = someone(cluster)
     file_id = stored(user, "a.jpg", b"no picture")
-    calm.change(
+    cluster.change(
         f"UPDATE media SET taken_at = 0 WHERE version_id IN (SELECT version_id FROM entry WHERE entry_id = '{file_id}')"
     )
-    assert "tried again" in admin(calm, "retry-previews")
-    calm.wait(lambda: not timeline(user)["a.jpg"].startswith("1970"))
+    assert "tried again" in admin(cluster, "retry-previews")
+    cluster.wait(lambda: not timeline(user)["a.jpg"].startswith("1970"))
