@@ -104,7 +104,7 @@ def test_the_shell_asks_a_person_before_enrolling_and_after_a_change_but_never_a
     shell.environment["LANG"] = "fr_CM.UTF-8"
 
     def answer(words, *steps):
-        screen, seen = shell.terminal(*words), len(shell.codes(email))
+        seen, screen = len(shell.codes(email)), shell.terminal(*words)
         for question, typed in steps:
             screen.expect(question)
             screen.sendline(typed or drive.wait(lambda: shell.codes(email)[seen:], what="a code")[-1])
