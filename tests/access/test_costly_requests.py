@@ -173,7 +173,7 @@ def test_a_body_in_chunks_of_one_byte_does_not_hold_up_another_request(cluster: 
     assert other.get("/").ok
     with dav.connect("PUT /dav/a HTTP/1.1\r\nTransfer-Encoding: chunked\r\nExpect: 100-continue") as line:
         assert line.recv(100).startswith(b"HTTP/1.1 100")
-        line.sendall(b"1\r\na\r\n" * 30_000 + b"0\r\n\r\n")
+        line.sendall(b"1\r\na\r\n" * 80_000 + b"0\r\n\r\n")  # seconds of work, longer than a stall of this process
         assert other.get("/").ok
         assert not select.select([line], [], [], 0)[0]  # the gateway is still reading the chunks
         assert line.recv(100).startswith(b"HTTP/1.1 201")
