@@ -177,7 +177,8 @@ def test_operators_get_in_beside_somebody_who_guesses_and_stay_in_beside_many(ma
 
 def test_slow_senders_to_one_drop_link_all_arrive_beside_one_who_sends_too_many(make_cluster):
     senders, data = PEOPLE, content(50_000)
-    cluster = make_cluster(nodes=2, web_port=free_port(), **CALM)
+    # The first senders stay silent until the last ones have begun.
+    cluster = make_cluster(nodes=2, web_port=free_port(), drive_silence_s=600, **CALM)
     owner = someone(cluster)
     folder = owner.mkdir("in")
     address = urlsplit(owner.link(folder, access="drop").url)
