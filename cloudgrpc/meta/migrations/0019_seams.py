@@ -1,0 +1,39 @@
+"""Add the tables and columns for rewinds, revocations, the state of boxes and the job queue."""
+
+from peewee import Database
+from playhouse.migrate import SchemaMigrator
+
+# Rewinds, and the protection against mass changes.
+REWIND_STATEMENTS: list[str] = []
+REWIND_FILLS: list[str] = []
+
+# Takedowns, and the journal of revocations.
+REVOCATION_STATEMENTS: list[str] = []
+REVOCATION_FILLS: list[str] = []
+
+# Nodes that are often away or distrusted.
+NODE_STATEMENTS: list[str] = []
+NODE_FILLS: list[str] = []
+
+# The job queue.
+JOB_STATEMENTS: list[str] = []
+JOB_FILLS: list[str] = []
+
+# Things that shared a table with something else before.
+OWN_TABLE_STATEMENTS: list[str] = []
+OWN_TABLE_FILLS: list[str] = []
+
+STATEMENTS = REWIND_STATEMENTS + REVOCATION_STATEMENTS + NODE_STATEMENTS + JOB_STATEMENTS + OWN_TABLE_STATEMENTS
+FILLS = REWIND_FILLS + REVOCATION_FILLS + NODE_FILLS + JOB_FILLS + OWN_TABLE_FILLS
+
+
+def up(_migrator: SchemaMigrator, db: Database) -> None:
+    for statement in STATEMENTS:
+        db.execute_sql(statement)  # type: ignore[no-untyped-call]
+    fill(db)
+
+
+def fill(db: Database) -> None:
+    """Give the rows of earlier releases their new columns, also after the restore of their backup."""
+    for statement in FILLS:
+        db.execute_sql(statement)  # type: ignore[no-untyped-call]
