@@ -169,7 +169,8 @@ def parsed(argv: Sequence[str]) -> argparse.Namespace:
     args.module = {**MODULES, **ABOUT}[args.role]
     if args.role in ABOUT:
         # Completion and the manual page are generated from these parsers.
-        args.parser, args.further = parser, _subcommand_parsers()
+        args.parser = parser
+        args.further = _subcommand_parsers()
     if args.role == "admin" and args.words[:1] and args.words[0] in ON_DATABASE:
         args.module = ON_DATABASE[args.words[0]]
         return on_database_parser(args.words[0], _common_flags()).parse_args(args.words[1:], args)

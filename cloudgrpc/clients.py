@@ -90,4 +90,5 @@ def _old_module(module: str) -> ModuleType:
 for _old in MOVED:
     if _old.startswith("clients.") and _old.count(".") == 1:
         # Register the old module in sys.modules, where the import system looks before it looks for a file.
-        globals()[_old.removeprefix("clients.")] = sys.modules[f"cloudgrpc.{_old}"] = _old_module(_old)
+        globals()[_old.removeprefix("clients.")] = _old_module(_old)
+        sys.modules[f"cloudgrpc.{_old}"] = globals()[_old.removeprefix("clients.")]

@@ -90,11 +90,13 @@ class CloudError(Entry, Exception):
 
 
 class BadInput(CloudError):
-    status, exit_code = Status.INVALID_ARGUMENT, Exit.BAD_INPUT
+    status = Status.INVALID_ARGUMENT
+    exit_code = Exit.BAD_INPUT
 
 
 class InvalidField(BadInput):
-    code, words = "invalid_field", "{field}: {reason}."
+    code = "invalid_field"
+    words = "{field}: {reason}."
     hint = "Correct it and try again."
     field: str
     reason: Entry | str  # an entry of `core.faults`, or words for a mistake that only programs make
@@ -109,38 +111,44 @@ class UploadSizeWrong(BadInput):
 
 
 class ChecksumWrong(BadInput):
-    code, words = "checksum_wrong", "{name} does not match its {algorithm} checksum. Nothing was stored."
+    code = "checksum_wrong"
+    words = "{name} does not match its {algorithm} checksum. Nothing was stored."
     hint = "Upload the file again, and do not change it during the upload."
     name: str
     algorithm: str
 
 
 class PartSizeWrong(BadInput):
-    code, words = "part_size_wrong", "The announced chunks have {announced} bytes, but {received} bytes arrived."
+    code = "part_size_wrong"
+    words = "The announced chunks have {announced} bytes, but {received} bytes arrived."
     hint = "Resume the upload; complete chunks were kept."
     announced: int
     received: int
 
 
 class PartsMissing(BadInput):
-    code, words = "parts_missing", "The parts that arrived do not add up to {name}."
+    code = "parts_missing"
+    words = "The parts that arrived do not add up to {name}."
     hint = "Send the missing parts, then finish the upload."
     name: str
 
 
 class RequestIdReused(BadInput):
-    code, words = "request_id_reused", "request_id was already used for a different request."
+    code = "request_id_reused"
+    words = "request_id was already used for a different request."
     hint = "Use a new request_id for every upload or payment."
 
 
 class ChunkRefused(BadInput):
-    code, words = "chunk_refused", "Chunk {chunk_id} does not match its checksum and was not stored."
+    code = "chunk_refused"
+    words = "Chunk {chunk_id} does not match its checksum and was not stored."
     hint = "Send the chunk again."
     chunk_id: str
 
 
 class TooDeep(BadInput):
-    code, words = "too_deep", "{name} would be {depth} folders deep; the limit is {most}."
+    code = "too_deep"
+    words = "{name} would be {depth} folders deep; the limit is {most}."
     hint = "Choose a folder closer to the root folder."
     name: str
     depth: int
@@ -148,7 +156,8 @@ class TooDeep(BadInput):
 
 
 class PathTooLong(BadInput):
-    code, words = "path_too_long", "The path of {name} would be {length} bytes long; the limit is {most}."
+    code = "path_too_long"
+    words = "The path of {name} would be {length} bytes long; the limit is {most}."
     hint = "Use shorter names, or a folder closer to the root folder."
     name: str
     length: int
@@ -156,13 +165,15 @@ class PathTooLong(BadInput):
 
 
 class PhoneWrong(BadInput):
-    code, words = "phone_wrong", "phone_number: {reason}."
+    code = "phone_wrong"
+    words = "phone_number: {reason}."
     hint = "Write it as 237 followed by nine digits, such as 237670000001."
     reason: Cause
 
 
 class OperatorWrong(BadInput):
-    code, words = "operator_wrong", "{phone} belongs to {right}, not to {wrong}. Nothing was charged."
+    code = "operator_wrong"
+    words = "{phone} belongs to {right}, not to {wrong}. Nothing was charged."
     hint = "Choose the operator that the number belongs to, or use another number."
     phone: str
     right: str
@@ -170,67 +181,79 @@ class OperatorWrong(BadInput):
 
 
 class AmountRefused(BadInput):
-    code, words = "amount_refused", "Campay rejected the amount: {reason}. Nothing was charged."
+    code = "amount_refused"
+    words = "Campay rejected the amount: {reason}. Nothing was charged."
     hint = "Choose another tier, or contact the operator of this gateway."
     reason: Cause
 
 
 class CodeWrong(BadInput):
-    code, words = "code_wrong", "The code is wrong. Attempts left: {left}."
+    code = "code_wrong"
+    words = "The code is wrong. Attempts left: {left}."
     hint = "Enter the code from the newest mail."
     left: int
 
 
 class LinkTooLong(BadInput):
-    code, words = "link_too_long", "A link must end within {days} days here."
+    code = "link_too_long"
+    words = "A link must end within {days} days here."
     hint = "Choose an earlier end."
     days: int
 
 
 class BodyTooLarge(BadInput):
-    code, words = "body_too_large", "The request has more than the {most} that are allowed here."
+    code = "body_too_large"
+    words = "The request has more than the {most} that are allowed here."
     hint = "Send less at once."
     most: Entry | str
 
 
 class JoinCodeUnreadable(BadInput):
-    code, words = "join_code_unreadable", "The join code cannot be read: {reason}."
+    code = "join_code_unreadable"
+    words = "The join code cannot be read: {reason}."
     hint = "Copy the whole line printed by: cloudgrpc certs invite NODE_ID"
     reason: Cause
 
 
 class Missing(CloudError):
-    code, words = "not_found", "{what} does not exist."
-    status, exit_code = Status.NOT_FOUND, Exit.NOT_FOUND
+    code = "not_found"
+    words = "{what} does not exist."
+    status = Status.NOT_FOUND
+    exit_code = Exit.NOT_FOUND
     hint = "List your files with: cloudgrpc shell ls"
     what: str = ""  # most subclasses have other facts
 
 
 class NoBackupFound(Missing):
-    code, words = "no_backup_found", "The nodes that are online have no such backup."
+    code = "no_backup_found"
+    words = "The nodes that are online have no such backup."
     hint = "Start the nodes, then list their backups with: cloudgrpc admin backups"
 
 
 class AccountUnknown(Missing):
-    code, words = "account_unknown", "{email} is not enrolled."
+    code = "account_unknown"
+    words = "{email} is not enrolled."
     hint = 'Enroll first with: cloudgrpc shell enroll {email} "YOUR NAME"'
     email: str
 
 
 class UserUnknown(Missing):
-    code, words = "user_unknown", "Account {user} does not exist."
+    code = "user_unknown"
+    words = "Account {user} does not exist."
     hint = "Search for a part of the address or name with: cloudgrpc admin --users --search TEXT"
     user: str
 
 
 class NotInTrash(Missing):
-    code, words = "not_in_trash", "{name} is not in the trash."
+    code = "not_in_trash"
+    words = "{name} is not in the trash."
     hint = "List the trash with: cloudgrpc shell trash"
     name: str
 
 
 class FolderUnknown(Missing):
-    code, words = "folder_unknown", "{path} is {reason}."
+    code = "folder_unknown"
+    words = "{path} is {reason}."
     hint = "Create the folder with: cloudgrpc shell mkdir -p {folder}"
     path: Place
     reason: Cause
@@ -238,164 +261,192 @@ class FolderUnknown(Missing):
 
 
 class ParentMissing(Missing):
-    code, words = "parent_missing", "The folder for {path} does not exist."
+    code = "parent_missing"
+    words = "The folder for {path} does not exist."
     hint = "Create the folder first."
     path: Place
 
 
 class LockUnknown(Missing):
-    code, words = "lock_unknown", "{path} has no lock with this token."
+    code = "lock_unknown"
+    words = "{path} has no lock with this token."
     hint = "The lock has probably expired. Lock the file again if you still need it."
     path: Place
 
 
 class VersionUnknown(Missing):
-    code, words = "version_unknown", "Version {version} of {name} does not exist."
+    code = "version_unknown"
+    words = "Version {version} of {name} does not exist."
     hint = "List its versions with: cloudgrpc shell versions PATH"
     version: int
     name: str
 
 
 class UploadUnknown(Missing):
-    code, words = "upload_unknown", "Upload {upload_id} does not exist."
+    code = "upload_unknown"
+    words = "Upload {upload_id} does not exist."
     hint = "List your unfinished uploads with: cloudgrpc shell uploads"
     upload_id: str
 
 
 class ShareUnknown(Missing):
-    code, words = "share_unknown", "{what} does not exist."
+    code = "share_unknown"
+    words = "{what} does not exist."
     hint = "List shares with: cloudgrpc shell shares (yours) or cloudgrpc shell shared (from others)"
     what: str
 
 
 class AlbumUnknown(Missing):
-    code, words = "album_unknown", "There is no such album."
+    code = "album_unknown"
+    words = "There is no such album."
     hint = "List albums in the page, or with ListAlbums."
 
 
 class LinkUnknown(Missing):
-    code, words = "link_unknown", "There is no such link."
+    code = "link_unknown"
+    words = "There is no such link."
     hint = "List links with: cloudgrpc shell links"
 
 
 class LinkEnded(Missing):
-    code, words = "link_ended", "This link no longer works."
+    code = "link_ended"
+    words = "This link no longer works."
     hint = "Ask the person who sent it for a new one."
 
 
 class LinkUsedUp(Missing):
-    code, words = "link_used_up", "The downloads of this link are used up; it allowed {most}."
+    code = "link_used_up"
+    words = "The downloads of this link are used up; it allowed {most}."
     hint = "Ask the person who sent it to allow more."
     most: int
 
 
 class SessionUnknown(Missing):
-    code, words = "session_unknown", "You have no session {session_id}."
+    code = "session_unknown"
+    words = "You have no session {session_id}."
     hint = "List your sessions with: cloudgrpc shell sessions"
     session_id: str
 
 
 class GatewayUnknown(Missing):
-    code, words = "gateway_unknown", "This computer remembers no gateway {address}."
+    code = "gateway_unknown"
+    words = "This computer remembers no gateway {address}."
     hint = "List the gateways with: cloudgrpc shell gateways"
     address: str
 
 
 class TierUnknown(Missing):
-    code, words = "tier_unknown", "Tier {tier_id} does not exist. Available tiers: {tiers}."
+    code = "tier_unknown"
+    words = "Tier {tier_id} does not exist. Available tiers: {tiers}."
     hint = "See the tiers and their prices with: cloudgrpc pay tiers"
     tier_id: str
     tiers: str
 
 
 class PaymentUnknown(Missing):
-    code, words = "payment_unknown", "The payment does not exist."
+    code = "payment_unknown"
+    words = "The payment does not exist."
     hint = "List payments with: cloudgrpc pay history (yours) or cloudgrpc admin --payments (all)"
 
 
 class VoucherUnknown(Missing):
-    code, words = "voucher_unknown", "There is no such voucher."
+    code = "voucher_unknown"
+    words = "There is no such voucher."
     hint = "Check the code: it has 16 letters and digits."
 
 
 class ChunkMissing(Missing):
-    code, words = "chunk_missing", "Chunk {chunk_id} is not stored here."
+    code = "chunk_missing"
+    words = "Chunk {chunk_id} is not stored here."
     hint = "The gateway restores missing copies automatically."
     chunk_id: str
 
 
 class NodeUnknown(Missing):
-    code, words = "node_unknown", "Node {node_id} is not registered."
+    code = "node_unknown"
+    words = "Node {node_id} is not registered."
     hint = "List the registered nodes with: cloudgrpc admin --nodes"
     node_id: str
 
 
 class SecretUnknown(Missing):
-    code, words = "secret_unknown", "Secret {fingerprint} does not exist. Existing secrets: {known}."
+    code = "secret_unknown"
+    words = "Secret {fingerprint} does not exist. Existing secrets: {known}."
     hint = "List all secrets with: cloudgrpc secrets list"
     fingerprint: str
     known: str
 
 
 class AuthorityUnknown(Missing):
-    code, words = "authority_unknown", "Certificate authority {authority_id} does not exist here."
+    code = "authority_unknown"
+    words = "Certificate authority {authority_id} does not exist here."
     hint = "List the authorities with: cloudgrpc certs ca list"
     authority_id: str
 
 
 class CertificateUnknown(Missing):
-    code, words = "certificate_unknown", "Node {node_id} has no valid certificate and no pending join code."
+    code = "certificate_unknown"
+    words = "Node {node_id} has no valid certificate and no pending join code."
     hint = "List the certificates with: cloudgrpc certs list"
     node_id: str
 
 
 class AccessKeyUnknown(Missing):
-    code, words = "access_key_unknown", "There is no access key named {name}."
+    code = "access_key_unknown"
+    words = "There is no access key named {name}."
     hint = "List the keys with: cloudgrpc shell keys"
     name: str
 
 
 class DeviceLinkEnded(Missing):
-    code, words = "device_link_ended", "This sign-in link no longer works."
+    code = "device_link_ended"
+    words = "This sign-in link no longer works."
     hint = "Start signing in again in the app."
 
 
 class AdminKeyUnknown(Missing):
-    code, words = "admin_key_unknown", "There is no admin key named {name}."
+    code = "admin_key_unknown"
+    words = "There is no admin key named {name}."
     hint = "List the admin keys with: cloudgrpc admin key list"
     name: str
 
 
 class Exists(CloudError):
-    status, exit_code = Status.ALREADY_EXISTS, Exit.EXISTS
+    status = Status.ALREADY_EXISTS
+    exit_code = Exit.EXISTS
 
 
 class NameTaken(Exists):
-    code, words = "name_taken", "{name} already exists."
+    code = "name_taken"
+    words = "{name} already exists."
     hint = "Choose another name."
     name: str
 
 
 class AlreadyEnrolled(Exists):
-    code, words = "already_enrolled", "{email} is already enrolled."
+    code = "already_enrolled"
+    words = "{email} is already enrolled."
     hint = "Sign in with: cloudgrpc shell login {email}"
     email: str
 
 
 class EmailTaken(Exists):
-    code, words = "email_taken", "An account with the address {email} exists already."
+    code = "email_taken"
+    words = "An account with the address {email} exists already."
     hint = "Use another address."
     email: str
 
 
 class ReferenceTaken(Exists):
-    code, words = "reference_taken", "Campay reference {reference} belongs to another payment."
+    code = "reference_taken"
+    words = "Campay reference {reference} belongs to another payment."
     hint = "Look up the correct reference in Campay's list of transactions."
     reference: str
 
 
 class AccessKeyTaken(Exists):
-    code, words = "access_key_taken", "An access key named {name} already exists."
+    code = "access_key_taken"
+    words = "An access key named {name} already exists."
     hint = "Choose another name, or end that key first."
     name: str
 
@@ -408,13 +459,15 @@ class AdminKeyTaken(Exists):
 
 
 class NodeIdTaken(Exists):
-    code, words = "node_id_taken", "Node ID {node_id} is already in use by an online node with a different data folder."
+    code = "node_id_taken"
+    words = "Node ID {node_id} is already in use by an online node with a different data folder."
     hint = "Choose another ID, or stop the other node first."
     node_id: str
 
 
 class Limit(CloudError):
-    status, exit_code = Status.RESOURCE_EXHAUSTED, Exit.LIMIT
+    status = Status.RESOURCE_EXHAUSTED
+    exit_code = Exit.LIMIT
     more = "[ What is shared with you uses the storage of its owner, {owner}, not yours.]"
     owner: str | None = None  # of the drive, if that is somebody else
 
@@ -424,7 +477,8 @@ class Limit(CloudError):
 
 
 class QuotaExceeded(Limit):
-    code, words = "quota_exceeded", "{name} needs {needed}, but only {left} of the {quota} quota is left."
+    code = "quota_exceeded"
+    words = "{name} needs {needed}, but only {left} of the {quota} quota is left."
     hint = (
         "Free some with trash empty, versions rm / --older, uploads drop or rm --permanent (cloudgrpc shell storage"
         " shows what uses it), or buy more with: cloudgrpc pay buy"
@@ -452,37 +506,44 @@ class TooManyItems(Limit):
 
 
 class TooManyEntries(TooManyItems):
-    code, words = "too_many_entries", "The drive's quota allows {most} files and folders, including the trash."
+    code = "too_many_entries"
+    words = "The drive's quota allows {most} files and folders, including the trash."
     hint = "Empty the trash, pack small files into an archive, or buy more storage with: cloudgrpc pay buy"
 
 
 class TooManyVersions(TooManyItems):
-    code, words = "too_many_versions", "The drive's quota allows {most} older versions."
+    code = "too_many_versions"
+    words = "The drive's quota allows {most} older versions."
     hint = "Delete them with versions rm / --older, or buy more storage with: cloudgrpc pay buy"
 
 
 class TooManyUploads(TooManyItems):
-    code, words = "too_many_uploads", "The drive's quota allows {most} unfinished uploads."
+    code = "too_many_uploads"
+    words = "The drive's quota allows {most} unfinished uploads."
     hint = "Finish or drop some. They are listed by: cloudgrpc shell uploads"
 
 
 class TooManyParts(TooManyItems):
-    code, words = "too_many_parts", "The drive's quota allows {most} parts of unfinished uploads."
+    code = "too_many_parts"
+    words = "The drive's quota allows {most} parts of unfinished uploads."
     hint = "Send larger parts, or drop unfinished uploads. They are listed by: cloudgrpc shell uploads"
 
 
 class TooManyShares(TooManyItems):
-    code, words = "too_many_shares", "The drive's quota allows {most} shares, and twice as many within a year."
+    code = "too_many_shares"
+    words = "The drive's quota allows {most} shares, and twice as many within a year."
     hint = "Share a folder instead of its files, or buy more storage with: cloudgrpc pay buy"
 
 
 class PropertiesFull(TooManyItems):
-    code, words = "properties_full", "The drive's quota allows {most} of WebDAV properties, including the trash."
+    code = "properties_full"
+    words = "The drive's quota allows {most} of WebDAV properties, including the trash."
     hint = "Empty the trash, or buy more storage with: cloudgrpc pay buy"
 
 
 class CopyTooLarge(Limit):
-    code, words = "copy_too_large", "{name} contains more than {most} files and folders, the limit for one copy."
+    code = "copy_too_large"
+    words = "{name} contains more than {most} files and folders, the limit for one copy."
     hint = "Copy it in parts."
     name: str
     most: int
@@ -531,60 +592,70 @@ class TooMuchDeleted(Limit):
 
 
 class DiskFull(Limit):
-    code, words = "disk_full", "Node {node_id} is full or read-only."
+    code = "disk_full"
+    words = "Node {node_id} is full or read-only."
     hint = "Add a storage node, or give this one more disk space."
     node_id: str
 
 
 class ListTooLong(Limit):
-    code, words = "list_too_long", "The list does not fit in one reply of 4 MiB."
+    code = "list_too_long"
+    words = "The list does not fit in one reply of 4 MiB."
     hint = "Request it in pages with page_size."
 
 
 class PropertiesTooLarge(Limit):
-    code, words = "properties_too_large", "The WebDAV properties of one file or folder may have {most} at most."
+    code = "properties_too_large"
+    words = "The WebDAV properties of one file or folder may have {most} at most."
     hint = "Remove some of them."
     most: str
 
 
 class TooManyLocks(Limit):
-    code, words = "too_many_locks", "There are {most} WebDAV locks here, which is the limit."
+    code = "too_many_locks"
+    words = "There are {most} WebDAV locks here, which is the limit."
     hint = "Close some files, or wait until their locks expire."
     most: int
 
 
 class LinkFull(Limit):
-    code, words = "link_full", "There is not enough storage left for this file."
+    code = "link_full"
+    words = "There is not enough storage left for this file."
     hint = "Ask the link's owner to raise its limit or to free some storage."
 
 
 class TooManyAccessKeys(Limit):
-    code, words = "too_many_access_keys", "The account has {most} access keys, which is the limit."
+    code = "too_many_access_keys"
+    words = "The account has {most} access keys, which is the limit."
     hint = "End some with: cloudgrpc shell keys end NAME"
     most: int
 
 
 class TooManyPasskeys(Limit):
-    code, words = "too_many_passkeys", "The account has {most} passkeys, which is the limit."
+    code = "too_many_passkeys"
+    words = "The account has {most} passkeys, which is the limit."
     hint = "Remove one under Account."
     most: int
 
 
 class TooManyAlbums(Limit):
-    code, words = "too_many_albums", "You have {most} albums and links to several files, which is the limit."
+    code = "too_many_albums"
+    words = "You have {most} albums and links to several files, which is the limit."
     hint = "Delete some albums, or end some links."
     most: int
 
 
 class AlbumFull(Limit):
-    code, words = "album_full", "An album can hold {most} files and folders, and all your albums together {in_all}."
+    code = "album_full"
+    words = "An album can hold {most} files and folders, and all your albums together {in_all}."
     hint = "Choose folders instead of the files in them, or delete an album."
     most: int
     in_all: int
 
 
 class TooManyLinks(Limit):
-    code, words = "too_many_links", "You have {most} public links, which is the limit."
+    code = "too_many_links"
+    words = "You have {most} public links, which is the limit."
     hint = "End some with: cloudgrpc shell links end LINK"
     most: int
 
@@ -597,11 +668,13 @@ class TooMany(Limit):
 
 
 class LinkPaused(TooMany):
-    code, words = "link_paused", "The links of this account have used their daily allowance. Come back in {seconds} s."
+    code = "link_paused"
+    words = "The links of this account have used their daily allowance. Come back in {seconds} s."
 
 
 class TooManyCodes(TooMany):
-    code, words = "too_many_codes", "Too many codes were requested. The next one can be sent in {seconds} s."
+    code = "too_many_codes"
+    words = "Too many codes were requested. The next one can be sent in {seconds} s."
     hint = "Enter the newest code that you received, or wait."
 
 
@@ -613,11 +686,13 @@ class MailBudgetSpent(TooMany):
 
 
 class MailBusy(TooMany):
-    code, words = "mail_busy", "The mail server asks for a pause, so no code was sent. Try again in {seconds} s."
+    code = "mail_busy"
+    words = "The mail server asks for a pause, so no code was sent. Try again in {seconds} s."
 
 
 class TooManyTries(TooMany):
-    code, words = "too_many_tries", "Too many failed attempts. Try again in {seconds} s."
+    code = "too_many_tries"
+    words = "Too many failed attempts. Try again in {seconds} s."
 
 
 class TooManyCertificates(TooMany):
@@ -628,27 +703,32 @@ class TooManyCertificates(TooMany):
 
 
 class TooManyPayments(TooMany):
-    code, words = "too_many_payments", "Too many payments were started. The next one can be started in {seconds} s."
+    code = "too_many_payments"
+    words = "Too many payments were started. The next one can be started in {seconds} s."
     hint = "Wait; payments that were already started continue."
 
 
 class TooManyCalls(TooMany):
-    code, words = "too_many_calls", "Too many requests. Try again in {seconds} s."
+    code = "too_many_calls"
+    words = "Too many requests. Try again in {seconds} s."
 
 
 class TooManySlow(Limit):
-    code, words = "too_many_slow", "Too many slow uploads are running."
+    code = "too_many_slow"
+    words = "Too many slow uploads are running."
     hint = "Upload fewer files at once, or try again later."
 
 
 class TooManyFollowers(Limit):
-    code, words = "too_many_followers", "{most} clients already follow the events of this gateway, which is the limit."
+    code = "too_many_followers"
+    words = "{most} clients already follow the events of this gateway, which is the limit."
     hint = "Stop one of them, or list the events once with: cloudgrpc admin --events"
     most: int
 
 
 class NotNow(CloudError):
-    status, exit_code = Status.FAILED_PRECONDITION, Exit.NOT_NOW
+    status = Status.FAILED_PRECONDITION
+    exit_code = Exit.NOT_NOW
 
 
 class CodeSpent(NotNow):
@@ -659,95 +739,111 @@ class CodeSpent(NotNow):
 
 
 class SignInLinkWrong(NotNow):
-    code, words = "sign_in_link_wrong", "This link was not sent to {email}, or it was used or has expired."
+    code = "sign_in_link_wrong"
+    words = "This link was not sent to {email}, or it was used or has expired."
     hint = "Check the address, or request a new code."
     email: str
 
 
 class PasskeyRefused(NotNow):
-    code, words = "passkey_refused", "This passkey was not accepted. It may have been removed."
+    code = "passkey_refused"
+    words = "This passkey was not accepted. It may have been removed."
     hint = "Try again, or sign in with a mailed code."
 
 
 class PaymentEnded(NotNow):
-    code, words = "payment_ended", "The payment is {status_} and cannot be cancelled."
+    code = "payment_ended"
+    words = "The payment is {status_} and cannot be cancelled."
     hint = "See its status with: cloudgrpc pay status --payment-id ID"
     status_: str
 
 
 class PaymentRefused(NotNow):
-    code, words = "payment_refused", "The payment was refused: {reason}. Nothing was charged."
+    code = "payment_refused"
+    words = "The payment was refused: {reason}. Nothing was charged."
     hint = "Check the balance on your phone, or pay from another number."
     reason: Cause
 
 
 class NotRefundable(NotNow):
-    code, words = "not_refundable", "The payment is {status_}. Only a completed payment can be marked as refunded."
+    code = "not_refundable"
+    words = "The payment is {status_}. Only a completed payment can be marked as refunded."
     hint = "Close a payment that never completed with: cloudgrpc admin payment close ID --reason TEXT"
     status_: str
 
 
 class NotClosable(NotNow):
-    code, words = "not_closable", "The payment is {status_} and cannot be closed."
+    code = "not_closable"
+    words = "The payment is {status_} and cannot be closed."
     hint = "See its status with: cloudgrpc admin --payments"
     status_: str
 
 
 class ReferenceWrong(NotNow):
-    code, words = "reference_wrong", "Campay transaction {reference} does not belong to this payment: {reason}."
+    code = "reference_wrong"
+    words = "Campay transaction {reference} does not belong to this payment: {reason}."
     hint = "Look up the correct reference in Campay's list of transactions."
     reference: str
     reason: Cause
 
 
 class ReferenceKnown(NotNow):
-    code, words = "reference_known", "The payment already has the reference {reference}."
+    code = "reference_known"
+    words = "The payment already has the reference {reference}."
     hint = "Get its status from Campay with: cloudgrpc admin payment reconcile ID"
     reference: str
 
 
 class AccountClosed(NotNow):
-    code, words = "account_closed", "This account is closed. Its files will be deleted on {closes_at}."
+    code = "account_closed"
+    words = "This account is closed. Its files will be deleted on {closes_at}."
     hint = "Reopen it with: cloudgrpc shell account reopen"
     closes_at: str
 
 
 class AccessKeyFolderGone(NotNow):
-    code, words = "access_key_folder_gone", "The folder of the access key {name} was deleted."
+    code = "access_key_folder_gone"
+    words = "The folder of the access key {name} was deleted."
     hint = "Its owner can restore the folder from the trash, or create another key."
     name: str
 
 
 class JoiningClosed(NotNow):
-    code, words = "joining_closed", "This drive is closed to new people, so an invitation would not work."
+    code = "joining_closed"
+    words = "This drive is closed to new people, so an invitation would not work."
     hint = "Allow invitations with: cloudgrpc admin site set --join invitation"
 
 
 class TermsChanged(NotNow):
-    code, words = "terms_changed", "The terms have changed meanwhile."
+    code = "terms_changed"
+    words = "The terms have changed meanwhile."
     hint = "Read them again."
 
 
 class TermsDeclined(NotNow):
-    code, words = "terms_declined", "No account was created, because the terms were not accepted."
+    code = "terms_declined"
+    words = "No account was created, because the terms were not accepted."
     hint = "Run the command again, and answer yes."
 
 
 class PaymentOpen(NotNow):
-    code, words = "payment_open", "{user} has an open payment, so money may still arrive."
+    code = "payment_open"
+    words = "{user} has an open payment, so money may still arrive."
     hint = "Wait for its end, or close it with: cloudgrpc admin payment close ID --reason TEXT"
     user: str
 
 
 class SecretInUse(NotNow):
-    code, words = "secret_in_use", "Secret {fingerprint} cannot be removed: {reason}."
+    code = "secret_in_use"
+    words = "Secret {fingerprint} cannot be removed: {reason}."
     hint = "List all secrets with: cloudgrpc secrets list"
     fingerprint: str
     reason: Cause
 
 
 class SecretsConfigured(NotNow):
-    code, words = "secrets_configured", "The {name} secret is set in {section} {key}, so there is no file to change."
+    code = "secrets_configured"
+    words = "The {name} secret is set in {section} {key}, so there is no file to change."
     hint = "Change {section} {key}, list the secrets that are still accepted in old_{key}s, and restart."
     name: str
     section: str
@@ -755,32 +851,37 @@ class SecretsConfigured(NotNow):
 
 
 class SecretsThere(NotNow):
-    code, words = "secrets_there", "{folder} already contains secrets: {names}. Nothing was restored."
+    code = "secrets_there"
+    words = "{folder} already contains secrets: {names}. Nothing was restored."
     hint = "If they are no longer needed, move the folder away first."
     folder: Place
     names: str
 
 
 class SecretsBackupWrong(NotNow):
-    code, words = "secrets_backup_wrong", "{path} is not a complete backup of secrets: {reason}."
+    code = "secrets_backup_wrong"
+    words = "{path} is not a complete backup of secrets: {reason}."
     hint = "Use a file that was written by: cloudgrpc secrets backup FILE"
     path: Place
     reason: Cause
 
 
 class AuthorityInUse(NotNow):
-    code, words = "authority_in_use", "Authority {authority_id} signs the certificates, so it must stay trusted."
+    code = "authority_in_use"
+    words = "Authority {authority_id} signs the certificates, so it must stay trusted."
     hint = "Let another authority sign first: cloudgrpc certs ca add, then: cloudgrpc certs ca use ID"
     authority_id: str
 
 
 class AuthorityMissing(NotNow):
-    code, words = "authority_missing", "This gateway has no certificate authority that could sign certificates."
+    code = "authority_missing"
+    words = "This gateway has no certificate authority that could sign certificates."
     hint = "Run cloudgrpc certs init on the gateway's machine, then restart the gateway."
 
 
 class PapersRefused(NotNow):
-    code, words = "papers_refused", "The certificate received for {name} cannot be used: {reason}."
+    code = "papers_refused"
+    words = "The certificate received for {name} cannot be used: {reason}."
     hint = "Try again. If it fails again, see the gateway's log."
     name: str
     reason: Cause
@@ -795,14 +896,16 @@ class JoinCodeElsewhere(NotNow):
 
 
 class PapersExpired(NotNow):
-    code, words = "papers_expired", "The certificate of {node_id} expired on {when}, so the gateway would refuse it."
+    code = "papers_expired"
+    words = "The certificate of {node_id} expired on {when}, so the gateway would refuse it."
     hint = "Ask an operator for a join code (cloudgrpc certs invite NODE_ID), then start the node with --join -"
     node_id: str
     when: str
 
 
 class NodeForeign(NotNow):
-    code, words = "node_foreign", "Node {node_id} belongs to cluster {theirs}, but this is cluster {ours}."
+    code = "node_foreign"
+    words = "Node {node_id} belongs to cluster {theirs}, but this is cluster {ours}."
     hint = "Keep its folder. Point the node at its own gateway, or restore that cluster on an empty gateway."
     node_id: str
     theirs: str
@@ -810,7 +913,8 @@ class NodeForeign(NotNow):
 
 
 class NodeRemoved(NotNow):
-    code, words = "node_removed", "An operator removed node {node_id} and this data folder from the cluster."
+    code = "node_removed"
+    words = "An operator removed node {node_id} and this data folder from the cluster."
     hint = (
         "To add it as a new, empty node, move its folder away and start it again. With certificates, it also needs a"
         " new join code: cloudgrpc certs invite ID"
@@ -819,7 +923,8 @@ class NodeRemoved(NotNow):
 
 
 class NodeNotEmpty(NotNow):
-    code, words = "node_not_empty", "Node {node_id} still holds {copies} copies of chunks."
+    code = "node_not_empty"
+    words = "Node {node_id} still holds {copies} copies of chunks."
     hint = (
         "Drain it first with: cloudgrpc admin node drain {node_id}   or, if it is lost: cloudgrpc admin node remove"
         " --lost {node_id}"
@@ -829,13 +934,15 @@ class NodeNotEmpty(NotNow):
 
 
 class LastNode(NotNow):
-    code, words = "last_node", "Node {node_id} cannot be drained: no other node can take its chunks."
+    code = "last_node"
+    words = "Node {node_id} cannot be drained: no other node can take its chunks."
     hint = "Start another node first: cloudgrpc node ID PORT CAPACITY_GB"
     node_id: str
 
 
 class NodeNotOffline(NotNow):
-    code, words = "node_not_offline", "Node {node_id} is online, so it cannot be removed as lost."
+    code = "node_not_offline"
+    words = "Node {node_id} is online, so it cannot be removed as lost."
     hint = "Drain it with: cloudgrpc admin node drain {node_id}   or stop it first."
     node_id: str
 
@@ -851,30 +958,35 @@ class GatewayNotEmpty(NotNow):
 
 
 class BackupUnreadable(NotNow):
-    code, words = "backup_unreadable", "The backup cannot be used: {reason}. Nothing was changed."
+    code = "backup_unreadable"
+    words = "The backup cannot be used: {reason}. Nothing was changed."
     hint = "Copy the file again, or use another backup."
     reason: Cause
 
 
 class VoucherUsed(NotNow):
-    code, words = "voucher_used", "This voucher was already redeemed."
+    code = "voucher_used"
+    words = "This voucher was already redeemed."
     hint = "Ask the person from whom you got it."
 
 
 class SetupFailed(NotNow):
-    code, words = "setup_failed", "The set-up cannot go on: {reason}."
+    code = "setup_failed"
+    words = "The set-up cannot go on: {reason}."
     hint = "Run it again afterwards. It keeps what is done."
     reason: Cause
 
 
 class UpgradeUndone(NotNow):
-    code, words = "upgrade_undone", "The upgrade failed, so this machine runs {release} again. No data was lost."
+    code = "upgrade_undone"
+    words = "The upgrade failed, so this machine runs {release} again. No data was lost."
     hint = "The lines above say why."
     release: str
 
 
 class BackupAwaited(NotNow):
-    code, words = "backup_awaited", "The database is empty, but the nodes hold the files of a drive."
+    code = "backup_awaited"
+    words = "The database is empty, but the nodes hold the files of a drive."
     hint = (
         "Check [database] and the data folder. If the database is lost, run: cloudgrpc admin backups --restore newest."
         " Keep the nodes' folders. A new drive needs another database and other folders."
@@ -882,91 +994,105 @@ class BackupAwaited(NotNow):
 
 
 class DriveReplaced(NotNow):
-    code, words = "drive_replaced", "Another server has taken this drive over, so this one stays read-only."
+    code = "drive_replaced"
+    words = "Another server has taken this drive over, so this one stays read-only."
     hint = "Shut this one down. Only if the other is given up, with all its changes: cloudgrpc move --cancel --force"
 
 
 class MoveOutdated(NotNow):
-    code, words = "move_outdated", "{name} is not the last backup of a move that is under way."
+    code = "move_outdated"
+    words = "{name} is not the last backup of a move that is under way."
     hint = "Get its name on the old server with: cloudgrpc move"
     name: str
 
 
 class NotRestored(NotNow):
-    code, words = "not_restored", "This gateway was not restored from a backup, so there is nothing to reconcile."
+    code = "not_restored"
+    words = "This gateway was not restored from a backup, so there is nothing to reconcile."
     hint = "Compare the metadata with the nodes with: cloudgrpc admin check"
 
 
 class ClockDiffers(NotNow):
-    code, words = "clock_differs", "The time was not confirmed: the cluster's clock shows {cluster}, not {other}."
+    code = "clock_differs"
+    words = "The time was not confirmed: the cluster's clock shows {cluster}, not {other}."
     hint = "Correct the clock that is wrong. If the cluster's is right: cloudgrpc admin clock --confirm --force"
     cluster: str
     other: str
 
 
 class NotReconciled(NotNow):
-    code, words = "not_reconciled", "The gateway stays read-only: {waiting}."
+    code = "not_reconciled"
+    words = "The gateway stays read-only: {waiting}."
     hint = "Wait until this is done, or open the gateway anyway with: cloudgrpc admin reconcile --open --force"
     waiting: str
 
 
 class FolderForeign(NotNow):
-    code, words = "folder_foreign", "{folder} belongs to {owner}."
+    code = "folder_foreign"
+    words = "{folder} belongs to {owner}."
     hint = "Use another --data-dir, or the node ID that the folder belongs to."
     folder: Place
     owner: str
 
 
 class FolderInUse(NotNow):
-    code, words = "folder_in_use", "{folder} is in use by another process."
+    code = "folder_in_use"
+    words = "{folder} is in use by another process."
     hint = "Stop that process first, or use another folder."
     folder: Place
 
 
 class StoreForeign(NotNow):
-    code, words = "store_foreign", "{url} belongs to {owner}."
+    code = "store_foreign"
+    words = "{url} belongs to {owner}."
     hint = "Give each node a prefix of its own, and run each node only once."
     url: str
     owner: str
 
 
 class StoreMismatch(NotNow):
-    code, words = "store_mismatch", "Node {node_id} would start without its chunks: {reason}."
+    code = "store_mismatch"
+    words = "Node {node_id} would start without its chunks: {reason}."
     hint = "Start it as before. For another store, use a new node ID."
     node_id: str
     reason: Cause
 
 
 class StoreUnusable(NotNow):
-    code, words = "store_unusable", "The object store {url} cannot be used: {reason}."
+    code = "store_unusable"
+    words = "The object store {url} cannot be used: {reason}."
     hint = "Check the bucket, and the settings in [store]."
     url: str
     reason: Cause
 
 
 class DatabaseInUse(NotNow):
-    code, words = "database_in_use", "{database} is in use by {user}. Nothing was changed."
+    code = "database_in_use"
+    words = "{database} is in use by {user}. Nothing was changed."
     hint = "Stop every gateway that uses it, then try again."
     database: str
     user: str
 
 
 class DatabaseNotEmpty(NotNow):
-    code, words = "database_not_empty", "{database} is not empty: it contains {what}. Nothing was changed."
+    code = "database_not_empty"
+    words = "{database} is not empty: it contains {what}. Nothing was changed."
     hint = "Create an empty database, and name that one."
     database: str
     what: str
 
 
 class DatabaseUnfit(NotNow):
-    code, words = "database_unfit", "{database} cannot be used: {reason}. Nothing was changed."
+    code = "database_unfit"
+    words = "{database} cannot be used: {reason}. Nothing was changed."
     hint = "Fix this, or use another database."
     database: str
     reason: Cause
 
 
 class DatabasePrecious(NotNow):
-    code, words = "database_precious", "{database} seems to be in production use: {reason}. Nothing was changed."
+    code = "database_precious"
+    words = "{database} seems to be in production use: {reason}. Nothing was changed."
     hint = "To undo an upgrade, use: cloudgrpc upgrade --back   To delete all of its data anyway, add --force."
     database: str
     reason: Cause
@@ -979,7 +1105,8 @@ class CopyUnfinished(NotNow):
 
 
 class RowNotCopied(NotNow):
-    code, words = "row_not_copied", "Row {key} of table {table} cannot be copied: {reason}."
+    code = "row_not_copied"
+    words = "Row {key} of table {table} cannot be copied: {reason}."
     hint = "Correct the row in SQLite, then run the same command again. The gateway can keep using SQLite until then."
     key: str
     table: str
@@ -987,7 +1114,8 @@ class RowNotCopied(NotNow):
 
 
 class MasterKeyMissing(NotNow):
-    code, words = "master_key_missing", "Master key {key_id} is missing. Without it, stored files cannot be read."
+    code = "master_key_missing"
+    words = "Master key {key_id} is missing. Without it, stored files cannot be read."
     hint = (
         "Add it with cloudgrpc secrets add master --from FILE, or restore a backup of the secrets with: cloudgrpc"
         " secrets restore FILE"
@@ -1013,14 +1141,16 @@ class SchemaNewer(NotNow):
 
 
 class SqliteTooOld(NotNow):
-    code, words = "sqlite_too_old", "This Python comes with SQLite {version}; CloudGrpc needs {oldest} or newer."
+    code = "sqlite_too_old"
+    words = "This Python comes with SQLite {version}; CloudGrpc needs {oldest} or newer."
     hint = "Use a Python with a newer SQLite, or PostgreSQL ([database] host)."
     version: str
     oldest: str
 
 
 class PlaintextRefused(NotNow):
-    code, words = "plaintext_refused", "Listening on {host} without TLS would expose files and codes to the network."
+    code = "plaintext_refused"
+    words = "Listening on {host} without TLS would expose files and codes to the network."
     hint = (
         "Create certificates with cloudgrpc certs init, or, on a network that you trust, set allow_plaintext = true"
         " under [cluster]."
@@ -1039,7 +1169,8 @@ class PlaintextCall(NotNow):
 
 
 class HttpInPlaintext(NotNow):
-    code, words = "http_in_plaintext", "HTTP on {host} would cross the network in plaintext; TLS covers only gRPC."
+    code = "http_in_plaintext"
+    words = "HTTP on {host} would cross the network in plaintext; TLS covers only gRPC."
     hint = (
         "Listen on 127.0.0.1 behind a proxy that speaks TLS, or, on a network that you trust, set allow_plaintext ="
         " true under [cluster]."
@@ -1054,7 +1185,8 @@ class Disagreed(NotNow):
 
 
 class TlsExpected(Disagreed):
-    code, words = "tls_expected", "{address} accepts only TLS, but was called in plaintext."
+    code = "tls_expected"
+    words = "{address} accepts only TLS, but was called in plaintext."
     hint = (
         "Name the authority's certificate with --ca FILE (from the operator: cloudgrpc certs ca show), or use --tls for"
         " a public one. A node must join first: cloudgrpc node ID PORT CAPACITY_GB --join -"
@@ -1062,7 +1194,8 @@ class TlsExpected(Disagreed):
 
 
 class PlaintextExpected(Disagreed):
-    code, words = "plaintext_expected", "{address} does not speak TLS. Nothing was sent to it."
+    code = "plaintext_expected"
+    words = "{address} does not speak TLS. Nothing was sent to it."
     hint = "Turn on TLS there (cloudgrpc certs init), or, if plaintext is intended, {way_out}"
     way_out: str
 
@@ -1093,13 +1226,15 @@ class CertificateElsewhere(Disagreed):
 
 
 class CertificateRefused(Disagreed):
-    code, words = "certificate_refused", "{address} did not accept this machine's certificate: {reason}."
+    code = "certificate_refused"
+    words = "{address} did not accept this machine's certificate: {reason}."
     hint = "See the log of that machine. A node gets a new certificate with cloudgrpc certs invite ID, then --join."
     reason: Cause
 
 
 class AddressUnusable(NotNow):
-    code, words = "address_unusable", "Cannot listen on {host} port {port}: {reason}."
+    code = "address_unusable"
+    words = "Cannot listen on {host} port {port}: {reason}."
     hint = "Choose an address of this machine and a port above 1023."
     host: str
     port: int
@@ -1107,7 +1242,8 @@ class AddressUnusable(NotNow):
 
 
 class PortInUse(NotNow):
-    code, words = "port_in_use", "Port {port} on {host} is in use by another program."
+    code = "port_in_use"
+    words = "Port {port} on {host} is in use by another program."
     hint = "Choose another port with {flag}."
     port: int
     host: str
@@ -1115,19 +1251,22 @@ class PortInUse(NotNow):
 
 
 class FolderCycle(NotNow):
-    code, words = "folder_cycle", "{name} cannot be moved or copied into itself."
+    code = "folder_cycle"
+    words = "{name} cannot be moved or copied into itself."
     hint = "Choose a folder outside it."
     name: str
 
 
 class FolderNotEmpty(NotNow):
-    code, words = "folder_not_empty", "Folder {name} is not empty."
+    code = "folder_not_empty"
+    words = "Folder {name} is not empty."
     hint = "Delete it and everything in it with: cloudgrpc shell rm -r PATH"
     name: str
 
 
 class PlaceGone(NotNow):
-    code, words = "place_gone", "The folder that {name} was in no longer exists."
+    code = "place_gone"
+    words = "The folder that {name} was in no longer exists."
     hint = "Restore it elsewhere with --to FOLDER, or to the root folder with --anyway."
     name: str
 
@@ -1141,13 +1280,15 @@ class VersionNewest(NotNow):
 
 
 class SyncClash(NotNow):
-    code, words = "sync_clash", "The sync is incomplete: {count} skipped, because something else is in the same place."
+    code = "sync_clash"
+    words = "The sync is incomplete: {count} skipped, because something else is in the same place."
     hint = "Move that away and sync again. --delete replaces files and folders, but no link that leads out."
     count: str
 
 
 class UploadUnfinished(NotNow):
-    code, words = "upload_unfinished", "{name} is incomplete: {missing} of its {total} chunks are missing."
+    code = "upload_unfinished"
+    words = "{name} is incomplete: {missing} of its {total} chunks are missing."
     hint = "Send the missing chunks, then finish the upload."
     name: str
     missing: int
@@ -1155,11 +1296,13 @@ class UploadUnfinished(NotNow):
 
 
 class NotAllowed(CloudError):
-    status, exit_code = Status.PERMISSION_DENIED, Exit.NOT_ALLOWED
+    status = Status.PERMISSION_DENIED
+    exit_code = Exit.NOT_ALLOWED
 
 
 class AccountDisabled(NotAllowed):
-    code, words = "account_disabled", "An operator disabled this account{why}."
+    code = "account_disabled"
+    words = "An operator disabled this account{why}."
     hint = "Contact the operator of this drive."
     why: str
 
@@ -1167,13 +1310,15 @@ class AccountDisabled(NotAllowed):
 class NotInvited(NotAllowed):
     """Only the proven owner of the address gets this error, because it shows that the address has no account."""
 
-    code, words = "not_invited", "{email} has no account here, and is not allowed to get one."
+    code = "not_invited"
+    words = "{email} has no account here, and is not allowed to get one."
     hint = "Check the address, or ask the operator of this drive for an invitation."
     email: str
 
 
 class AdminRoleTooLow(NotAllowed):
-    code, words = "admin_role_too_low", "The admin key {name} has the role {role}, but this needs {needs}."
+    code = "admin_role_too_low"
+    words = "The admin key {name} has the role {role}, but this needs {needs}."
     hint = "Use a key that has it, or ask the owner of the gateway's own key."
     name: str
     role: str
@@ -1181,18 +1326,21 @@ class AdminRoleTooLow(NotAllowed):
 
 
 class ReadOnlyShare(NotAllowed):
-    code, words = "read_only_share", "{name} is shared with you read-only."
+    code = "read_only_share"
+    words = "{name} is shared with you read-only."
     hint = "Ask the owner to share it with --write, or change a copy: cloudgrpc shell cp PATH /"
     name: str
 
 
 class AccessKeyReadOnly(NotAllowed):
-    code, words = "access_key_read_only", "This access key can only read."
+    code = "access_key_read_only"
+    words = "This access key can only read."
     hint = "Use a key that can write."
 
 
 class AccessKeyConfined(NotAllowed):
-    code, words = "access_key_confined", "This access key opens only its folder, not the trash."
+    code = "access_key_confined"
+    words = "This access key opens only its folder, not the trash."
     hint = "Sign in, or use a key for the whole drive."
 
 
@@ -1203,34 +1351,40 @@ class SessionNeeded(NotAllowed):
 
 
 class NoServiceAccount(NotAllowed):
-    code, words = "no_service_account", "A person has signed in as {email}, so only they can create its access keys."
+    code = "no_service_account"
+    words = "A person has signed in as {email}, so only they can create its access keys."
     hint = "Create a separate account for the program."
     email: str
 
 
 class LinksOff(NotAllowed):
-    code, words = "links_off", "Public links are turned off on this server."
+    code = "links_off"
+    words = "Public links are turned off on this server."
     hint = "Share with a person instead: cloudgrpc shell share WHO PATH"
 
 
 class LinksSuspended(NotAllowed):
-    code, words = "links_suspended", "An operator has suspended the links of this account."
+    code = "links_suspended"
+    words = "An operator has suspended the links of this account."
     hint = "Contact the operator of this drive."
 
 
 class ContentTakenDown(NotAllowed):
-    code, words = "content_taken_down", "An operator has taken down the content of {name}, so no link can give it."
+    code = "content_taken_down"
+    words = "An operator has taken down the content of {name}, so no link can give it."
     hint = "Leave that file out, or contact the operator of this drive."
     name: str
 
 
 class LinkLocked(NotAllowed):
-    code, words = "link_locked", "This link has a password."
+    code = "link_locked"
+    words = "This link has a password."
     hint = "Ask the person who sent you the link."
 
 
 class LinkPasswordWrong(NotAllowed):
-    code, words = "link_password_wrong", "The password of the link is wrong."
+    code = "link_password_wrong"
+    words = "The password of the link is wrong."
     hint = "Ask the person who sent you the link."
 
 
@@ -1242,31 +1396,36 @@ class PositionStays(NotAllowed):
 
 
 class OwnerOnly(NotAllowed):
-    code, words = "owner_only", "Only the owner of {name} can do this."
+    code = "owner_only"
+    words = "Only the owner of {name} can do this."
     hint = "Ask the owner."
     name: str
 
 
 class ShareEnded(NotAllowed):
-    code, words = "share_ended", "{name} is no longer shared with you. Copy out what you want to keep."
+    code = "share_ended"
+    words = "{name} is no longer shared with you. Copy out what you want to keep."
     hint = "Then remove it in the page, under Shared."
     name: str
 
 
 class DavRefused(NotAllowed):
-    code, words = "dav_refused", "{path} cannot be changed: {reason}."
+    code = "dav_refused"
+    words = "{path} cannot be changed: {reason}."
     hint = "Choose another path."
     path: Place
     reason: Cause
 
 
 class DepthInfinite(NotAllowed):
-    code, words = "depth_infinite", "A folder cannot be listed together with all folders below it."
+    code = "depth_infinite"
+    words = "A folder cannot be listed together with all folders below it."
     hint = "Send PROPFIND with Depth: 1 for each folder."
 
 
 class OtherDrive(NotAllowed):
-    code, words = "other_drive", "{name} cannot be moved from one person's drive to another; it can only be copied."
+    code = "other_drive"
+    words = "{name} cannot be moved from one person's drive to another; it can only be copied."
     hint = "Copy it with: cloudgrpc shell cp"
     name: str
 
@@ -1274,16 +1433,19 @@ class OtherDrive(NotAllowed):
 class CrossSite(NotAllowed):
     """Another site may have made a browser send the request, with the cookie of the person who uses it."""
 
-    code, words = "cross_site", "The request did not come from a page of this drive."
+    code = "cross_site"
+    words = "The request did not come from a page of this drive."
     hint = "Open the drive's own address. Behind a proxy, set [web] public_url to that address."
 
 
 class Conflict(CloudError):
-    status, exit_code = Status.ABORTED, Exit.CONFLICT
+    status = Status.ABORTED
+    exit_code = Exit.CONFLICT
 
 
 class VersionMoved(Conflict):
-    code, words = "version_moved", "{name} is now at version {version}, not {expected}. Nothing was changed."
+    code = "version_moved"
+    words = "{name} is now at version {version}, not {expected}. Nothing was changed."
     hint = "Look at the newer content first: cloudgrpc shell versions PATH"
     name: str
     version: int
@@ -1291,32 +1453,37 @@ class VersionMoved(Conflict):
 
 
 class FolderBusy(Conflict):
-    code, words = "folder_busy", "{name} kept changing while it was listed."
+    code = "folder_busy"
+    words = "{name} kept changing while it was listed."
     hint = "Try again when the other program has finished."
     name: str
 
 
 class PathLocked(Conflict):
-    code, words = "path_locked", "{path} is locked by another WebDAV client."
+    code = "path_locked"
+    words = "{path} is locked by another WebDAV client."
     hint = "Close the file there, or wait: a forgotten lock expires within an hour."
     path: Place
 
 
 class ConditionFailed(Conflict):
-    code, words = "condition_failed", "{path} is not as the request expects it. Nothing was changed."
+    code = "condition_failed"
+    words = "{path} is not as the request expects it. Nothing was changed."
     hint = "Look at its present state, and try again."
     path: Place
 
 
 class PriceChanged(Conflict):
-    code, words = "price_changed", "The price is now {now} XAF, not {expected} XAF. Nothing was charged."
+    code = "price_changed"
+    words = "The price is now {now} XAF, not {expected} XAF. Nothing was charged."
     hint = "See the new prices with: cloudgrpc pay tiers"
     now: str
     expected: str
 
 
 class QuotaMoved(Conflict):
-    code, words = "quota_moved", "The quota of {user} is now {now}, not {expected}. Nothing was changed."
+    code = "quota_moved"
+    words = "The quota of {user} is now {now}, not {expected}. Nothing was changed."
     hint = "Check the new quota, then run the command again."
     user: str
     now: str
@@ -1324,39 +1491,46 @@ class QuotaMoved(Conflict):
 
 
 class UploadEnded(Conflict):
-    code, words = "upload_ended", "This upload has ended: it expired, was discarded, or a newer attempt replaced it."
+    code = "upload_ended"
+    words = "This upload has ended: it expired, was discarded, or a newer attempt replaced it."
     hint = "Upload the file again."
 
 
 class UploadBusy(Conflict):
-    code, words = "upload_busy", "This upload was finished while it was still being sent."
+    code = "upload_busy"
+    words = "This upload was finished while it was still being sent."
     hint = "Finish it again when everything has been sent."
 
 
 class UploadMoved(Conflict):
-    code, words = "upload_moved", "This upload continues at byte {offset}, not at {sent}."
+    code = "upload_moved"
+    words = "This upload continues at byte {offset}, not at {sent}."
     hint = "Continue there."
     offset: int
     sent: int
 
 
 class UploadInUse(Conflict):
-    code, words = "upload_in_use", "Another connection is sending this file at the moment."
+    code = "upload_in_use"
+    words = "Another connection is sending this file at the moment."
     hint = "Wait until it has finished, or stop it."
 
 
 class TooSlow(CloudError):
-    status, exit_code = Status.DEADLINE_EXCEEDED, Exit.TOO_SLOW
+    status = Status.DEADLINE_EXCEEDED
+    exit_code = Exit.TOO_SLOW
 
 
 class PeerSilent(TooSlow):
-    code, words = "peer_silent", "The transfer was ended because no data moved for {seconds:g} seconds."
+    code = "peer_silent"
+    words = "The transfer was ended because no data moved for {seconds:g} seconds."
     hint = "Check the connection and start the transfer again."
     seconds: float
 
 
 class CallTooSlow(TooSlow):
-    code, words = "call_too_slow", "{peer} did not answer in time."
+    code = "call_too_slow"
+    words = "{peer} did not answer in time."
     hint = "Try again in a moment."
     peer: str
 
@@ -1369,17 +1543,20 @@ class PaymentPending(TooSlow):
 
 
 class PaymentUnclear(TooSlow):
-    code, words = "payment_unclear", "It is not yet clear whether payment {short} was charged. Do not pay again."
+    code = "payment_unclear"
+    words = "It is not yet clear whether payment {short} was charged. Do not pay again."
     hint = "Check it later with: cloudgrpc pay status --payment-id {short}"
     short: str
 
 
 class NotSignedIn(CloudError):
-    status, exit_code = Status.UNAUTHENTICATED, Exit.NOT_SIGNED_IN
+    status = Status.UNAUTHENTICATED
+    exit_code = Exit.NOT_SIGNED_IN
 
 
 class SessionEnded(NotSignedIn):
-    code, words = "session_ended", "You are not signed in, or your session has ended."
+    code = "session_ended"
+    words = "You are not signed in, or your session has ended."
     hint = "Sign in with: cloudgrpc shell login"
     # Only the message differs, because clients rely on this code for every session that has ended.
     DISABLED = "An operator disabled this account, so your session has ended."
@@ -1391,41 +1568,48 @@ class SessionEnded(NotSignedIn):
 
 
 class ProofMissing(NotSignedIn):
-    code, words = "proof_missing", "{email} has not been verified."
+    code = "proof_missing"
+    words = "{email} has not been verified."
     hint = "Request a code, verify it, and send the verification_token."
     email: str
 
 
 class AccessKeyWrong(NotSignedIn):
-    code, words = "access_key_wrong", "The access key is wrong, or it was ended."
+    code = "access_key_wrong"
+    words = "The access key is wrong, or it was ended."
     hint = "Its owner can create another with: cloudgrpc shell keys add NAME"
 
 
 class AccessKeyExpired(NotSignedIn):
-    code, words = "access_key_expired", "The access key {name} expired on {until}."
+    code = "access_key_expired"
+    words = "The access key {name} expired on {until}."
     hint = "Its owner can create another with: cloudgrpc shell keys add NAME"
     name: str
     until: str
 
 
 class AdminKeyWrong(NotSignedIn):
-    code, words = "admin_key_wrong", "The admin key is wrong."
+    code = "admin_key_wrong"
+    words = "The admin key is wrong."
     hint = "Set ADMIN_KEY or [admin] key_file. The gateway prints the location of its key when it starts."
 
 
 class AdminKeyMissing(NotSignedIn):
-    code, words = "admin_key_missing", "No admin key was found: {place} does not exist."
+    code = "admin_key_missing"
+    words = "No admin key was found: {place} does not exist."
     hint = "Set ADMIN_KEY or [admin] key_file. The gateway prints the location of its key when it starts."
     place: Place
 
 
 class ClusterSecretWrong(NotSignedIn):
-    code, words = "cluster_secret_wrong", "The caller does not have this cluster's secret."
+    code = "cluster_secret_wrong"
+    words = "The caller does not have this cluster's secret."
     hint = "Give the gateway and all nodes the same secret, with [cluster] secret_file or one data folder."
 
 
 class IdentityWrong(NotSignedIn):
-    code, words = "identity_wrong", "{method} needs the certificate of {needed}, but {shown} was presented."
+    code = "identity_wrong"
+    words = "{method} needs the certificate of {needed}, but {shown} was presented."
     hint = "Start each node with its own ID and its own data folder."
     method: str
     needed: str
@@ -1433,21 +1617,24 @@ class IdentityWrong(NotSignedIn):
 
 
 class CertificateRevoked(NotSignedIn):
-    code, words = "certificate_revoked", "The certificate of {name} (serial {serial}) was revoked."
+    code = "certificate_revoked"
+    words = "The certificate of {name} (serial {serial}) was revoked."
     hint = "To let it in again, run cloudgrpc certs invite ID at the gateway, then start it with --join."
     name: str
     serial: str
 
 
 class CertificateOver(NotSignedIn):
-    code, words = "certificate_over", "The certificate of {name} (serial {serial}) has expired."
+    code = "certificate_over"
+    words = "The certificate of {name} (serial {serial}) has expired."
     hint = "Check the clocks of both machines, then restart that process; it renews its certificate."
     name: str
     serial: str
 
 
 class HandshakeRefused(NotSignedIn):
-    code, words = "handshake_refused", "TLS handshake from {peer} to {place} failed: {reason}."
+    code = "handshake_refused"
+    words = "TLS handshake from {peer} to {place} failed: {reason}."
     hint = "If it was one of your machines, see the error message there."
     peer: str
     place: Place
@@ -1461,7 +1648,8 @@ class JoinCodeUnknown(NotSignedIn):
 
 
 class JoinCodeExpired(NotSignedIn):
-    code, words = "join_code_expired", "The join code for {node_id} has expired. A code is valid for 15 minutes."
+    code = "join_code_expired"
+    words = "The join code for {node_id} has expired. A code is valid for 15 minutes."
     hint = "Ask an operator for a new code: cloudgrpc certs invite NODE_ID"
     node_id: str
 
@@ -1477,18 +1665,21 @@ class JoinCodeUsed(NotSignedIn):
 
 
 class JoinCodeForOther(NotSignedIn):
-    code, words = "join_code_for_other", "The join code is for a different node, not for {node_id}."
+    code = "join_code_for_other"
+    words = "The join code is for a different node, not for {node_id}."
     hint = "Start the node with the ID that it was invited as, or ask for a new code: cloudgrpc certs invite NODE_ID"
     node_id: str
 
 
 class SignInLeft(NotSignedIn):
-    code, words = "sign_in_left", "The sign-in was cancelled before a code was accepted."
+    code = "sign_in_left"
+    words = "The sign-in was cancelled before a code was accepted."
     hint = "Run the command again when you have the code."
 
 
 class Unavailable(CloudError):
-    status, exit_code = Status.UNAVAILABLE, Exit.UNAVAILABLE
+    status = Status.UNAVAILABLE
+    exit_code = Exit.UNAVAILABLE
 
 
 class DriveRestored(Unavailable):
@@ -1498,20 +1689,23 @@ class DriveRestored(Unavailable):
 
 
 class DriveMoving(Unavailable):
-    code, words = "drive_moving", "The drive is moving to another server, and is read-only here."
+    code = "drive_moving"
+    words = "The drive is moving to another server, and is read-only here."
     hint = "You can read files now; try again later to change them."
 
 
 class Overloaded(Unavailable):
     """The call was not begun, so it may be repeated. `seconds`: as for TooMany."""
 
-    code, words = "overloaded", "The server is too busy. Try again in {seconds} s."
+    code = "overloaded"
+    words = "The server is too busy. Try again in {seconds} s."
     hint = "If this happens often, tell the operator."
     seconds: float
 
 
 class AlertNotSent(Unavailable):
-    code, words = "alert_not_sent", "The call to {setting} failed: {reason}."
+    code = "alert_not_sent"
+    words = "The call to {setting} failed: {reason}."
     hint = "Check that address."
     setting: str
     reason: Cause
@@ -1534,43 +1728,50 @@ class QuorumMissed(Unavailable):
 
 
 class NodeUnavailable(Unavailable):
-    code, words = "node_unavailable", "Node {node_id} cannot be reached: {reason}."
+    code = "node_unavailable"
+    words = "Node {node_id} cannot be reached: {reason}."
     hint = "The gateway tries it again automatically."
     node_id: str
     reason: Cause
 
 
 class CopiesUnreachable(Unavailable):
-    code, words = "copies_unreachable", "{name} cannot be read now: the nodes that store it are offline."
+    code = "copies_unreachable"
+    words = "{name} cannot be read now: the nodes that store it are offline."
     hint = "Try again when the nodes are back. No data is lost."
     name: str
 
 
 class PreviewPending(Unavailable):
-    code, words = "preview_pending", "The preview of {name} is not ready yet."
+    code = "preview_pending"
+    words = "The preview of {name} is not ready yet."
     hint = "Try again in a moment."
     name: str
 
 
 class DecoderUnavailable(Unavailable):
-    code, words = "decoder_unavailable", "Previews cannot be made now: {reason}."
+    code = "decoder_unavailable"
+    words = "Previews cannot be made now: {reason}."
     hint = "Try again later. Operators: cloudgrpc doctor"
     reason: Cause
 
 
 class MailFailed(Unavailable):
-    code, words = "mail_failed", "The code could not be mailed to {email}."
+    code = "mail_failed"
+    words = "The code could not be mailed to {email}."
     hint = "Check the address and try again. If it fails again, tell the operator; the gateway's log gives the reason."
     email: str
 
 
 class PaymentsOff(Unavailable):
-    code, words = "payments_off", "Storage cannot be bought here now: the gateway has no Campay account."
+    code = "payments_off"
+    words = "Storage cannot be bought here now: the gateway has no Campay account."
     hint = "Ask the operator of this gateway to set up [campay]."
 
 
 class MobileMoneyDown(Unavailable):
-    code, words = "mobile_money_down", "The request to Campay failed: {reason}. Nothing was charged."
+    code = "mobile_money_down"
+    words = "The request to Campay failed: {reason}. Nothing was charged."
     hint = "Try again in a few minutes."
     reason: Cause
 
@@ -1583,71 +1784,86 @@ class PaymentThrottled(Unavailable):
 
 
 class CampayDown(Unavailable):
-    code, words = "campay_down", "Campay did not report the status of the payment: {reason}."
+    code = "campay_down"
+    words = "Campay did not report the status of the payment: {reason}."
     hint = "Try again later. The gateway keeps asking automatically."
     reason: Cause
 
 
 class PaymentLost(Unavailable):
-    code, words = "payment_lost", "The gateway did not answer. The payment may have started anyway."
+    code = "payment_lost"
+    words = "The gateway did not answer. The payment may have started anyway."
     hint = "Before you pay again, check: cloudgrpc pay history"
 
 
 class DiskFailed(Unavailable):
-    code, words = "disk_failed", "The disk of node {node_id} failed: {reason}."
+    code = "disk_failed"
+    words = "The disk of node {node_id} failed: {reason}."
     hint = "See the node's log, and replace the disk if it fails again."
     node_id: str
     reason: Cause
 
 
 class GatewayStopping(Unavailable):
-    code, words = "gateway_stopping", "This gateway is shutting down."
+    code = "gateway_stopping"
+    words = "This gateway is shutting down."
     hint = "Use another gateway, or this one when it is back."
 
 
 class DatabaseUnavailable(Unavailable):
-    code, words = "database_unavailable", "The database is unavailable: {reason}."
+    code = "database_unavailable"
+    words = "The database is unavailable: {reason}."
     hint = "Try again in a moment. The gateway's log has the details."
     reason: Cause
 
 
 class GatewayUnreachable(Unavailable):
-    code, words = "gateway_unreachable", "No gateway answers at {address}."
+    code = "gateway_unreachable"
+    words = "No gateway answers at {address}."
     hint = "Start one with: cloudgrpc demo-cluster   or name yours with --gateway HOST:PORT"
     address: str
 
 
 class DataLost(CloudError):
-    code, words = "data_lost", "{name} cannot be read: one of its chunks has no intact copy."
-    status, exit_code = Status.DATA_LOSS, Exit.DATA_LOSS
+    code = "data_lost"
+    words = "{name} cannot be read: one of its chunks has no intact copy."
+    status = Status.DATA_LOSS
+    exit_code = Exit.DATA_LOSS
     hint = "Ask the operator; a copy in a node's quarantine folder may be recoverable."
     name: str
 
 
 class ChunkCorrupt(CloudError):
-    code, words = "chunk_corrupt", "The copy of chunk {chunk_id} here is damaged."
-    status, exit_code = Status.DATA_LOSS, Exit.DATA_LOSS
+    code = "chunk_corrupt"
+    words = "The copy of chunk {chunk_id} here is damaged."
+    status = Status.DATA_LOSS
+    exit_code = Exit.DATA_LOSS
     hint = "The gateway replaces it from another copy automatically."
     chunk_id: str
 
 
 class KeyDamaged(CloudError):
-    code, words = "key_damaged", "The key of {what} cannot be decrypted: the metadata is damaged or was changed."
-    status, exit_code = Status.DATA_LOSS, Exit.DATA_LOSS
+    code = "key_damaged"
+    words = "The key of {what} cannot be decrypted: the metadata is damaged or was changed."
+    status = Status.DATA_LOSS
+    exit_code = Exit.DATA_LOSS
     hint = "Ask the operator: cloudgrpc admin check lists what is damaged, and a backup has the keys."
     what: str
 
 
 class ContentDiffers(CloudError):
-    code, words = "content_differs", "The checksum of {name} does not match. The downloaded data was discarded."
-    status, exit_code = Status.DATA_LOSS, Exit.DATA_LOSS
+    code = "content_differs"
+    words = "The checksum of {name} does not match. The downloaded data was discarded."
+    status = Status.DATA_LOSS
+    exit_code = Exit.DATA_LOSS
     hint = "Download it again."
     name: str
 
 
 class RowDiffers(CloudError):
     code = "row_differs"
-    status, exit_code = Status.DATA_LOSS, Exit.DATA_LOSS
+    status = Status.DATA_LOSS
+    exit_code = Exit.DATA_LOSS
     words = "Row {key} of table {table} {reason}. The copy is incomplete, and no gateway starts on it."
     hint = "SQLite is unchanged. Copy again with: cloudgrpc admin migrate-database --restart --to URL"
     key: str
@@ -1656,43 +1872,55 @@ class RowDiffers(CloudError):
 
 
 class UploadDiffers(CloudError):
-    code, words = "upload_differs", "The checksum of {name} changed on its way to the gateway."
-    status, exit_code = Status.DATA_LOSS, Exit.DATA_LOSS
+    code = "upload_differs"
+    words = "The checksum of {name} changed on its way to the gateway."
+    status = Status.DATA_LOSS
+    exit_code = Exit.DATA_LOSS
     hint = "Upload it again; this replaces the damaged content."
     name: str
 
 
 class NotOffered(CloudError):
-    code, words = "not_offered", "This gateway does not support {method}."
-    status, exit_code = Status.UNIMPLEMENTED, Exit.FAILED
+    code = "not_offered"
+    words = "This gateway does not support {method}."
+    status = Status.UNIMPLEMENTED
+    exit_code = Exit.FAILED
     hint = "Ask the operator to upgrade the gateway."
     method: str
 
 
 class Internal(CloudError):
-    code, words = "internal", "An internal error occurred on the server (reference {reference})."
-    status, exit_code = Status.INTERNAL, Exit.FAILED
+    code = "internal"
+    words = "An internal error occurred on the server (reference {reference})."
+    status = Status.INTERNAL
+    exit_code = Exit.FAILED
     hint = "Send the operator the reference; the log has the details."
     reference: str
 
 
 class SettingsWrong(CloudError):
-    code, words = "settings_wrong", "{faults}"
-    status, exit_code = Status.FAILED_PRECONDITION, Exit.USAGE
+    code = "settings_wrong"
+    words = "{faults}"
+    status = Status.FAILED_PRECONDITION
+    exit_code = Exit.USAGE
     hint = "See what every setting means with: cloudgrpc config"
     faults: str  # one per line
 
 
 class UsageWrong(CloudError):
-    code, words = "usage_wrong", "{reason}."
-    status, exit_code = Status.INVALID_ARGUMENT, Exit.USAGE
+    code = "usage_wrong"
+    words = "{reason}."
+    status = Status.INVALID_ARGUMENT
+    exit_code = Exit.USAGE
     hint = "See the usage with --help."
     reason: Cause
 
 
 class SeveralInTrash(CloudError):
-    code, words = "several_in_trash", "{count} items in the trash are called {name}, the newest first: {which}."
-    status, exit_code = Status.INVALID_ARGUMENT, Exit.USAGE
+    code = "several_in_trash"
+    words = "{count} items in the trash are called {name}, the newest first: {which}."
+    status = Status.INVALID_ARGUMENT
+    exit_code = Exit.USAGE
     hint = "Use the ID of the one you mean."
     count: int
     name: str
@@ -1700,36 +1928,44 @@ class SeveralInTrash(CloudError):
 
 
 class SystemUnsupported(UsageWrong):
-    code, words = "system_unsupported", "cloudgrpc {role} needs Linux, macOS or WSL."
+    code = "system_unsupported"
+    words = "cloudgrpc {role} needs Linux, macOS or WSL."
     hint = "On Windows, use shell, pay and admin with a gateway that runs there."
     reason: Cause = ""
     role: str
 
 
 class OperatorUnsupported(UsageWrong):
-    code, words = "operator_unsupported", "This shell does not support {operator}, so the line was not run."
+    code = "operator_unsupported"
+    words = "This shell does not support {operator}, so the line was not run."
     hint = "Type one command per line, and use your system's shell for pipes. If it is part of a name, add quotes."
     reason: Cause = ""
     operator: str
 
 
 class LocalCommandFailed(CloudError):
-    code, words = "local_command_failed", "The local command ended with exit code {returncode}."
-    status, exit_code = Status.ABORTED, Exit.FAILED
+    code = "local_command_failed"
+    words = "The local command ended with exit code {returncode}."
+    status = Status.ABORTED
+    exit_code = Exit.FAILED
     hint = "Correct the command after the ! and try again."
     returncode: int
 
 
 class OutputFailed(CloudError):
-    code, words = "output_failed", "The output could not be written: {reason}."
-    status, exit_code = Status.FAILED_PRECONDITION, Exit.FAILED
+    code = "output_failed"
+    words = "The output could not be written: {reason}."
+    status = Status.FAILED_PRECONDITION
+    exit_code = Exit.FAILED
     hint = "Send the output somewhere else. Changes that the command has made remain."
     reason: Cause
 
 
 class CommandUnknown(CloudError):
-    code, words = "command_unknown", "There is no command {command}{guess}"
-    status, exit_code = Status.INVALID_ARGUMENT, Exit.USAGE
+    code = "command_unknown"
+    words = "There is no command {command}{guess}"
+    status = Status.INVALID_ARGUMENT
+    exit_code = Exit.USAGE
     hint = "See all commands with: cloudgrpc shell help"
     command: str
     guess: str
@@ -1738,15 +1974,19 @@ class CommandUnknown(CloudError):
 class Unexpected(CloudError):
     """A bug in a client occurred. For bugs in a server, see `Internal`."""
 
-    code, words = "unexpected", "An unexpected error occurred: {fault}."
-    status, exit_code = Status.INTERNAL, Exit.FAILED
+    code = "unexpected"
+    words = "An unexpected error occurred: {fault}."
+    status = Status.INTERNAL
+    exit_code = Exit.FAILED
     hint = "Run it again with --log-level debug, and report the output."
     fault: str
 
 
 class LocalFile(CloudError):
-    code, words = "local_file", "{path}: {reason}."
-    status, exit_code = Status.FAILED_PRECONDITION, Exit.NOT_NOW
+    code = "local_file"
+    words = "{path}: {reason}."
+    status = Status.FAILED_PRECONDITION
+    exit_code = Exit.NOT_NOW
     hint = "Check the path and its permissions."
     path: Place
     reason: Cause
@@ -1759,63 +1999,78 @@ class LocalFile(CloudError):
 
 
 class NameUnfit(LocalFile):
-    code, words = "name_unfit", "{path} was skipped, because {reason}."
+    code = "name_unfit"
+    words = "{path} was skipped, because {reason}."
     hint = "Rename it in the drive, or download it to another path."
 
 
 class FileInUse(LocalFile):
-    code, words = "file_in_use", "{path} is open in another program and was skipped."
+    code = "file_in_use"
+    words = "{path} is open in another program and was skipped."
     hint = "Close the file in that program, and try again."
     reason: Cause = ""
 
 
 class FileChanged(CloudError):
-    code, words = "file_changed", "{path} changed while it was being read. Nothing was uploaded."
-    status, exit_code = Status.FAILED_PRECONDITION, Exit.NOT_NOW
+    code = "file_changed"
+    words = "{path} changed while it was being read. Nothing was uploaded."
+    status = Status.FAILED_PRECONDITION
+    exit_code = Exit.NOT_NOW
     hint = "Upload it again when no program writes to it."
     path: Place
 
 
 class TransferStopped(CloudError):
-    code, words = "transfer_stopped", "Interrupted; {kept}."
-    status, exit_code = Status.ABORTED, Exit.INTERRUPTED
+    code = "transfer_stopped"
+    words = "Interrupted; {kept}."
+    status = Status.ABORTED
+    exit_code = Exit.INTERRUPTED
     hint = "Resume with: cloudgrpc shell {command}"
     kept: str
     command: str
 
 
 class PaymentLeft(CloudError):
-    code, words = "payment_left", "Interrupted; {how}."
-    status, exit_code = Status.ABORTED, Exit.INTERRUPTED
+    code = "payment_left"
+    words = "Interrupted; {how}."
+    status = Status.ABORTED
+    exit_code = Exit.INTERRUPTED
     hint = "Check it later with: cloudgrpc pay status{which}   or cancel it with: cloudgrpc pay cancel"
     how: str
     which: str  # " --payment-id ID" or ""
 
 
 class CareLeft(CloudError):
-    code, words = "care_left", "Interrupted; {what} continues."
-    status, exit_code = Status.ABORTED, Exit.INTERRUPTED
+    code = "care_left"
+    words = "Interrupted; {what} continues."
+    status = Status.ABORTED
+    exit_code = Exit.INTERRUPTED
     hint = "See its progress with: cloudgrpc admin --nodes"
     what: str
 
 
 class CopyLeft(CloudError):
     code = "copy_left"
-    status, exit_code = Status.ABORTED, Exit.INTERRUPTED
+    status = Status.ABORTED
+    exit_code = Exit.INTERRUPTED
     words = "Interrupted. SQLite is unchanged, and no gateway starts on the copy until it is complete."
     hint = "Run the same command again to resume it."
 
 
 class ChildFailed(CloudError):
-    code, words = "child_failed", "{obituary}"
-    status, exit_code = Status.UNAVAILABLE, Exit.FAILED
+    code = "child_failed"
+    words = "{obituary}"
+    status = Status.UNAVAILABLE
+    exit_code = Exit.FAILED
     hint = "The cluster did not start; fix what the log reports."
     obituary: str
 
 
 class SelfTestFailed(CloudError):
-    code, words = "self_test_failed", "The self-test failed: {reason}."
-    status, exit_code = Status.INTERNAL, Exit.FAILED
+    code = "self_test_failed"
+    words = "The self-test failed: {reason}."
+    status = Status.INTERNAL
+    exit_code = Exit.FAILED
     hint = "The logs are in the data folder printed above."
     reason: Cause
 

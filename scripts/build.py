@@ -28,7 +28,8 @@ from pathlib import Path
 import environment
 from environment import ROOT
 
-DIST, BUILD = ROOT / "dist", ROOT / "build"
+DIST = ROOT / "dist"
+BUILD = ROOT / "build"
 FILE = DIST / "cloudgrpc"
 MADE_OF = BUILD / "made-of.json"  # for each kind, "file" or "folder": the digest of the sources from which it was built
 SOURCES = ("cloudgrpc", "build.spec", "scripts/build.py", "scripts/locks", "config.toml", "LICENSE", "pyproject.toml")
@@ -177,8 +178,10 @@ def _pack(source: Path, target: Path) -> None:
 
 
 def _anonymous(entry: tarfile.TarInfo) -> tarfile.TarInfo:
-    entry.uid = entry.gid = 0
-    entry.uname = entry.gname = ""
+    entry.uid = 0
+    entry.gid = 0
+    entry.uname = ""
+    entry.gname = ""
     entry.mtime = source_date()
     entry.mode = 0o755 if entry.isdir() or entry.mode & 0o100 else 0o644
     return entry

@@ -38,8 +38,10 @@ DOCS = ROOT / "docs"
 CONFIG_TOML = ROOT / "config.toml"
 ADVANCED = "### Advanced"  # in a section of config.toml, the line above the settings that are rarely changed
 PROTO = ROOT / "proto" / "cloudgrpc" / "pb" / "cloud_storage.proto"
-BEGIN, END = "<!-- {name}: made by scripts/docs.py -->", "<!-- end of {name} -->"
-YEAR_S, CENTURY = 365 * 86400, 100
+BEGIN = "<!-- {name}: made by scripts/docs.py -->"
+END = "<!-- end of {name} -->"
+YEAR_S = 365 * 86400
+CENTURY = 100
 # The unit of a number, by the end of the setting's name. Of two endings that match, the longer one comes first.
 UNITS = {
     "_mib_s": "MiB a second",
@@ -59,11 +61,13 @@ def settings() -> str:
     """Return the settings in the order of config.toml: first the common ones, then the advanced ones by section."""
     from cloudgrpc.config import FAMILIAR, Config, sections
 
-    titles, defaults = ("key", "default", "takes", "meaning"), Config()
+    titles = ("key", "default", "takes", "meaning")
+    defaults = Config()
     common: list[tuple[str, ...]] = []
     advanced = []
     for section, text in re.findall(r"(?ms)^\[(\w+)\]$(.*?)(?=^\[|\Z)", CONFIG_TOML.read_text(encoding="utf-8")):
-        kind, values = sections()[section], getattr(defaults, section)
+        kind = sections()[section]
+        values = getattr(defaults, section)
         first, rest = (
             [
                 (f"`[{section}] {key}`", _default(getattr(values, key)), _takes(key, _hints(kind)[key]), meaning)
@@ -253,7 +257,8 @@ def rpcs() -> str:
             rule = rules()[f"{service}/{name}"]
             condition = f" (the next role with `{rule.next_role_with}`)" if rule.next_role_with else ""
             words = re.sub(r"^ *Added(: |, )", "", comment.replace("  //", ""))
-            callers, effect = Rule.Callers.Name(rule.callers) + condition, Rule.Effect.Name(rule.effect)
+            callers = Rule.Callers.Name(rule.callers) + condition
+            effect = Rule.Effect.Name(rule.effect)
             rows.append((f"`{name}`", callers, effect, words.strip()[:1].upper() + words.strip()[1:]))
         parts += [f"### {service}", _table(("RPC", "callers", "effect", "purpose"), rows)]
     return "\n\n".join(parts)
@@ -299,7 +304,8 @@ TABLES: dict[str, tuple[Path, Callable[[str], str]]] = {
 
 def rewritten(text: str, name: str) -> str:
     """Return a page's text with one table updated. Raises: ValueError if the comments around the table are missing."""
-    begin, end = BEGIN.format(name=name), END.format(name=name)
+    begin = BEGIN.format(name=name)
+    end = END.format(name=name)
     before, found, rest = text.partition(f"{begin}\n")
     table, closed, after = rest.partition(f"\n{end}\n")
     page, make = TABLES[name]

@@ -39,7 +39,8 @@ def differences() -> list[str]:
     """
     with tempfile.TemporaryDirectory() as folder:
         generate(Path(folder))
-        fresh, committed = _contents(Path(folder) / PACKAGE), _contents(ROOT / PACKAGE)
+        fresh = _contents(Path(folder) / PACKAGE)
+        committed = _contents(ROOT / PACKAGE)
     return sorted(name for name in fresh.keys() | committed.keys() if fresh.get(name) != committed.get(name))
 
 

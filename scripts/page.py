@@ -121,7 +121,8 @@ def differences() -> list[str]:
     """Return the names of files that are missing, left over, or different from what the sources give."""
     with tempfile.TemporaryDirectory() as folder:
         build(Path(folder))
-        fresh, committed = _contents(Path(folder)), _contents(STATIC)
+        fresh = _contents(Path(folder))
+        committed = _contents(STATIC)
     stale = [name for name in fresh.keys() | committed.keys() if fresh.get(name) != committed.get(name)]
     return sorted(stale + [path.name for path, text in generated().items() if path.read_text("utf-8") != text])
 

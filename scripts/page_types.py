@@ -91,7 +91,8 @@ def _catalogue(name: str, base: type[Entry]) -> str:
 
 
 def _fact_type(kind: Any) -> str:
-    origin, parts = get_origin(kind), get_args(kind)
+    origin = get_origin(kind)
+    parts = get_args(kind)
     if origin is Literal:
         return " | ".join(map(json.dumps, parts))
     if origin in {Union, UnionType}:

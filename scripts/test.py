@@ -59,8 +59,10 @@ TABLES = {ROOT / "cloudgrpc" / "errors.py"}  # not reported, because people only
 
 def checks() -> dict[str, list[str]]:
     """Return the command of each check by its name."""
-    buf, proto = str(BIN / "buf"), str(ROOT / "proto")
-    deno, page = str(BIN / "deno"), ["--quiet", "-c", "cloudgrpc/web/deno.json"]
+    buf = str(BIN / "buf")
+    proto = str(ROOT / "proto")
+    deno = str(BIN / "deno")
+    page = ["--quiet", "-c", "cloudgrpc/web/deno.json"]
     scripts = [path.stem for path in ROOT.glob("scripts/*.py") if path.stem != "bench"]
     return {
         "ruff format": [str(BIN / "ruff"), "format", "--check"],

@@ -16,7 +16,9 @@ from cloudgrpc.terminal.completion_hints import Completes, mark_of
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
 
-FILE, FOLDER, NOTHING = "file", "folder", ""
+FILE = "file"
+FOLDER = "folder"
+NOTHING = ""
 # What the shell's completion offers for each kind of argument. It cannot offer names in the drive, because that would
 # need a running program and a gateway.
 ON_DISK = {

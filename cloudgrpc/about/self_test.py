@@ -129,7 +129,8 @@ class _SelfTest:
     def _enroll(self) -> None:
         with self._report_step() as figures:
             email = f"self-test-{secrets.token_hex(4)}@example.com"
-            auth, call = self._gateway.auth, self._gateway.call
+            auth = self._gateway.auth
+            call = self._gateway.call
             call(auth.SendOTP, pb.SendOTPRequest(email=email))
             proof = call(auth.VerifyOTP, pb.VerifyOTPRequest(email=email, otp=self._code_for(email)))
             request = pb.EnrollRequest(email=email, full_name="Self Test", verification_token=proof.verification_token)
@@ -138,7 +139,8 @@ class _SelfTest:
 
     def _make_files(self) -> tuple[Path, Path]:
         """Copy the program's own files, and create a big file of random bytes. Return both paths."""
-        source, big = self._scratch / "cloudgrpc", self._scratch / "big.bin"
+        source = self._scratch / "cloudgrpc"
+        big = self._scratch / "big.bin"
         # An executable unpacks only libraries into this folder. Their size varies, and the source code is not among
         # them.
         own = getattr(sys, "_MEIPASS", Path(cloudgrpc.__file__).parent)
@@ -185,13 +187,16 @@ class _SelfTest:
     def _compare(self, words: str, source: Path, big: Path) -> None:
         """Download the folder as `download -r` does, and then the big file. Only the transfers are timed."""
         with self._report_step() as figures, tempfile.TemporaryDirectory(dir=self._scratch) as folder:
-            back, places, transfers = Path(folder), Places(self._session, WorkingFolder()), Transfers(self._session)
+            back = Path(folder)
+            places = Places(self._session, WorkingFolder())
+            transfers = Transfers(self._session)
             started = time.monotonic()
             tree = tree_into(places, [places.find(f"/{source.name}")], back)
             outcome = TreeDownload(transfers, Unwatched()).run(tree)
             for error in outcome.failures:
                 raise error
-            rate, started = outcome.files / (time.monotonic() - started), time.monotonic()
+            rate = outcome.files / (time.monotonic() - started)
+            started = time.monotonic()
             transfers.download_file(self._stored(big).file_id, back / big.name)
             speed = _speed(BIG_BYTES, started)
             for path in filter(Path.is_file, [big, *source.rglob("*")]):
@@ -266,7 +271,8 @@ class _Nodes:
 
     def _listed(self, name: str, port: int) -> set[str]:
         with self._channel(name, rpc.address("127.0.0.1", port)) as channel:
-            stub, token = NodeServiceStub(channel), ""
+            stub = NodeServiceStub(channel)
+            token = ""
             found: set[str] = set()
             while True:
                 request = pb.ListChunksRequest(node_id=name, page_size=10_000, page_token=token)

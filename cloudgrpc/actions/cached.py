@@ -38,12 +38,16 @@ class Cached(Generic[T]):
 
     async def refresh(self) -> T:
         """Read the value, and return the result of this very read."""
-        number = self._begun = self._begun + 1
+        number = self._begun + 1
+        self._begun = number
         value = await self._read()
         if number > self._outdated:
-            self.value, self._read_at, self._outdated = value, clock.monotonic(), number
+            self.value = value
+            self._read_at = clock.monotonic()
+            self._outdated = number
         return value
 
     def forget(self) -> None:
         """Read again at the next `get`. Call this after a change was committed."""
-        self._read_at, self._outdated = -math.inf, self._begun
+        self._read_at = -math.inf
+        self._outdated = self._begun

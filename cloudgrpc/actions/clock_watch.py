@@ -70,7 +70,8 @@ class ClockWatch:
             began_us = self._clocks.monotonic()
             read = partial(self._read, self._clocks.wall())
             reading, verdict = await self._db.run(checks.check, read, self._moments)
-            self._checked_us, self._off_us = began_us, reading.gateway_off_us
+            self._checked_us = began_us
+            self._off_us = reading.gateway_off_us
             self._has_own_clock |= bool(self._off_us)
         if verdict.finding:
             doubt = ClockUnconfirmed(finding=verdict.state.finding)
@@ -89,7 +90,8 @@ class ClockWatch:
         return [*doubts, GatewayClockOff(offset=offset_words(self._off_us))] if self._off_us else doubts
 
     def _read(self, wall_before: int, now: int) -> Reading:
-        wall, monotonic = self._clocks.wall(), self._clocks.monotonic()
+        wall = self._clocks.wall()
+        monotonic = self._clocks.monotonic()
         # The database read its clock between our two readings, however long the process was held up.
         agrees = min(wall_before, wall) - TOLERANCE_US <= now <= max(wall_before, wall) + TOLERANCE_US
         witnesses = self._times_of_nodes(monotonic)

@@ -154,7 +154,8 @@ class Upkeep:
         The database is asked once a round, and all steps of the round use its reply. A lease lasts at least three
         rounds.
         """
-        state, round_s = self._leases[lease], self._settings.round_s
+        state = self._leases[lease]
+        round_s = self._settings.round_s
         async with state.lock:
             moment = clock.monotonic()
             if moment >= state.until_s:

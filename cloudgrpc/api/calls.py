@@ -111,7 +111,8 @@ class Guard:
         if role := ROLES.get(rule.callers):
             needs = NEXT_ROLE[role] if needs_next_role(rule, request) else role
             return await self._admins.check(request.admin_key, needs)
-        accounts, token = self._accounts, _token_in(request)
+        accounts = self._accounts
+        token = _token_in(request)
         match rule.callers:
             case pb.Rule.SESSION_OR_KEY:
                 return await (accounts.reader if rule.effect == pb.Rule.READS else accounts.writer)(token)
@@ -180,7 +181,8 @@ class Calls:
 
     async def run(self, method: str, visitor: Visitor, work: Callable[[], Awaitable[None]]) -> None:
         """Run `work` as a call of this method. Raises: CloudError for every failure, ready to be reported."""
-        began, status = clock.monotonic(), "CANCELLED"
+        began = clock.monotonic()
+        status = "CANCELLED"
         try:
             await self.admit(method, visitor)
             await work()

@@ -19,7 +19,9 @@ MAX_ELEMENTS = 4096  # fields and items of lists, on all levels together; a full
 MAX_TEXT_BYTES = 64 << 10
 TOO_MANY = f"must have at most {MAX_ELEMENTS} elements"
 
-_VARINT, _WITH_LENGTH = 0, 2  # protobuf's wire types
+# protobuf's wire types
+_VARINT = 0
+_WITH_LENGTH = 2
 _FIXED_BYTES = {1: 8, 5: 4}
 
 
@@ -35,7 +37,8 @@ def _fields(packed: bytes, at: int, end: int, kind: Descriptor) -> Iterator[str]
     """Yield the name of each element, also within inner messages. Raises: InvalidField for a long text."""
     while at < end:
         tag, at = read_varint(packed, at)
-        field, wire_type = kind.fields_by_number.get(tag >> 3), tag & 7
+        field = kind.fields_by_number.get(tag >> 3)
+        wire_type = tag & 7
         yield field.name if field else "message"
         if wire_type == _VARINT:
             _, at = read_varint(packed, at)

@@ -60,7 +60,8 @@ class BucketOwner:
         if not self._has_taken_over:
             record = Record(record.node_id, record.instance_id, cluster_id, self._process)
             await self._bucket.write(KEY, msgspec.json.encode(record))
-            self.identity, self._has_taken_over = record, True
+            self.identity = record
+            self._has_taken_over = True
 
     async def check(self) -> Record:
         """Confirm that the prefix can be read and is still ours."""

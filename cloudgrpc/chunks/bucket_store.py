@@ -201,7 +201,8 @@ class BucketStore:
         except BucketError as error:
             self._write_failure = str(error)
         else:
-            self._write_failure, self._is_probe_due = "", False
+            self._write_failure = ""
+            self._is_probe_due = False
 
     async def _put(self, chunk: Chunk) -> None:
         chunk_id = chunk.chunk_id

@@ -47,7 +47,9 @@ class ChunkCache:
     """The cache in a `folder` that no other process writes. `reserve_bytes` stay free on its disk."""
 
     def __init__(self, folder: Path, max_bytes: int, reserve_bytes: int) -> None:
-        self._folder, self._max_bytes, self._reserve_bytes = folder, max_bytes, reserve_bytes
+        self._folder = folder
+        self._max_bytes = max_bytes
+        self._reserve_bytes = reserve_bytes
         # The length of each chunk and the account that used it last, the least recently used first.
         self._counted = {priority: OrderedDict[str, tuple[int, str]]() for priority in Priority}
         self._used_by = {priority: Counter[str]() for priority in Priority}
@@ -81,7 +83,8 @@ class ChunkCache:
 
     def put(self, chunk: Chunk, priority: Priority) -> None:
         """Keep an encrypted chunk if it fits, or raise its priority. The caller does not wait for the disk."""
-        chunk_id, length = chunk.chunk_id, max(len(chunk.data), MIN_COUNTED_BYTES)
+        chunk_id = chunk.chunk_id
+        length = max(len(chunk.data), MIN_COUNTED_BYTES)
         known = self.priority_of(chunk_id)
         is_disk_behind = self._unwritten_bytes + length > UNWRITTEN_BYTES or chunk_id in self._unwritten
         if (known is not None and known >= priority) or is_disk_behind or length > self._max_bytes:

@@ -50,7 +50,9 @@ if TYPE_CHECKING:
 log = logging.getLogger(__name__)
 
 HEADER = struct.Struct(">6sBBQ16s")
-MAGIC, VERSION, FLAGS = b"CGCHNK", 1, 0
+MAGIC = b"CGCHNK"
+VERSION = 1
+FLAGS = 0
 THREADS = 8  # even on a machine with fewer cores, because most threads wait for a flush
 FLUSHES = 8  # concurrent flushes of chunks that arrived together
 

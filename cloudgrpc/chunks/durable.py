@@ -40,10 +40,12 @@ MAX_UNWRITTEN_KIB = 4 << 10  # a shared flush also waits for the writes of other
 class FileImage(LargeBuffer):
     """Memory that receives the content of a file behind space for its head, so that `Os.write` need not copy it."""
 
-    head_bytes = content_bytes = 0
+    head_bytes = 0
+    content_bytes = 0
 
     def content(self, head_bytes: int, content_bytes: int) -> memoryview:
-        self.head_bytes, self.content_bytes = head_bytes, content_bytes
+        self.head_bytes = head_bytes
+        self.content_bytes = content_bytes
         return memoryview(self)[head_bytes : head_bytes + content_bytes]
 
 
@@ -231,7 +233,8 @@ class _Writing:
 
     def _close(self) -> None:
         if self.descriptor is not None:
-            descriptor, self.descriptor = self.descriptor, None
+            descriptor = self.descriptor
+            self.descriptor = None
             self._disk.close(descriptor)
 
 
@@ -287,7 +290,8 @@ def _write_directly(descriptor: int, pieces: Sequence[bytes | memoryview], lengt
     """Write whole blocks, as direct I/O requires, then truncate the file to its real length."""
     image = memoryview(pieces[-1]).obj
     if isinstance(image, FileImage) and list(map(len, pieces)) == [image.head_bytes, image.content_bytes]:
-        memory, pieces = memoryview(image), pieces[:1]
+        memory = memoryview(image)
+        pieces = pieces[:1]
     else:
         memory = memoryview(_aligned.memory)
     at = 0

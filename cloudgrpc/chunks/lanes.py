@@ -24,7 +24,8 @@ SHARED_S = 4.0  # chunks travel together as long as they need no more than this
 SLOW_BYTES_S = 2 << 20
 ASSUMED_BYTES_S = 4 << 20  # of a lane that is not measured yet
 TRUSTED_S = 600.0  # after this time without a transfer, the speed is measured anew
-SHORTEST_WINDOW_S, LONGEST_WINDOW_S = 0.7, 5.0
+SHORTEST_WINDOW_S = 0.7
+LONGEST_WINDOW_S = 5.0
 LAGGED_S = 30.0
 
 
@@ -33,7 +34,8 @@ class Lane:
 
     def __init__(self) -> None:
         self.bytes_s = 0.0
-        self._measured_at = self._lagged_at = -math.inf
+        self._measured_at = -math.inf
+        self._lagged_at = -math.inf
         self._queued_bytes = 0  # of all transfers, running or waiting
         self._running: list[int] = []  # their lengths
         self._waiting: collections.deque[tuple[int, asyncio.Future[None]]] = collections.deque()
@@ -92,7 +94,8 @@ class Lane:
         first_at, first_bytes = self._window[0]
         if moment - first_at >= SHORTEST_WINDOW_S:
             self.bytes_s = (sum(moved for _, moved in self._window) - first_bytes) / (moment - first_at)
-            self._measured_at = self._watched_at = moment
+            self._measured_at = moment
+            self._watched_at = moment
 
     @property
     def _trusted_bytes_s(self) -> float:
@@ -109,7 +112,8 @@ class Lane:
             self._admit_waiting()
         try:
             await turn
-            began, shared_bytes = clock.monotonic(), sum(self._running)
+            began = clock.monotonic()
+            shared_bytes = sum(self._running)
             answer = await work()
         except NodeUnavailable as error:
             self._fail_waiting(error)
@@ -145,4 +149,5 @@ class Lane:
         moment = clock.monotonic()
         if self._watched_at < began < moment:
             speed = length / (moment - began)
-            self.bytes_s, self._measured_at = (speed + (self._trusted_bytes_s or speed)) / 2, moment
+            self.bytes_s = (speed + (self._trusted_bytes_s or speed)) / 2
+            self._measured_at = moment

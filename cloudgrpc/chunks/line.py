@@ -19,7 +19,8 @@ if TYPE_CHECKING:
 TICK_S = 0.25  # shorter calls are not watched
 PROGRESS_BYTES = 8 << 10  # more than probes move within a timeout
 # A call waits behind others on its line. If this much has passed it, in its own direction or the other, it is stuck.
-PASSING_BYTES, CROSSING_BYTES = 64 << 20, 16 << 20
+PASSING_BYTES = 64 << 20
+CROSSING_BYTES = 16 << 20
 LONGEST_WORK_S = 900.0
 
 
@@ -63,7 +64,8 @@ class Line:
     def __init__(
         self, host: str, port: int, ping: Callable[[], Coroutine[None, None, bool]], carriers: Peers = tuple
     ) -> None:
-        self.inward, self.outward = Lane(), Lane()
+        self.inward = Lane()
+        self.outward = Lane()
         self._counters = TcpCounters(host, port, carriers)
         self._ping = ping
         self._calls: dict[_Call, None] = {}  # the oldest first

@@ -15,7 +15,9 @@ from cloudgrpc.errors import CloudError
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Iterable, Sequence
 
-AT_ONCE, MAX_BYTES = 64, 2 << 20  # the limits of one message: chunks, and bytes (half of what gRPC allows)
+# the limits of one message: chunks, and bytes (half of what gRPC allows)
+AT_ONCE = 64
+MAX_BYTES = 2 << 20
 MAX_CALLS = 1
 
 
@@ -45,7 +47,8 @@ class PutBatcher:
     async def _send_waiting(self) -> None:
         while self._waiting:
             count = _count_fitting(message for message, _ in self._waiting)
-            batch, self._waiting = self._waiting[:count], self._waiting[count:]
+            batch = self._waiting[:count]
+            self._waiting = self._waiting[count:]
             for (_, done), outcome in zip(batch, await self._outcomes(batch), strict=True):
                 if done.cancelled():
                     continue

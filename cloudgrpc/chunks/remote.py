@@ -39,7 +39,8 @@ SMALL_BYTES = 257 << 10  # smaller puts to the same node are batched; a small fi
 SLOWEST_READ = 4 << 20  # bytes per second; a node whose disk reads chunks more slowly than this counts as failing
 # gRPC's error texts for calls on a connection that the node closed because of its age: the call arrived just then, or
 # chunks delayed the answer to the node's last ping by 20 s. Every call to a node can safely be repeated.
-AGED, PING_LATE = "max_age", "ping timeout"
+AGED = "max_age"
+PING_LATE = "ping timeout"
 TRIES = 5  # tries of such a call; limited, because the node controls the error text
 
 

@@ -63,9 +63,11 @@ SHARED_LIST = Address(is_shared=True)
 def address_of(word: str, current: Address = ROOT) -> Address:
     """Return the address that `word` means in the folder `current`. `.` and `..` work as in a shell."""
     if word.startswith(SHARED):
-        start, rest = SHARED_LIST, word.removeprefix(SHARED)
+        start = SHARED_LIST
+        rest = word.removeprefix(SHARED)
     else:
-        start, rest = (ROOT if word.startswith("/") else current), word
+        start = ROOT if word.startswith("/") else current
+        rest = word
     for name in rest.split("/"):
         if name == "..":
             start = start.parent

@@ -82,7 +82,8 @@ class Outages:
             else:
                 continue
             return time.monotonic() - began_s
-        self._answers, self._is_reported = self._gateway.answers, False
+        self._answers = self._gateway.answers
+        self._is_reported = False
         raise GatewayUnreachable(address=self._gateway.address)
 
     def wait_out_overload(self, pause_s: float, waited_s: float, stop: threading.Event) -> float:

@@ -83,7 +83,8 @@ class WorkingFolder:
 
     def go(self, address: Address) -> None:
         """Make `address` the current folder, and remember the previous one."""
-        self.previous, self.address = self.address, address
+        self.previous = self.address
+        self.address = address
 
 
 @dataclass
@@ -185,7 +186,9 @@ class Places:
             yield [place for place in self._shared_children(folder) if _begins(place.name, prefix)]
             return
         request = _list_request(prefix, size, with_trash=with_trash, with_checksums=with_checksums, briefly=briefly)
-        request.session_token, request.folder_id, request.with_stamp = self.session.token, folder.entry_id, with_stamps
+        request.session_token = self.session.token
+        request.folder_id = folder.entry_id
+        request.with_stamp = with_stamps
         passes = Passes(folder.path)
         while True:
             renames = []
@@ -199,7 +202,8 @@ class Places:
 
     def _replies(self, request: pb.ListFilesRequest, *, ahead: bool) -> Iterator[pb.ListFilesResponse]:
         method = self.session.gateway.files.ListFiles
-        known, self._first_page = self._first_page, None
+        known = self._first_page
+        self._first_page = None
         page = known[1] if known and known[0] == request else self.session.call(method, request)
         while True:
             request.page_token = page.next_page_token
@@ -269,13 +273,15 @@ class Places:
         return _place(reply, str(_as_stored(address, reply.path, len(names))))
 
     def _resolved(self, path: str, start_id: str) -> pb.ResolvePathResponse:
-        listing, self._listing = self._listing, None
+        listing = self._listing
+        self._listing = None
         request = pb.ResolvePathRequest(
             session_token=self.session.token, path=path, folder_id=start_id, loosely=self.is_loose, listing=listing
         )
         reply = self.session.call(self.session.gateway.files.ResolvePath, request)
         if listing is not None and reply.HasField("listing"):
-            listing.session_token, listing.folder_id = self.session.token, reply.folder.folder_id
+            listing.session_token = self.session.token
+            listing.folder_id = reply.folder.folder_id
             self._first_page = listing, reply.listing
         return reply
 
@@ -428,7 +434,8 @@ def _inner_folder(folder: RemotePlace, entry: pb.FolderEntry) -> RemotePlace:
 
 def _shared_place(address: Address, share: Share) -> RemotePlace:
     """Build a place from the list of shares, which has fewer details than a folder's listing."""
-    entry, path = share.entry, str(address)
+    entry = share.entry
+    path = str(address)
     if entry.is_folder:
         folder = pb.FolderEntry(folder_id=entry.file_id, folder_name=entry.filename, file_count=UNTOLD, is_shared=True)
         folder.total_bytes = entry.total_bytes

@@ -19,7 +19,8 @@ if TYPE_CHECKING:
     from cloudgrpc.client.transfers.transfer import Transfers
 
 # Blocks double while a file is read in order, and are small again after a jump.
-MIN_BLOCK_BYTES, MAX_BLOCK_BYTES = 256 << 10, 16 << 20
+MIN_BLOCK_BYTES = 256 << 10
+MAX_BLOCK_BYTES = 16 << 20
 
 
 class RemoteFile(io.RawIOBase):
@@ -37,7 +38,9 @@ class RemoteFile(io.RawIOBase):
         self._info = known or self._reader.info()
         self.name = place.path
         self.size = self._info.file_size
-        self._position = self._block_start = self._hashed = 0
+        self._position = 0
+        self._block_start = 0
+        self._hashed = 0
         self._block = b""
         self._digest = blake3()
 
@@ -57,11 +60,13 @@ class RemoteFile(io.RawIOBase):
     def readinto(self, buffer: WriteableBuffer) -> int:
         if self._position >= self.size:
             return 0
-        view, start = memoryview(buffer).cast("B"), self._position - self._block_start
+        view = memoryview(buffer).cast("B")
+        start = self._position - self._block_start
         if not 0 <= start < len(self._block):
             ahead = 2 * start if start == len(self._block) else 0
             self._block = self._fetch(min(max(len(view), ahead, MIN_BLOCK_BYTES), MAX_BLOCK_BYTES))
-            self._block_start, start = self._position, 0
+            self._block_start = self._position
+            start = 0
         piece = memoryview(self._block)[start : start + len(view)]
         view[: len(piece)] = piece
         self._position += len(piece)
@@ -77,7 +82,8 @@ class RemoteFile(io.RawIOBase):
         super().close()
 
     def _fetch(self, max_bytes: int) -> bytes:
-        start, out = self._position, io.BytesIO()
+        start = self._position
+        out = io.BytesIO()
         self._transfers.copy_out(self._reader, out, Extent(start, min(max_bytes, self.size - start)))
         block = out.getvalue()
         if start <= self._hashed < start + len(block):

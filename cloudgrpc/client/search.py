@@ -23,7 +23,9 @@ def search(session: Session, folder: RemotePlace, request: pb.SearchFilesRequest
     `request` has the search criteria; this function sets its session token, folder and page size. The results
     come in no particular order. Raises: Missing.
     """
-    request.session_token, request.folder_id, request.page_size = session.token, folder.entry_id, PAGE
+    request.session_token = session.token
+    request.folder_id = folder.entry_id
+    request.page_size = PAGE
     for page in paging.pages(session, session.gateway.files.SearchFiles, request):
         yield [place_of(found, path_from(folder.path, found.path), folder.permission) for found in page.found]
 

@@ -216,7 +216,8 @@ class Gateway:
     def _note_answer(self) -> None:
         """Call `on_met` after the gateway's first answer. With TLS, the gateway has proved its identity by then."""
         self.answers += 1
-        on_met, self._on_met = self._on_met, None
+        on_met = self._on_met
+        self._on_met = None
         if on_met:
             on_met()
 

@@ -42,7 +42,8 @@ class KnownGateways:
 
     def entry_for(self, address: str) -> str:
         """Return the entry that applies to `address`. A gateway keeps its TLS in any list, and alone."""
-        known, named = self._read(), set(rpc.addresses(_key(address)))
+        known = self._read()
+        named = set(rpc.addresses(_key(address)))
         if _key(address) in known:
             return address
         return next((entry for entry in known if named.intersection(rpc.addresses(entry))), address)

@@ -17,7 +17,11 @@ EMAIL = r"[\w.+'-]+@[\w-]+(\.[\w-]+)+"
 
 def broken_rules(config: Config) -> list[str]:
     """Return what is wrong with the settings, each as "[section] key: reason"."""
-    cluster, upkeep, drive, mail, campay = config.cluster, config.upkeep, config.drive, config.mail, config.campay
+    cluster = config.cluster
+    upkeep = config.upkeep
+    drive = config.drive
+    mail = config.mail
+    campay = config.campay
     hosts = {config.gateway.host, config.web_host, config.http.host}
     rules = [
         (

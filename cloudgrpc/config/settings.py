@@ -21,7 +21,8 @@ Texts = tuple[str, ...]
 Prefixes = tuple[Annotated[str, Meta(pattern="^[0-9]{1,9}(-[0-9]{1,9})?$")], ...]
 Pause = Annotated[float, Meta(gt=0, le=86400)]  # seconds
 
-MIB, GIB = 1 << 20, 1 << 30
+MIB = 1 << 20
+GIB = 1 << 30
 
 
 def is_this_machine(host: str) -> bool:

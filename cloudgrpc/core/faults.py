@@ -8,113 +8,138 @@ class FieldFault(Entry):
 
 
 class NotInRange(FieldFault):
-    code, words = "not_in_range", "must be {minimum} to {maximum}"
+    code = "not_in_range"
+    words = "must be {minimum} to {maximum}"
     minimum: int
     maximum: int
 
 
 class NotOneOf(FieldFault):
-    code, words = "not_one_of", "must be one of {values}"
+    code = "not_one_of"
+    words = "must be one of {values}"
     values: str
 
 
 class Negative(FieldFault):
-    code, words = "negative", "must not be negative"
+    code = "negative"
+    words = "must not be negative"
 
 
 class Empty(FieldFault):
-    code, words = "empty", "must not be empty"
+    code = "empty"
+    words = "must not be empty"
 
 
 class BadText(FieldFault):
-    code, words = "bad_text", "must be 1 to {maximum} printable characters"
+    code = "bad_text"
+    words = "must be 1 to {maximum} printable characters"
     maximum: int
 
 
 class BadOptionalText(BadText):
-    code, words = "bad_optional_text", "must be at most {maximum} printable characters"
+    code = "bad_optional_text"
+    words = "must be at most {maximum} printable characters"
 
 
 class NotInFuture(FieldFault):
-    code, words = "not_in_future", "must be in the future"
+    code = "not_in_future"
+    words = "must be in the future"
 
 
 class NoPhotoDate(FieldFault):
-    code, words = "no_photo_date", "must be between 1900 and today"
+    code = "no_photo_date"
+    words = "must be between 1900 and today"
 
 
 class NotRecent(FieldFault):
-    code, words = "not_recent", "must be within the last {days} days"
+    code = "not_recent"
+    words = "must be within the last {days} days"
     days: int
 
 
 class NotSixDigits(FieldFault):
-    code, words = "not_six_digits", "must be 6 digits"
+    code = "not_six_digits"
+    words = "must be 6 digits"
 
 
 class NotEmail(FieldFault):
-    code, words = "not_email", "is not an e-mail address"
+    code = "not_email"
+    words = "is not an e-mail address"
 
 
 class OwnAddress(FieldFault):
-    code, words = "own_address", "is your own address"
+    code = "own_address"
+    words = "is your own address"
 
 
 class ListTooLong(FieldFault):
-    code, words = "list_too_long", "must not have more than {maximum:,} {unit}"
+    code = "list_too_long"
+    words = "must not have more than {maximum:,} {unit}"
     maximum: int
     unit: str
 
 
 class NameTooLong(FieldFault):
-    code, words = "name_too_long", "must not be longer than {maximum} bytes"
+    code = "name_too_long"
+    words = "must not be longer than {maximum} bytes"
     maximum: int
 
 
 class NameWithSlash(FieldFault):
-    code, words = "name_with_slash", "must not contain /"
+    code = "name_with_slash"
+    words = "must not contain /"
 
 
 class NameUnusable(FieldFault):
-    code, words = "name_unusable", "{rule}"
+    code = "name_unusable"
+    words = "{rule}"
     rule: str
 
 
 class NotOneLine(BadText):
-    code, words = "not_one_line", "must be one line of at most {maximum} characters"
+    code = "not_one_line"
+    words = "must be one line of at most {maximum} characters"
 
 
 class BadPassword(BadText):
-    code, words = "bad_password", "must be 1 to {maximum} characters, not only spaces"
+    code = "bad_password"
+    words = "must be 1 to {maximum} characters, not only spaces"
 
 
 class BadAddressCount(FieldFault):
-    code, words = "bad_address_count", "must be 1 to {maximum} addresses"
+    code = "bad_address_count"
+    words = "must be 1 to {maximum} addresses"
     maximum: int
 
 
 class NotPositive(FieldFault):
-    code, words = "not_positive", "must be more than 0"
+    code = "not_positive"
+    words = "must be more than 0"
 
 
 class BadQuota(FieldFault):
-    code, words = "bad_quota", "must be 0 to 1 PiB"
+    code = "bad_quota"
+    words = "must be 0 to 1 PiB"
 
 
 class BadNodeId(FieldFault):
-    code, words = "bad_node_id", "must be 1 to 63 characters of a-z, 0-9 and -, and not begin with -"
+    code = "bad_node_id"
+    words = "must be 1 to 63 characters of a-z, 0-9 and -, and not begin with -"
 
 
 class BadKeyName(FieldFault):
-    code, words = "bad_key_name", "must be 1 to 63 characters of a-z 0-9 . _ - and begin with a letter or digit"
+    code = "bad_key_name"
+    words = "must be 1 to 63 characters of a-z 0-9 . _ - and begin with a letter or digit"
 
 
 class NotReference(FieldFault):
-    code, words = "not_reference", "is not a Campay reference"
+    code = "not_reference"
+    words = "is not a Campay reference"
 
 
 class NotConfirmed(FieldFault):
-    code, words = "not_confirmed", "must be the e-mail address of the account"
+    code = "not_confirmed"
+    words = "must be the e-mail address of the account"
 
 
 class OtherQuantityOpen(FieldFault):
@@ -124,11 +149,13 @@ class OtherQuantityOpen(FieldFault):
 
 
 class BadLogo(FieldFault):
-    code, words = "bad_logo", "must be a PNG, JPEG, WebP or SVG of at most {maximum_kb} KB"
+    code = "bad_logo"
+    words = "must be a PNG, JPEG, WebP or SVG of at most {maximum_kb} KB"
     maximum_kb: int
 
 
 class BadSetting(FieldFault):
-    code, words = "bad_setting", "{rule}"
+    code = "bad_setting"
+    words = "{rule}"
     setting: str  # a key of [site] or of a tier
     rule: str

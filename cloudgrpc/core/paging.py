@@ -22,7 +22,8 @@ def check_page_size(requested: int, maximum: int, default: int) -> int:
 
 def how_many_fit(sizes: Iterable[int]) -> int:
     """Return how many of the first items fit into one reply, at least one. `sizes` has the bytes of each item."""
-    count = total = 0
+    count = 0
+    total = 0
     for count, size in enumerate(sizes, 1):
         total += size
         if total > PAGE_BYTES and count > 1:

@@ -86,5 +86,7 @@ FORMATS = {"size": format_size, "day": day, "minute": minute}  # for the words o
 class Size(Entry):
     """A size as the fact of an error, which the page writes in its own language."""
 
-    code, words, formats = "size", "{size_bytes:size}", FORMATS
+    code = "size"
+    words = "{size_bytes:size}"
+    formats = FORMATS
     size_bytes: int

@@ -21,17 +21,28 @@ from cloudgrpc.system.memory import usable_bytes
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-MIN_MEMORY_MIB, MAX_MEMORY_MIB = 320, 768
-NICENESS, LOWEST_NICENESS = 10, 19
+MIN_MEMORY_MIB = 320
+MAX_MEMORY_MIB = 768
+NICENESS = 10
+LOWEST_NICENESS = 19
 READABLE = [
     *(f"{root}/{name}" for root in ("", "/usr", "/usr/local") for name in ("bin", "lib", "lib64", "share/fonts")),
     *("/etc/ld.so.cache", "/etc/fonts", "/nix/store", "/dev/urandom", "/sys/devices/system/cpu"),
 ]
 
 # From linux/landlock.h and linux/prctl.h.
-_CREATE_RULESET, _ADD_RULE, _RESTRICT_SELF = 444, 445, 446
-_EXECUTE, _WRITE_FILE, _READ_FILE, _READ_DIR, _MAKE_FILE, _TRUNCATE = 1, 2, 4, 8, 1 << 8, 1 << 14
-_NO_NEW_PRIVILEGES, _SECCOMP, _FILTER = 38, 22, 2
+_CREATE_RULESET = 444
+_ADD_RULE = 445
+_RESTRICT_SELF = 446
+_EXECUTE = 1
+_WRITE_FILE = 2
+_READ_FILE = 4
+_READ_DIR = 8
+_MAKE_FILE = 1 << 8
+_TRUNCATE = 1 << 14
+_NO_NEW_PRIVILEGES = 38
+_SECCOMP = 22
+_FILTER = 2
 # The numbers of refused system calls on x86-64 and ARM64. Landlock does not cover those that change a file's mode.
 _MACHINES = {"x86_64": (0, 0xC000003E), "aarch64": (1, 0xC00000B7)}
 _REFUSED = {
@@ -125,8 +136,14 @@ def _hide_files(readable: Iterable[str], writable: str) -> None:
 
 
 def _refuse_calls(column: int, architecture: int) -> None:
-    load, if_equal, if_not_below, answer = 0x20, 0x15, 0x35, 0x06  # instructions of classic BPF
-    refuse, allow = (answer, 0, 0, 0x50001), (answer, 0, 0, 0x7FFF0000)  # the first with EPERM
+    # instructions of classic BPF
+    load = 0x20
+    if_equal = 0x15
+    if_not_below = 0x35
+    answer = 0x06
+    # the first with EPERM
+    refuse = (answer, 0, 0, 0x50001)
+    allow = (answer, 0, 0, 0x7FFF0000)
     program = [(load, 0, 0, 4), (if_equal, 1, 0, architecture), refuse, (load, 0, 0, 0)]
     program += [(if_not_below, 0, 1, 1 << 30), refuse]  # the same calls by their numbers for x32
     for numbers in _REFUSED.values():

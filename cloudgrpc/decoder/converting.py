@@ -24,10 +24,13 @@ PIECE_BYTES = 1 << 20
 
 
 def jpeg(source: rendering.Source) -> BinaryIO:
-    image, exif, result = source.image, Image.Exif(), io.BytesIO()
+    image = source.image
+    exif = Image.Exif()
+    result = io.BytesIO()
     if taken := image.getexif().get_ifd(ExifTags.IFD.Exif).get(ExifTags.Base.DateTimeOriginal):
         exif.get_ifd(ExifTags.IFD.Exif)[ExifTags.Base.DateTimeOriginal] = taken
-    exif[ExifTags.Base.Orientation], profile = source.orientation, image.info.get("icc_profile")
+    exif[ExifTags.Base.Orientation] = source.orientation
+    profile = image.info.get("icc_profile")
     image = image.reduce(math.ceil(math.sqrt(math.prod(image.size) / JPEG_PIXELS))).convert("RGB")
     image.info = {}  # Pillow would copy tags that name the place
     image.save(result, "JPEG", quality=85, exif=exif, icc_profile=profile)
@@ -66,7 +69,8 @@ def video(stream: BinaryIO, file: BinaryIO, request: Conversion, ffprobe: str, f
 def _encrypt(stream: BinaryIO, file: BinaryIO, size_bytes: int) -> tuple[bytes, str]:
     """Write a video to the disk in a cipher within which ffmpeg can seek. Return its beginning, and the key."""
     key = secrets.token_bytes(16)
-    encryptor, head = Cipher(algorithms.AES(key), modes.CBC(bytes(16))).encryptor(), b""
+    encryptor = Cipher(algorithms.AES(key), modes.CBC(bytes(16))).encryptor()
+    head = b""
     for offset in range(0, size_bytes, PIECE_BYTES):
         length = min(PIECE_BYTES, size_bytes - offset)
         if len(piece := stream.read(length)) < length:

@@ -21,7 +21,8 @@ if TYPE_CHECKING:
 def serve(connection: socket.socket, scratch: str) -> None:
     os.chdir(scratch)
     installed = {kind: programs.find(kind) for kind in programs.NEEDED}
-    readable, disk = _code_folders([path for paths in installed.values() for path in paths]), os.environ.get(DISK)
+    readable = _code_folders([path for paths in installed.values() for path in paths])
+    disk = os.environ.get(DISK)
     file = tempfile.TemporaryFile(dir=disk) if disk else _empty_file(scratch)  # noqa: SIM115 - closed below
     confinement.confine([*readable, *([sources.path_of(file)] if disk else [])], scratch)
     os.dup2(1, 2)  # nothing that a file says gets into the gateway's log
@@ -89,5 +90,6 @@ def _result(file: BinaryIO, request: Request, installed: dict[str, list[str]]) -
 def _with_tags(file: BinaryIO, request: Request, result: Result) -> Result:
     moov = tags.index(file)
     result.taken = tuple(tags.dates(file, request.parts, list(result.taken)))
-    result.duration_ms, result.is_motion = result.duration_ms or tags.length_ms(moov), tags.is_motion(moov)
+    result.duration_ms = result.duration_ms or tags.length_ms(moov)
+    result.is_motion = tags.is_motion(moov)
     return result

@@ -46,7 +46,9 @@ def render(source: Source, thumbnail_bytes: int, preview_bytes: int) -> tuple[by
     if source.orientation in TURNS:
         whole = whole.transpose(TURNS[source.orientation])
     side = min(whole.size)
-    left, top = (whole.width - side) // 2, 0 if source.is_page else (whole.height - side) // 2  # a page shows its head
+    # a page shows its head
+    left = (whole.width - side) // 2
+    top = 0 if source.is_page else (whole.height - side) // 2
     size = min(THUMBNAIL_SIDE, side)
     square = whole.resize((size, size), Image.Resampling.BICUBIC, (left, top, left + side, top + side), reducing_gap=2)
     return _jpeg(square, thumbnail_bytes), _jpeg(whole, preview_bytes)

@@ -40,7 +40,8 @@ FRAME_S = 1.0  # the first frame is often black
 
 Image.init()
 pillow_heif.options.DECODE_THREADS = 1
-pillow_heif.options.DEPTH_IMAGES = pillow_heif.options.AUX_IMAGES = False
+pillow_heif.options.DEPTH_IMAGES = False
+pillow_heif.options.AUX_IMAGES = False
 Image.MAX_IMAGE_PIXELS = MAX_JPEG_PIXELS // 2  # it refuses twice this, and warns below
 ImageFile.LOAD_TRUNCATED_IMAGES = True  # as browsers do
 warnings.simplefilter("ignore")
@@ -93,7 +94,9 @@ def _picture_or_carried(file: BinaryIO) -> Source:
 def _carried(file: BinaryIO) -> Source:
     """Decode the largest JPEG within a file that cannot be decoded itself, such as a raw photo."""
     file.seek(0)
-    data, found, orientation = file.read(CARRIED_BYTES), [], 0
+    data = file.read(CARRIED_BYTES)
+    found = []
+    orientation = 0
     for at in filter(None, tags.places(data, b"\xff\xd8\xff")):
         with contextlib.suppress(Exception):
             found.append((math.prod(Image.open(io.BytesIO(data[at:]), formats=["JPEG"]).size), at))
@@ -112,7 +115,8 @@ def _picture(file: BinaryIO) -> Source:
     if image.format == "TIFF" and ExifTags.Base.SubIFDs in image.getexif():  # raw, and this is only its thumbnail
         with contextlib.suppress(EOFError):
             return _carried(file)
-    (width, height), wanted = image.size, fitted(image.size)
+    (width, height) = image.size
+    wanted = fitted(image.size)
     image.draft(None, (math.ceil(wanted[0] * MIN_SIDE_SHARE), math.ceil(wanted[1] * MIN_SIDE_SHARE)))
     if image.width * image.height > MAX_PIXELS:
         raise Image.DecompressionBombError
@@ -125,7 +129,8 @@ def _picture(file: BinaryIO) -> Source:
 
 def _exif(image: Image.Image) -> tuple[int, tuple[str, ...]]:
     """Return the orientation and the dates. Damaged tags leave a picture usable."""
-    orientation, taken = 1, []
+    orientation = 1
+    taken = []
     with contextlib.suppress(Exception):
         exif = image.getexif()
         if (found := exif.get(ExifTags.Base.Orientation, 1)) in range(1, 9):
@@ -163,7 +168,8 @@ def probe(file: BinaryIO, ffprobe: str, head: bytes, key: str = "") -> Video:
     options += f"-protocol_whitelist {way}{path_of(file)}".split()
     wanted = ["-select_streams", "V:0", "-show_streams", "-show_format", "-of", "json"]
     found = json.loads(_run(file, ffprobe, *options, *wanted))
-    stream, seconds = found["streams"][0], float(found["format"].get("duration", 0))
+    stream = found["streams"][0]
+    seconds = float(found["format"].get("duration", 0))
     return Video(options, seconds, _shown_size(stream), stream.get("color_transfer") in HDR_TRANSFERS)
 
 
@@ -173,7 +179,10 @@ def _container(head: bytes) -> str:
 
 def _video(file: BinaryIO, head: bytes, ffprobe: str, ffmpeg: str) -> Source:
     video = probe(file, ffprobe, head)
-    options, seconds, size, filters = video.options, video.seconds, video.size, video.filters(fitted(video.size))
+    options = video.options
+    seconds = video.seconds
+    size = video.size
+    filters = video.filters(fitted(video.size))
     for chosen, start_s in itertools.product(filters, (min(FRAME_S, seconds / 2), 0)):
         output = f"-map 0:V:0 -frames:v 1 -filter_threads 1 -vf {chosen} -threads 1 -pix_fmt rgb24 -c:v ppm"
         with contextlib.suppress(subprocess.CalledProcessError):
@@ -186,7 +195,8 @@ def _video(file: BinaryIO, head: bytes, ffprobe: str, ffmpeg: str) -> Source:
 
 def _shown_size(stream: dict[str, Any]) -> tuple[int, int]:
     across, _, down = stream.get("sample_aspect_ratio", "1:1").partition(":")
-    width, height = round(stream["width"] * ((int(across) or 1) / (int(down) or 1))), stream["height"]
+    width = round(stream["width"] * ((int(across) or 1) / (int(down) or 1)))
+    height = stream["height"]
     is_turned = any(round(data.get("rotation", 0)) % 180 == 90 for data in stream.get("side_data_list", []))
     return (height, width) if is_turned else (width, height)
 

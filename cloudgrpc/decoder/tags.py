@@ -81,7 +81,8 @@ def places(data: bytes, mark: bytes) -> Iterator[int]:
 def of_exif(exif: Image.Exif) -> list[str]:
     """Return when it was taken, digitized, located by GPS, and changed. Each may be ""."""
     names = ExifTags.Base
-    tags, gps = {**exif, **exif.get_ifd(ExifTags.IFD.Exif)}, ""
+    tags = {**exif, **exif.get_ifd(ExifTags.IFD.Exif)}
+    gps = ""
     with contextlib.suppress(Exception):
         found = exif.get_ifd(ExifTags.IFD.GPSInfo)
         gps = "{} {:02}:{:02}:{:02}Z".format(
@@ -105,7 +106,8 @@ def _of_picture(data: bytes) -> list[str]:
     def of_xmp(name: str) -> list[str]:
         return re.findall(rf"""{name}(?:\s*=\s*["']|>)\s*({_DATE})""", xmp.decode("latin-1"))[:1]
 
-    iptc, head = [], data[:HEAD_BYTES]
+    iptc = []
+    head = data[:HEAD_BYTES]
     if day := re.search(rb"\x1c\x02\x37\0\x08(\d{4})(\d\d)(\d\d)", head):
         time = re.search(rb"\x1c\x02\x3c\0[\x06\x0b](\d\d)(\d\d)(\d\d)", head)
         iptc = [(b"-".join(day.groups()) + (b"T" + b":".join(time.groups()) if time else b"")).decode()]

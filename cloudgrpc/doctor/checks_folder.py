@@ -23,7 +23,8 @@ if TYPE_CHECKING:
 
     from cloudgrpc.config import Config
 
-FOLDER, DISK = "data folder", "disk"
+FOLDER = "data folder"
+DISK = "disk"
 IN_MEMORY = {"tmpfs", "ramfs"}
 ACROSS_A_NETWORK = {"nfs", "nfs4", "cifs", "smb3", "smbfs", "9p", "fuse.sshfs", "afs", "fuse.s3fs", "fuse.rclone"}
 SLOW_FLUSH_S = 0.5
@@ -84,7 +85,8 @@ def _check_write(folder: Path) -> Finding:
             began = time.monotonic()
             file.flush()
             flush(file.fileno())
-            took_s, file_time = time.monotonic() - began, os.fstat(file.fileno()).st_mtime
+            took_s = time.monotonic() - began
+            file_time = os.fstat(file.fileno()).st_mtime
     except OSError as error:
         is_full = error.errno in {errno.ENOSPC, errno.EDQUOT}
         advice = "Free some disk space." if is_full else "Give the user of the gateway or node write permission."
@@ -98,7 +100,8 @@ def _check_write(folder: Path) -> Finding:
 
 
 def _disk(folder: Path, config: Config) -> Iterator[Finding]:
-    free, reserve = shutil.disk_usage(folder).free, config.node.disk_reserve_mb * MIB
+    free = shutil.disk_usage(folder).free
+    reserve = config.node.disk_reserve_mb * MIB
     words = f"{format_size(free)} free on the disk of {folder}"
     if free < reserve or free < MIB:
         yield wrong(
@@ -145,7 +148,9 @@ def _kind(folder: Path, config: Config) -> Iterator[Finding]:
 
 def file_system(folder: Path, mounts: Path = Path("/proc/self/mounts")) -> str:
     """Return the type of the folder's file system, such as ext4, or "" if it is unknown."""
-    place, best, kind = str(folder.resolve()), "", ""
+    place = str(folder.resolve())
+    best = ""
+    kind = ""
     with contextlib.suppress(OSError):
         for line in mounts.read_text(encoding="utf-8", errors="replace").splitlines():
             _, point, file_type, *_ = line.split(" ")
@@ -153,7 +158,8 @@ def file_system(folder: Path, mounts: Path = Path("/proc/self/mounts")) -> str:
             is_above = place == point or place.startswith(f"{point.rstrip('/')}/")
             # If two file systems are mounted at the same path, the later one hides the other.
             if is_above and len(point) >= len(best):
-                best, kind = point, file_type
+                best = point
+                kind = file_type
     return kind
 
 

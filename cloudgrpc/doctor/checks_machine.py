@@ -22,9 +22,12 @@ if TYPE_CHECKING:
     from cloudgrpc.doctor.findings import Finding
 
 OLDEST = (3, 11)
-FEW_FILES, FILES = 256, 1024  # limits for warnings; a gateway opens 20 connections to the database and 2 to each node
+# limits for warnings; a gateway opens 20 connections to the database and 2 to each node
+FEW_FILES = 256
+FILES = 1024
 # Limits for warnings; during transfers, a gateway needs 150 MiB or more, and a node 100 MiB.
-MIN_MEMORY, MEMORY = 64 * MIB, 300 * MIB
+MIN_MEMORY = 64 * MIB
+MEMORY = 300 * MIB
 CGROUP = Path("/sys/fs/cgroup")
 SKEW_S = 30.0  # a larger error makes sign-in codes and new certificates invalid
 # For adjtimex(2): a buffer larger than its struct, and its result "clock not synchronized".
@@ -88,10 +91,8 @@ def _open_files() -> Finding:
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     if soft == resource.RLIM_INFINITY:
         return ok("open files", "unlimited")
-    words, more = (
-        f"at most {soft} per process",
-        f"Raise the limit, for example: ulimit -n {min(hard, 65536) if hard > 0 else 65536}",
-    )
+    words = f"at most {soft} per process"
+    more = f"Raise the limit, for example: ulimit -n {min(hard, 65536) if hard > 0 else 65536}"
     if soft < FEW_FILES:
         return wrong("open files", words, more)
     return (

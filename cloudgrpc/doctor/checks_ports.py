@@ -27,7 +27,8 @@ if TYPE_CHECKING:
     from cloudgrpc.config import Config
     from cloudgrpc.trust.join_record import JoinRecord
 
-GATEWAY, PORTS = "gateway", "ports"
+GATEWAY = "gateway"
+PORTS = "ports"
 WEB_FLAG = "[web] port"
 CALL_S = 3.0
 # Address on which a server listens -> address to which a client on this machine connects.
@@ -36,7 +37,8 @@ LISTENING = "0A"  # the state of a listening socket in /proc/net/tcp
 
 
 def look(config: Config) -> Iterator[Finding]:
-    host, port = config.gateway.host, config.gateway.port
+    host = config.gateway.host
+    port = config.gateway.port
     try:
         if has_only_nodes(config) and (joined := read_joined(config.data_folder / FOLDER)):
             yield _call_as_node(config, joined)
@@ -69,7 +71,8 @@ def _check_copies(config: Config) -> Iterator[Finding]:
 
 def own_gateway(config: Config) -> Gateway:
     """Connect to the gateway of these settings. A public certificate is valid only for its public name."""
-    host, port = config.gateway.host, config.gateway.port
+    host = config.gateway.host
+    port = config.gateway.port
     if config.tls.certificate_file and not config.tls.ca_file and (name := urlsplit(config.web.public_url).hostname):
         return connect(config, rpc.address(name, port), wants_system=True, remembers=False)
     return connect(config, rpc.address(ANYWHERE.get(host, host), port), remembers=False)
@@ -134,7 +137,8 @@ def _check_port(host: str, port: int, flag: str) -> Finding | None:
 
 def _call_as_node(config: Config, joined: JoinRecord) -> Finding:
     """Connect to a gateway's port for nodes, with the certificate of a node of this machine."""
-    folder, faults = config.data_folder / FOLDER, []
+    folder = config.data_folder / FOLDER
+    faults = []
     credentials = next(filter(None, (Credentials.open(folder, node_identity(one)) for one in joined.uses)), None)
     for host, port in rpc.places(config.node.gateways or rpc.address(joined.cluster_host, joined.cluster_port)):
         address = rpc.address(host, port)

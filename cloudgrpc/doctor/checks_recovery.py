@@ -29,7 +29,8 @@ SPACE = "spare space"
 
 
 def look_at_keys(config: Config) -> Iterator[Finding]:
-    saved, generated = last(config), {name for key, name in NAMES.items() if is_generated(config, key)}
+    saved = last(config)
+    generated = {name for key, name in NAMES.items() if is_generated(config, key)}
     here = [each for each in kept(config) if each.name in generated and each.fingerprints]
     if unsaved := [each.name for each in here if not {*each.fingerprints} <= {*saved.fingerprints}]:
         yield wrong("keys", f"not saved: {', '.join(unsaved)}", f"Save a copy elsewhere: {SAVE_SECRETS}")
@@ -93,11 +94,13 @@ def judge_space(nodes: Sequence[pb.NodeInfo], copies: int, copy_bytes: int) -> F
         return wrong(SPACE, words, "Add a node.")
     # A node with a reason accepts no more chunks.
     sizes = {node.node_id: node.storage_used if node.reason else node.storage_capacity for node in staying}
-    zones, has_zones = defaultdict[str, list[str]](list), len({node.failure_zone for node in staying}) > 1
+    zones = defaultdict[str, list[str]](list)
+    has_zones = len({node.failure_zone for node in staying}) > 1
     for node in staying:
         zones[(has_zones and node.failure_zone) or node.node_id].append(node.node_id)
     gone = max(zones.values(), key=lambda node_ids: (sum(map(sizes.__getitem__, node_ids)), node_ids))
-    largest, left = " and ".join(gone), [size for node_id, size in sizes.items() if node_id not in gone]
+    largest = " and ".join(gone)
+    left = [size for node_id, size in sizes.items() if node_id not in gone]
     # However large a node is, it holds only one copy of each chunk.
     if (lacking := copy_bytes * copies - sum(min(size, copy_bytes) for size in left)) > 0:
         return wrong(SPACE, f"without {largest}, {format_size(lacking)} of copies would not fit", "Add a node.")
@@ -106,7 +109,8 @@ def judge_space(nodes: Sequence[pb.NodeInfo], copies: int, copy_bytes: int) -> F
 
 def _backup(client: AdminClient, status: pb.SystemStatusResponse, grace_s: float) -> Finding:
     # After the grace period, nodes may have deleted chunks that the backup refers to.
-    hour, now = timedelta(hours=1), datetime.fromisoformat(status.asked_at)
+    hour = timedelta(hours=1)
+    now = datetime.fromisoformat(status.asked_at)
     limit = min(BACKUP_HOURS * hour, timedelta(seconds=grace_s))
     on_nodes = now - datetime.fromisoformat(status.backup_made_at) if status.backup_made_at else limit
     if on_nodes < limit and status.is_backup_elsewhere:

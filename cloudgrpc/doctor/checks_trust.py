@@ -28,9 +28,11 @@ if TYPE_CHECKING:
 
     from cloudgrpc.config import Config
 
-SECRETS, CERTIFICATES = "secrets", "certificates"
+SECRETS = "secrets"
+CERTIFICATES = "certificates"
 # Days before an authority expires at which to warn; early, because replacing it takes a while.
-SHORT_DAYS, LONG_DAYS = 30, 365
+SHORT_DAYS = 30
+LONG_DAYS = 365
 OWN_DAYS = 14  # days before a certificate from an external issuer expires at which to warn
 
 
@@ -135,8 +137,10 @@ def _authority(config: Config) -> Iterator[Finding]:
 
 
 def _check_certificate(config: Config, credentials: Credentials) -> Finding:
-    whose, until = credentials.identity.name, _day(credentials.expires_at)
-    is_gateway, now = credentials.identity == THE_GATEWAY, time.time()
+    whose = credentials.identity.name
+    until = _day(credentials.expires_at)
+    is_gateway = credentials.identity == THE_GATEWAY
+    now = time.time()
     if fault := _distrust_reason(credentials, now):
         return wrong(CERTIFICATES, f"that of {whose} {fault}", _replacement_advice(credentials))
     is_authority_here = (config.data_folder / FOLDER / KEY_FILE).exists()
@@ -186,8 +190,10 @@ def _check_client_certificate(config: Config) -> Iterator[Finding]:
         return
     from cryptography import x509
 
-    path, key = Path(config.tls.certificate_file).expanduser(), Path(config.tls.key_file).expanduser()
-    pem, _ = private_files.read(path, is_secret=False), private_files.read(key)
+    path = Path(config.tls.certificate_file).expanduser()
+    key = Path(config.tls.key_file).expanduser()
+    pem = private_files.read(path, is_secret=False)
+    _ = private_files.read(key)
     try:
         shown = x509.load_pem_x509_certificates(pem or b"")[0]
     except ValueError:

@@ -68,7 +68,8 @@ class Mailer:
         await self._deliver(email, lambda: _plain(self._settings, email, subject, text))
 
     async def _deliver(self, email: str, write: Callable[[], EmailMessage], code: str = "", link: str = "") -> None:
-        delivery, what = Delivery(self._settings.timeout_s), "code" if code else "notice"
+        delivery = Delivery(self._settings.timeout_s)
+        what = "code" if code else "notice"
         try:
             await self._send(delivery, email, write())
         except (OSError, ValueError, SMTPException, _NotSent, SignInPaused) as error:
@@ -163,7 +164,9 @@ def compose(mail: Mail, email: str, code: str, link: str = "", language: str = "
     """Build the mail with a sign-in code. Raises: ValueError for an address or name that a header cannot contain."""
     versions = Locale(language).versions()
     facts = {"name": mail.sender_name, "code": code, "link": link, "minutes": VALID_MINUTES}
-    subject, text, body = versions[0].choose(*SUBJECT).format(**facts), "", ""
+    subject = versions[0].choose(*SUBJECT).format(**facts)
+    text = ""
+    body = ""
     for one in versions:
         words = {name: one.choose(*pair).format(**facts) for name, pair in WORDS.items()} | {"code": code, "link": link}
         text += (TEXT + (link and TEXT_LINK) + TEXT_END).format(**words)
@@ -179,7 +182,8 @@ def _plain(mail: Mail, email: str, subject: str, text: str) -> EmailMessage:
     if "=?" in email:
         # An address must not contain an encoded word. Python would decode it, even to a line end and a further header.
         raise ValueError("the address holds an encoded word")
-    name, domain = mail.sender_name, _domain(mail)
+    name = mail.sender_name
+    domain = _domain(mail)
     message = EmailMessage(policy=SMTP_POLICY)
     message["From"] = Address(name, username=_sender(mail).rpartition("@")[0], domain=domain)
     message["To"] = email
@@ -207,7 +211,9 @@ WORDS = {
     ),
     "ignore": ("If you did not ask for it, ignore this mail.", "Si vous ne l'avez pas demandé, ignorez ce message."),
 }
-TEXT, TEXT_LINK, TEXT_END = "{intro}\n\n    {code}\n\n", "{by_link}\n\n{link}\n\n", "{valid}\n{ignore}\n\n"
+TEXT = "{intro}\n\n    {code}\n\n"
+TEXT_LINK = "{by_link}\n\n{link}\n\n"
+TEXT_END = "{valid}\n{ignore}\n\n"
 HTML_PAGE = """\
 <!DOCTYPE html>
 <html>

@@ -21,7 +21,8 @@ if TYPE_CHECKING:
 # recommends this value.
 NEXT_ADDRESS_S = 0.25
 IDLE_S = 60.0  # how long an unused connection is kept; servers wait five minutes (RFC 5321)
-FIRST_PAUSE_S, LONGEST_PAUSE_S = 60, 900
+FIRST_PAUSE_S = 60
+LONGEST_PAUSE_S = 900
 ASKS_TO_WAIT = "the server asks to wait"
 
 

@@ -26,5 +26,6 @@ async def send_sms(settings: Sms, phone: str, text: str) -> None:
     if settings.header:
         name, _, value = settings.header.partition(":")
         headers[name] = value.strip()
-    method, url = "POST" if body else "GET", filled(settings.url)
+    method = "POST" if body else "GET"
+    url = filled(settings.url)
     await asyncio.to_thread(alert_hooks.call, method, url, "[sms] url", data=body.encode(), headers=headers)

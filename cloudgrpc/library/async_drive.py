@@ -82,7 +82,8 @@ class AsyncDrive:
         await self.close()
 
     async def _run(self, work: Callable[[], T], cancelled: Future[BaseException] | None = None) -> T:
-        cancelled, context = cancelled or Future(), contextvars.copy_context()
+        cancelled = cancelled or Future()
+        context = contextvars.copy_context()
         stop = threading.Event()
         context.run(CANCELLED.set, cancelled)
         context.run(STOP.set, stop)

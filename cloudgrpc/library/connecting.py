@@ -27,7 +27,8 @@ def open_session(
     """Prepare a connection; this sends nothing yet. Raises: SessionEnded without a key or sign-in; SettingsWrong."""
     if key is not None and not key.strip():
         raise InvalidField(field="key", reason="must not be empty")  # it must not mean the whole drive of a sign-in
-    key, retry_s = key.strip() if key else given_key(), chosen_retry_s(retry_s)
+    key = key.strip() if key else given_key()
+    retry_s = chosen_retry_s(retry_s)
     given: set[config.Key] = set()
     file = os.environ.get("CLOUDGRPC_CONFIG")
     settings = config.load(

@@ -167,7 +167,8 @@ class Drive:
         """Download a file to a local path or into a folder, or resume that. It appears when it is verified."""
         from cloudgrpc.client.transfers.local_files import local_fault
 
-        target, file = _local(local), self._paths.file(path)
+        target = _local(local)
+        file = self._paths.file(path)
         try:
             (target if os.fspath(local).endswith(SEPARATORS) else target.parent).mkdir(parents=True, exist_ok=True)
         except OSError as error:
@@ -236,7 +237,8 @@ class Drive:
         """Store bytes, the rest of a binary file object, or the pieces of an iterable."""
         from cloudgrpc.client.transfers.file_source import Spool
 
-        address, pieces = parsed(path), _pieces(data)
+        address = parsed(path)
+        pieces = _pieces(data)
         place = self._paths.for_upload(address, if_version)
         import tempfile
 

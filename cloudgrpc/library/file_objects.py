@@ -19,7 +19,8 @@ class FileReader(io.BufferedReader):
 
     def __init__(self, raw: RemoteFile) -> None:
         super().__init__(raw)
-        self.path, self.size = raw.name, raw.size
+        self.path = raw.name
+        self.size = raw.size
 
 
 class FileWriter(io.BufferedWriter):

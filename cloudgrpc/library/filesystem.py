@@ -73,8 +73,11 @@ class CompressingWriter(io.BufferedIOBase):
     mode = "wb"
 
     def __init__(self, compressor: IO[bytes], writer: FileWriter) -> None:
-        self._compressor, self._writer = compressor, writer
-        self.name, self.path, self.fs = writer.name, writer.path, writer.fs
+        self._compressor = compressor
+        self._writer = writer
+        self.name = writer.name
+        self.path = writer.path
+        self.fs = writer.fs
 
     def writable(self) -> bool:
         return True

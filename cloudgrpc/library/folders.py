@@ -36,7 +36,8 @@ def sync_folder(
     """Sync a local folder and one in the drive. Raises: the first failure, with the others as notes; SyncClash."""
     if is_up and not folder.is_dir():
         raise LocalFile(path=folder, reason="is not a folder")
-    session, transfers = paths.places.session, operation.transfers
+    session = paths.places.session
+    transfers = operation.transfers
     excludes = Excludes([exclude] if isinstance(exclude, str) else exclude).within(folder)
     if is_up:
         try:

@@ -25,7 +25,8 @@ class Operation:
         self.transfers = transfers
         self._progress = progress
         self._lock = threading.Lock()
-        self._done_bytes = self._total_bytes = 0
+        self._done_bytes = 0
+        self._total_bytes = 0
         self._reason: BaseException | None = None
 
     def __enter__(self) -> Self:

@@ -48,10 +48,12 @@ def expand(fs: AbstractFileSystem, paths: list[str], recursive: bool, maxdepth: 
         if pattern := pattern_of(fs, path):
             matches = AbstractFileSystem.glob(fs, pattern, maxdepth, detail=True)
             found |= matches
-            folders, depth = [name for name, info in matches.items() if _is_folder(info)], maxdepth and maxdepth - 1
+            folders = [name for name, info in matches.items() if _is_folder(info)]
+            depth = maxdepth and maxdepth - 1
         else:
             found |= {} if recursive else {path: {}}
-            folders, depth = [path], maxdepth
+            folders = [path]
+            depth = maxdepth
         for folder in folders if recursive and depth != 0 else ():
             found |= fs.find(folder, depth, withdirs=True, detail=True)
     if not found:

@@ -52,7 +52,9 @@ CONNECTIONS = 20
 READS_OF_ONE = 2  # at once, for one account
 SQLITE_READS = 128  # running or queued; with fewer, the readers would wait for each round of a busy event loop
 LOCK_WAIT_S = 10
-SHORTEST_PAUSE_S, LONGEST_PAUSE_S = 0.05, 1.0  # of a postponed call
+# of a postponed call
+SHORTEST_PAUSE_S = 0.05
+LONGEST_PAUSE_S = 1.0
 
 # Every transaction that the current task runs begins with this function, which may refuse it.
 PRECONDITION: ContextVar[Callable[[], None] | None] = ContextVar("precondition", default=None)
@@ -205,7 +207,8 @@ class Database:
 
     async def look(self, function: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> T:
         """Do as `read`, for a function that finds a few rows by an index."""
-        work, engine = functools.partial(function, *args, **kwargs), self.engine
+        work = functools.partial(function, *args, **kwargs)
+        engine = self.engine
         if isinstance(engine, peewee.SqliteDatabase) and not self._readers.is_closed:
             # In the event loop, because the way to another thread and back costs more than a few rows.
             return _on_snapshot(engine, work)
@@ -294,7 +297,8 @@ def rows(query: Any) -> list[Any]:
 
 
 async def _wait_until_done(future: Future[T]) -> T:
-    loop, done = asyncio.get_running_loop(), asyncio.Event()
+    loop = asyncio.get_running_loop()
+    done = asyncio.Event()
 
     def wake(_: object) -> None:
         with contextlib.suppress(RuntimeError):  # the event loop has ended

@@ -86,7 +86,9 @@ class PostgresPool(peewee.PostgresqlDatabase):
         for attrs in ("any", wanted) if wanted else (None,):
             parameters = self.connect_params | connection.hosts_and_ports([server]) | {"target_session_attrs": attrs}
             opened: _Connection = psycopg2.connect(dbname=self.database, **parameters)
-            opened.autocommit, opened.server, opened.ends_s = True, server, time.monotonic() + LIFETIME_S
+            opened.autocommit = True
+            opened.server = server
+            opened.ends_s = time.monotonic() + LIFETIME_S
             cursor = opened.cursor()
             cursor.execute(f"{connection.SERVER_KEEPALIVES}; SHOW transaction_read_only")
             if wanted in {None, "any"} or cursor.fetchone() == ("off",):

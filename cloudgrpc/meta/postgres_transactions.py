@@ -24,7 +24,8 @@ TRIES = 4
 SNAPSHOT = "REPEATABLE READ READ ONLY"  # all statements see the same state
 # How many transactions may wait for locks on a connection. Those that were postponed before have more places, so that
 # new ones cannot starve them.
-WAITERS, WAITERS_WITH_POSTPONED = 10, 14
+WAITERS = 10
+WAITERS_WITH_POSTPONED = 14
 BRIEF_WAIT_S = 0.02  # for a lock, by all other transactions
 # No transaction stays longer in the server's queue for a lock; its gateway runs it again. Otherwise each waiting one of
 # a vanished gateway would get the lock in turn, and keep it for `idle_timeout_s`. A row's lock can take two such waits.
@@ -62,7 +63,8 @@ class Transactions:
         """Run a transaction that may lock rows. `waited_s`: since it was first postponed, or 0. Raises: Postponed."""
         left_s = max(self._writing.lock_s - waited_s, BRIEF_WAIT_S)
         with self._place_among(WAITERS_WITH_POSTPONED if waited_s else WAITERS) as may_wait:
-            lock_s, began_s = min(left_s, LONGEST_WAIT_S) if may_wait else BRIEF_WAIT_S, time.monotonic()
+            lock_s = min(left_s, LONGEST_WAIT_S) if may_wait else BRIEF_WAIT_S
+            began_s = time.monotonic()
             try:
                 return self._with_retries(work, None, replace(self._writing, lock_s=lock_s))
             except BROKEN as error:
@@ -92,7 +94,8 @@ class Transactions:
         for tries_left in reversed(range(TRIES)):
             event_notifier.forget()
             self._pool.connect(reuse_if_open=True)
-            is_committing, began_s = False, time.monotonic()
+            is_committing = False
+            began_s = time.monotonic()
             try:
                 with self._pool.atomic(isolation, timeouts):
                     result = work()

@@ -126,7 +126,9 @@ class Query(Generic[P, Result]):
         kind: object = None,
     ) -> None:
         self._build: Callable[..., Any] = build
-        self._read, self._nothing, self.kind = read, nothing, kind
+        self._read = read
+        self._nothing = nothing
+        self.kind = kind
         self._names = tuple(inspect.signature(build).parameters)
         types = [build.__annotations__.get(name) for name in self._names]
         self._ids_at = types.index("Sequence[str]") if "Sequence[str]" in types else None
@@ -180,7 +182,9 @@ class Query(Generic[P, Result]):
         query again each time it runs.
         """
         compiled, parameters = self.built(count).sql()
-        (sql, *parts), constants, order = compiled.split(placeholder), list[object](), []
+        (sql, *parts) = compiled.split(placeholder)
+        constants = list[object]()
+        order = []
         for parameter, part in zip(parameters, parts, strict=True):
             if isinstance(parameter, str) and _WORD.fullmatch(parameter):
                 sql += f"'{parameter}'{part}"
@@ -247,7 +251,8 @@ def _by_name(kind: Any) -> Callable[[Any, list[Any]], list[Any]]:
     is_dict = is_typeddict(kind)
 
     def convert(cursor: Any, found: list[Any]) -> list[Any]:
-        names, made = [column[0] for column in cursor.description], []
+        names = [column[0] for column in cursor.description]
+        made = []
         for one in found:
             named = dict(zip(names, one))  # noqa: B905 - the lengths agree, and the keyword takes time
             for flag in flags:  # SQLite returns numbers

@@ -65,9 +65,11 @@ class ChunkConnection:
     def __init__(self, connected: socket.socket) -> None:
         self.socket = connected
         self._ahead = b""  # arrived together with a head
-        self._silence_s = self._ends_at = 0.0
+        self._silence_s = 0.0
+        self._ends_at = 0.0
         self._tls: ssl.SSLObject | None = None
-        self._incoming, self._outgoing = ssl.MemoryBIO(), ssl.MemoryBIO()
+        self._incoming = ssl.MemoryBIO()
+        self._outgoing = ssl.MemoryBIO()
 
     def secure(self, context: ssl.SSLContext, name: str | None = None) -> None:
         """Make the TLS handshake: as the client of the server `name`, or without a name as the server."""
@@ -83,7 +85,8 @@ class ChunkConnection:
 
     def allow(self, total_s: float, silence_s: float) -> None:
         """Limit the time of all that follows, and of each pause in it."""
-        self._ends_at, self._silence_s = time.monotonic() + total_s, silence_s
+        self._ends_at = time.monotonic() + total_s
+        self._silence_s = silence_s
 
     def read_head(self) -> tuple[list[str], dict[str, str]]:
         """Return the three parts of the first line, and the headers by their names in lower case."""
@@ -102,7 +105,8 @@ class ChunkConnection:
 
     def read_body(self, buffer: memoryview) -> None:
         at = min(len(self._ahead), len(buffer))
-        buffer[:at], self._ahead = self._ahead[:at], self._ahead[at:]
+        buffer[:at] = self._ahead[:at]
+        self._ahead = self._ahead[at:]
         while at < len(buffer):
             at += self._receive(buffer[at:])
 
@@ -162,7 +166,9 @@ class ChunkConnection:
         if self._tls is None:
             self._set_timeout()
             return _unless_ended(self.socket.recv_into(buffer))
-        at, length, read = 0, len(buffer), self._tls.read
+        at = 0
+        length = len(buffer)
+        read = self._tls.read
         while not at:
             try:
                 while at < length:  # each call brings at most 16 KiB

@@ -52,7 +52,8 @@ class ClusterChannel(Generic[Calls]):
         expected: str = "",
         options: Sequence[tuple[str, Any]] = rpc.CLUSTER_CHANNEL_OPTIONS,
     ) -> None:
-        self._host, self._port = host, port
+        self._host = host
+        self._port = port
         self.address = rpc.address(host, port)
         self._make_calls = calls
         self._current_tls = current_tls
@@ -97,7 +98,8 @@ class ClusterChannel(Generic[Calls]):
 
     async def reconnect(self) -> None:
         """Cancel the calls in progress, and use a new connection for the next."""
-        old, self._channel = self._channel, self._open_channel()
+        old = self._channel
+        self._channel = self._open_channel()
         self._calls = self._make_calls(self._channel)
         await old.close()
 

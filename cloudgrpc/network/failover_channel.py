@@ -99,7 +99,8 @@ class _UnaryMethod(_Method):
     """An RPC that is repeated at another gateway if it only reads, or was never sent."""
 
     def __call__(self, request: object, **options: Any) -> Any:
-        untried, address = dict(self._at), self._owner.choose()
+        untried = dict(self._at)
+        address = self._owner.choose()
         while True:
             try:
                 return untried.pop(address)(request, **options)

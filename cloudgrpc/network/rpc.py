@@ -56,7 +56,9 @@ MESSAGE_SLACK = 64 << 10  # added to the limit, because a chunk of 4 MiB is sent
 
 # Limits of UploadFiles and DownloadFiles: the number of files, their total size, and the size of each. With its
 # encrypted copies, such a call needs no more memory than one chunk.
-BATCH_FILES, BATCH_BYTES, SMALL_FILE_BYTES = 64, 2 << 20, 256 << 10
+BATCH_FILES = 64
+BATCH_BYTES = 2 << 20
+SMALL_FILE_BYTES = 256 << 10
 WORDS_BYTES = 2_000  # longest error message; on the wire it can triple, because each byte may be escaped
 
 # The last two options save memory. Without them, eight parallel uploads grew the gateway by 400-600 MiB.
@@ -117,7 +119,9 @@ CLUSTER_CHANNEL_OPTIONS = [*(dict(CHANNEL_OPTIONS) | {"grpc.min_reconnect_backof
 # Files with the authorities that the system trusts, on Debian, Fedora and macOS.
 SYSTEM_ROOTS = ("/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt", "/etc/ssl/cert.pem")
 
-_M_TRIM_THRESHOLD, _M_MMAP_THRESHOLD, _M_ARENA_MAX = -1, -3, -8
+_M_TRIM_THRESHOLD = -1
+_M_MMAP_THRESHOLD = -3
+_M_ARENA_MAX = -8
 
 
 @dataclass(frozen=True)
@@ -314,7 +318,8 @@ def short(message: str) -> str:
 
 def status_seen(failure: grpc.Call | grpc.aio.AioRpcError) -> grpc.StatusCode:
     """Return the status of a failed call: UNAVAILABLE also if a stopping server or a damaged TLS record ended it."""
-    status, details = failure.code(), failure.details() or ""
+    status = failure.code()
+    details = failure.details() or ""
     is_dropped = status is grpc.StatusCode.CANCELLED and details == "CANCELLED"  # our own has other details
     is_damaged = status is grpc.StatusCode.UNKNOWN and details.startswith("Stream removed")
     return grpc.StatusCode.UNAVAILABLE if is_dropped or is_damaged else status

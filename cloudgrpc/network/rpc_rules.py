@@ -22,7 +22,8 @@ def rules(proto: FileDescriptor = pb.DESCRIPTOR) -> dict[str, pb.Rule]:
     found = {}
     for method in _methods(proto):
         options: Any = method.GetOptions()
-        rule = found[name_of(method)] = options.Extensions[pb.rule]
+        rule = options.Extensions[pb.rule]
+        found[name_of(method)] = rule
         if not (rule.callers and rule.effect):
             raise ValueError(f"{name_of(method)} needs the option (rule) with callers and effect")
     return found

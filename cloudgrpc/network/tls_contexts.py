@@ -34,7 +34,8 @@ def server_context(source: Callable[[], Tls]) -> ssl.SSLContext:
         nonlocal current, context
         tls = source()
         if tls != current:
-            current, context = tls, _context_of(tls)
+            current = tls
+            context = _context_of(tls)
         connection.context = context
 
     entrance = _context_of(current)

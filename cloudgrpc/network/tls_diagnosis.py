@@ -36,7 +36,10 @@ DISAGREED = ("Socket closed", "andshake", "erification", "onnection reset", "SSL
 # Otherwise it has closed the connection.
 PREFACE = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + b"\0\0\0\4\0\0\0\0\0"
 # OpenSSL's error codes X509_V_ERR_… for an unacceptable certificate.
-EXPIRED, NOT_YET, OTHER_NAME, OTHER_ADDRESS = 10, 9, 62, 64
+EXPIRED = 10
+NOT_YET = 9
+OTHER_NAME = 62
+OTHER_ADDRESS = 64
 PLAINTEXT = {"WRONG_VERSION_NUMBER", "HTTP_REQUEST", "RECORD_LAYER_FAILURE"}
 # A proxy does that while its server is away. Which of these is raised depends on the version of Python.
 HUNG_UP = (ssl.SSLEOFError, ssl.SSLZeroReturnError, ssl.SSLSyscallError, ConnectionError)
@@ -135,7 +138,8 @@ def _unverified() -> ssl.SSLContext:
     Use it only to read the server's certificate. Never send data with it.
     """
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-    context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+    context.check_hostname = False
+    context.verify_mode = ssl.CERT_NONE
     context.set_alpn_protocols(["h2"])
     return context
 

@@ -26,7 +26,8 @@ LOOPBACK = "127.0.0.1"
 PIECE_BYTES = 64 << 10
 # On loopback the system would buffer megabytes, and on a slow line a small call would wait behind them. It sizes the
 # other side's buffer by the segments.
-BUFFER_BYTES, SEGMENT_BYTES = 64 << 10, 8 << 10
+BUFFER_BYTES = 64 << 10
+SEGMENT_BYTES = 8 << 10
 WAIT_S = 4.0  # for an unused tunnel
 BUSY_WAIT_S = 12.0  # if others may fill the node's line; less than gRPC's limit for an attempt to connect
 RETRY_S = 0.1

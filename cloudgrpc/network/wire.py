@@ -13,7 +13,9 @@ if TYPE_CHECKING:
 
     Buffer = bytes | bytearray | memoryview
 
-_VARINT, _WITH_LENGTH = 0, 2  # protobuf's wire types
+# protobuf's wire types
+_VARINT = 0
+_WITH_LENGTH = 2
 _DATA = 2 << 3 | _WITH_LENGTH
 _SUCCESS = b"\x08\x01"  # field 1, `success`: true
 
@@ -54,7 +56,8 @@ def split_data(message: bytes) -> tuple[memoryview, bytes]:
             break
         number, end = read_varint(message, at + 1)
         if tag & 7 == _WITH_LENGTH:
-            start, end = end, end + number
+            start = end
+            end = end + number
         if end > len(message):
             break
         if tag == _DATA:
@@ -86,7 +89,8 @@ def read_varint(message: bytes, at: int) -> tuple[int, int]:
 
     If the message ends within the number, the position is past the message's end.
     """
-    number = shift = 0
+    number = 0
+    shift = 0
     while at < len(message) and shift < 64:
         number |= (message[at] & 0x7F) << shift
         at += 1

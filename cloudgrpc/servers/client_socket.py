@@ -38,7 +38,9 @@ class ClientSocket(asyncio.Protocol):
         self._received = deque[bytes]()
         self._offset = 0  # in the first of them
         self._ahead_bytes = 0
-        self._readable, self._writable, self._lost = asyncio.Event(), asyncio.Event(), asyncio.Event()
+        self._readable = asyncio.Event()
+        self._writable = asyncio.Event()
+        self._lost = asyncio.Event()
         self._writable.set()
         self._is_reading = False
         self._held_back_bytes = TLS_RECORD_BYTES if endpoints["scheme"] == "https" else 0
@@ -53,9 +55,11 @@ class ClientSocket(asyncio.Protocol):
     @contextmanager
     def idle(self) -> Iterator[None]:
         """Mark a time in which the client's bytes do not count as progress."""
-        self.is_idle, self._useful_until = True, clock.monotonic()
+        self.is_idle = True
+        self._useful_until = clock.monotonic()
         yield
-        self.is_idle, self._useful_until = False, clock.monotonic()
+        self.is_idle = False
+        self._useful_until = clock.monotonic()
 
     async def read(self, max_bytes: int, coming_bytes: int = 0) -> bytes:
         """Return the next bytes. Raises: ConnectionError after the last.
@@ -131,7 +135,8 @@ class ClientSocket(asyncio.Protocol):
             self._transport.abort()
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
-        self._transport, self._socket = transport, transport.get_extra_info("socket")
+        self._transport = transport
+        self._socket = transport.get_extra_info("socket")
 
     def data_received(self, data: bytes) -> None:
         self._received.append(data)

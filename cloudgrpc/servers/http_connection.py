@@ -22,14 +22,19 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-HEAD_BYTES, HEAD_LINES = 32 << 10, 200  # also for trailers
+# also for trailers
+HEAD_BYTES = 32 << 10
+HEAD_LINES = 200
 HEADERS_S = 15.0  # for the head of the next request to arrive
 LINGER_S = 1.0  # before a connection ends with unread bytes, which would reset it and lose the response
 # h11 parses all headers or trailers in one go. So it gets small steps wherever it could find too many of them.
-SMALL_STEP_BYTES, LARGE_STEP_BYTES, STEP_LINES = 2 << 10, 128 << 10, 5000
+SMALL_STEP_BYTES = 2 << 10
+LARGE_STEP_BYTES = 128 << 10
+STEP_LINES = 5000
 EVENTS_PER_TURN = 64  # then other connections run, because a body may consist of chunks of one byte
 # Tiny chunks cost much time for little traffic. So an unwanted body is skipped only while its pieces are larger.
-SKIPPED_PIECES, PIECE_COST_BYTES = 256, 256
+SKIPPED_PIECES = 256
+PIECE_COST_BYTES = 256
 PHONE_SKIPPED_BYTES = 64 << 10  # of a refused body; Android would send all of it at each try, and retries after a reset
 PHRASES = {status.value: status.phrase.encode() for status in HTTPStatus}
 
@@ -55,8 +60,11 @@ class _Exchange:
         self._has_length = False  # all that follows is content
         self._coming_bytes = 0  # of that content
         self._events = 0
-        self._method = self._path = self._agent = ""
-        self._has_condition = self._is_cut = False
+        self._method = ""
+        self._path = ""
+        self._agent = ""
+        self._has_condition = False
+        self._is_cut = False
         self._unsent = b""  # the head of the response, which shares a packet with a body that follows at once
 
     async def run(self, app: ASGIApp) -> bool:
@@ -96,14 +104,17 @@ class _Exchange:
 
     def _scope(self, request: h11.Request) -> Scope:
         """Describe a request for the app. Raises: RemoteProtocolError."""
-        headers, target = list(request.headers), request.target
+        headers = list(request.headers)
+        target = request.target
         named = dict(headers)
         path, _, query = target.partition(b"?")
         if not path.startswith(b"/"):
             with suppress(ValueError):
                 path = urlsplit(path).path or b"/"
-        self._method, self._path = request.method.decode(), unquote(path.decode())
-        self._agent, self._has_condition = named.get(b"user-agent", b"").decode("latin-1"), b"if-match" in named
+        self._method = request.method.decode()
+        self._path = unquote(path.decode())
+        self._agent = named.get(b"user-agent", b"").decode("latin-1")
+        self._has_condition = b"if-match" in named
         is_chunked = b"transfer-encoding" in named
         if is_chunked and b"content-length" in named:
             raise h11.RemoteProtocolError("a proxy may have seen another end of the body")

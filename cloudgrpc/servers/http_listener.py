@@ -67,7 +67,10 @@ class HttpListener:
         silence_s: float = 30.0,
     ) -> None:
         self._gather_s = min(GATHER_S, silence_s / 4)
-        self._app, self._host, self._port, self._flag = app, host, port, flag
+        self._app = app
+        self._host = host
+        self._port = port
+        self._flag = flag
         self._context = server_context(tls) if tls else None
         max_files, _ = resource.getrlimit(resource.RLIMIT_NOFILE)
         self._max_connections = min(MAX_CONNECTIONS, max_files // 2) if max_files > 0 else MAX_CONNECTIONS

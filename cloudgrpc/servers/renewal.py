@@ -31,7 +31,8 @@ CALL_S = 20.0
 
 async def keep_renewed(credentials: Credentials, renew: Renew, clock: Callable[[], float] = time.time) -> None:
     """Renew a certificate whenever renewal is due, until cancelled. Retry a failed renewal."""
-    wait_s, logged = LOOK_S, ""
+    wait_s = LOOK_S
+    logged = ""
     while True:
         await asyncio.sleep(min(wait_s, max(0.2, (credentials.expires_at - clock()) / 10)))
         if not credentials.is_due(clock()):
@@ -48,10 +49,12 @@ async def keep_renewed(credentials: Credentials, renew: Renew, clock: Callable[[
                     error if isinstance(error, CloudError) else f"{type(error).__name__}: {error}",
                     exc_info=None if isinstance(error, CloudError) else error,
                 )
-            logged, wait_s = str(error), min(wait_s * 2, LONGEST_WAIT_S)
+            logged = str(error)
+            wait_s = min(wait_s * 2, LONGEST_WAIT_S)
         else:
             log.info("the certificate of %s was renewed: %s", credentials.identity.name, credentials.serial)
-            logged, wait_s = "", LOOK_S
+            logged = ""
+            wait_s = LOOK_S
 
 
 def by_authority(authority: Authority | None, credentials: Credentials) -> Renew:

@@ -114,13 +114,15 @@ class TlsFailureLog:
     def __init__(self, report: Callable[[FailedHandshake], None]) -> None:
         self._report = report
         self._reported_at: dict[tuple[str, int, str], float] = {}
-        self._record, self._is_from_grpc = b"", False
+        self._record = b""
+        self._is_from_grpc = False
         sys.stderr.flush()
         self._direct = os.dup(2)
         source, sink = os.pipe()
         os.dup2(sink, 2)
         os.close(sink)
-        self._stderr, sys.stderr = sys.stderr, os.fdopen(os.dup(self._direct), "w", 1, errors="backslashreplace")
+        self._stderr = sys.stderr
+        sys.stderr = os.fdopen(os.dup(self._direct), "w", 1, errors="backslashreplace")
         _move_log(self._stderr, sys.stderr)
         self._reader = threading.Thread(target=self._read, args=(source,), name="handshakes", daemon=True)
         self._reader.start()
@@ -145,7 +147,8 @@ class TlsFailureLog:
     def _read_line(self, line: bytes) -> None:
         beginning = BEGINNING.match(line)
         if beginning:
-            self._record, self._is_from_grpc = b"", beginning["file"] in OURS
+            self._record = b""
+            self._is_from_grpc = beginning["file"] in OURS
         if not self._is_from_grpc or not (beginning or CONTINUED.match(line)):
             with contextlib.suppress(OSError):
                 os.write(self._direct, line)
@@ -158,7 +161,8 @@ class TlsFailureLog:
             self._report_once(FailedHandshake(failed["peer"].decode(), port, words_of(failed["why"].decode())))
 
     def _report_once(self, failed: FailedHandshake) -> None:
-        key, moment = (failed.peer.rpartition(":")[0], failed.port, failed.reason), clock.monotonic()
+        key = (failed.peer.rpartition(":")[0], failed.port, failed.reason)
+        moment = clock.monotonic()
         if moment - self._reported_at.get(key, -QUIET_S) < QUIET_S:
             return
         if len(self._reported_at) >= MAX_REPORTED:

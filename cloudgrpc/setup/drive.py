@@ -24,9 +24,11 @@ if TYPE_CHECKING:
 
     from cloudgrpc.config import Config
 
-CADDYFILE, SITE = Path("/etc/caddy/Caddyfile"), Path("/etc/caddy/cloudgrpc.caddy")
+CADDYFILE = Path("/etc/caddy/Caddyfile")
+SITE = Path("/etc/caddy/cloudgrpc.caddy")
 REMOVED_SITE = RECORDS / SITE.name  # `uninstall` keeps it, because only it names the certificate authority
-DOTENV, KIT = HOME / ".env", HOME / secrets_backup.KIT
+DOTENV = HOME / ".env"
+KIT = HOME / secrets_backup.KIT
 LETS_ENCRYPT = "https://acme-v02.api.letsencrypt.org/directory"
 PACKAGES = {"caddy": "caddy", "ffmpeg": "ffmpeg"}  # the last for previews
 RENAMED = """
@@ -36,14 +38,16 @@ The drive also answers at {former}. Keep that pointing here, because these are t
   - earlier recovery kits; replace them with the newest
 Passkeys from before the change no longer work. People sign in by a mailed code, and add new ones.
 When the name has lapsed:  cloudgrpc setup --set 'web.former_hosts=[]'"""
-START_S, CERTIFICATE_S = 120, 120
+START_S = 120
+CERTIFICATE_S = 120
 
 
 def set_up(args: argparse.Namespace) -> None:
     if args.moved and not args.recover:
         raise UsageWrong(reason="--moved needs --recover")
     settings = _settings(args)
-    config, site = settings.load(), _site(settings.load(), args.acme_url)
+    config = settings.load()
+    site = _site(settings.load(), args.acme_url)
     plan = machine.Plan()
     plan.packages(PACKAGES)
     plan.program()
@@ -165,14 +169,16 @@ def write_kit() -> None:
 
 def _renew_kit(*, is_recovered: bool) -> None:
     """Write a new kit if the settings have changed since the last one."""
-    digest, record = machine.digest(settings_file.PATH, DOTENV), RECORDS / KIT.name
+    digest = machine.digest(settings_file.PATH, DOTENV)
+    record = RECORDS / KIT.name
     if machine.read(record) != digest and not is_recovered:
         write_kit()
     machine.write(record, digest.encode())
 
 
 def _conclude(config: Config) -> None:
-    url, domain = config.web.public_url, _domain(config)
+    url = config.web.public_url
+    domain = _domain(config)
     print(f"\nThe drive:     {url}")
     print(f"Your console:  {url}/admin   with the key in {HOME / config.data.folder / 'secrets/admin.key'}")
     ports = ", ".join(str(config.cluster_place[1] + offset) for offset in range(config.gateway.processes))

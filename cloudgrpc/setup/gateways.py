@@ -18,9 +18,11 @@ if TYPE_CHECKING:
 
     from cloudgrpc.config import Config
 
-FIRST, FURTHER = "cloudgrpc-gateway.service", "cloudgrpc-gateway@.service"
+FIRST = "cloudgrpc-gateway.service"
+FURTHER = "cloudgrpc-gateway@.service"
 MAX_FITTING = 4  # a fifth would use up PostgreSQL's default of 100 connections
-START_S, NODES_S = 120, 45
+START_S = 120
+NODES_S = 45
 
 
 def fitting() -> int:

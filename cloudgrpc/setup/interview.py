@@ -38,7 +38,8 @@ if TYPE_CHECKING:
 
 HOST_NAME = re.compile(r"(?a)([a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?\.)+[a-z][a-z0-9-]{1,62}")
 LIVE_CAMPAY = "https://www.campay.net/api"
-LOCAL, LOCAL_SOCKET = "local", "/run/postgresql"
+LOCAL = "local"
+LOCAL_SOCKET = "/run/postgresql"
 WEBHOOK_FORMATS = {"api.telegram.org": "telegram", "hooks.slack.com": "slack"}
 NONE = "-"  # the answer that takes a value away, because Enter keeps it
 
@@ -99,7 +100,8 @@ class Interview:
         server = self._answer("mail_server", "Mail server", f"{mail.host}:{mail.port}")
         if not (parts := re.fullmatch(r"([\w.-]+)(?::([0-9]{1,5}))?", server)) or int(parts[2] or 0) > 65535:
             raise SetupFailed(reason="--mail-server must be HOST:PORT, such as smtp.gmail.com:465")
-        host, port = parts[1], int(parts[2] or 465)
+        host = parts[1]
+        port = int(parts[2] or 465)
         with self._only_warning("[mail]", is_known=mail.is_on and (host, port) == (mail.host, mail.port)):
             port = mail_ports.reachable(host, port)
         if (host, port) != (mail.host, mail.port):
@@ -121,7 +123,8 @@ class Interview:
     def _try_mail(self, config: Config) -> None:
         """A relay may accept a mail and then drop it, so only its arrival proves the settings."""
         is_new = (config.mail, config.alerts.emails) != (self._before.mail, self._before.alerts.emails)
-        email, code = config.alerts.emails[0] if is_new or self._is_asking else "", f"{secrets.randbelow(10**6):06}"
+        email = config.alerts.emails[0] if is_new or self._is_asking else ""
+        code = f"{secrets.randbelow(10**6):06}"
         if email and checks_integrations.is_login(config.mail.sender or config.mail.user):
             raise SetupFailed(reason="mails from the relay's login never arrive; --mail-sender must be your address")
         if fault := fault_of(config.mail, email, code):
@@ -202,7 +205,8 @@ class Interview:
             given = {"user": url.user, "password": url.password, "sslmode": url.sslmode}
             given = {key: value for key, value in given.items() if value}
             self._settings.put("database", host=url.host, port=url.port, name=url.name, **given)
-        now, before = self._current().database, self._before.database
+        now = self._current().database
+        before = self._before.database
         if (
             (has_data or before.host)
             and not self._flags["recover"]
@@ -231,7 +235,8 @@ class Interview:
         return default if answer is None else "" if answer == NONE else str(answer).strip()
 
     def _secret(self, section: str, key: str, question: str) -> None:
-        flag, is_set = f"{section}_{key}_file", bool(getattr(getattr(self._current(), section), key))
+        flag = f"{section}_{key}_file"
+        is_set = bool(getattr(getattr(self._current(), section), key))
         file: Path | None = self._flags[flag]
         self._flags[flag] = None
         if file:

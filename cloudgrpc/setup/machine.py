@@ -43,7 +43,8 @@ def check() -> None:
         raise SetupFailed(reason="it needs Debian or Ubuntu with systemd; the manual's Deployment has other ways")
     if os.geteuid():
         raise SetupFailed(reason="it needs root; put sudo before the command")
-    source, is_frozen = own_release(), getattr(sys, "frozen", False)
+    source = own_release()
+    is_frozen = getattr(sys, "frozen", False)
     is_hidden = any(Path(file).resolve().is_relative_to(top) for file in (sys.executable, __file__) for top in HIDDEN)
     if not is_frozen and (is_hidden or source.name != PROGRAM.name):
         raise SetupFailed(reason="a service cannot run this copy of the program; in a clone, use scripts/run.py")
@@ -113,7 +114,8 @@ def write(path: Path, content: bytes, *, is_private: bool = False) -> None:
 
 def start(service: str, *inputs: Path, again: str = "restart") -> None:
     """Start a service now and at every boot. Restart it if the program or its `inputs` changed since its last start."""
-    facts, record = f"{release()} {digest(*inputs)}", RECORDS / service
+    facts = f"{release()} {digest(*inputs)}"
+    record = RECORDS / service
     is_current = read(record) == facts
     if not is_current:
         run("systemctl", "daemon-reload")

@@ -38,6 +38,7 @@ def run(_load: object, args: argparse.Namespace) -> None:
         print(machine.own("admin", "move", "--cancel", "--yes", *["--force"] * args.force), end="")
         return
     drive.write_kit()
-    names, last = drive.host_names(settings_file.installed()), DRAIN if machine.nodes() else UNINSTALL
+    names = drive.host_names(settings_file.installed())
+    last = DRAIN if machine.nodes() else UNINSTALL
     moved = json.loads(machine.own("admin", "move", "--yes", "--json"))
     print(STEPS.format(kit=drive.KIT, names=names, last=last, **moved))

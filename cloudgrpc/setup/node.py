@@ -35,9 +35,11 @@ if TYPE_CHECKING:
 
 UNIT = "cloudgrpc-node@.service"
 DATA = HOME / "cloudgrpc-data"
-FIRST_PORT, DIRECT_OFFSET = 9001, 200
+FIRST_PORT = 9001
+DIRECT_OFFSET = 200
 SHARE_OF_FREE = 0.9
-JOIN_S, CONNECT_S = 90.0, 20.0
+JOIN_S = 90.0
+CONNECT_S = 20.0
 
 
 def set_up(args: argparse.Namespace) -> None:
@@ -49,7 +51,8 @@ def set_up(args: argparse.Namespace) -> None:
     code = _code(args, len(known))
     settings = SettingsFile(machine.read(settings_file.PATH), machine.read(HOME / ".env"))
     settings.put_typed(args.set)
-    gateways, node_id = settings.load().node.gateways, next(iter(known), "")
+    gateways = settings.load().node.gateways
+    node_id = next(iter(known), "")
     if code:
         node_id = _check_code(join_code.decoded(code), gateways)
 

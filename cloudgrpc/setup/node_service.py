@@ -31,7 +31,9 @@ if TYPE_CHECKING:
 log = logging.getLogger(__name__)
 
 # Variables with which one release starts another, so they can never change.
-KEPT, TRIAL, FAILURE = "NODE_KEPT", "NODE_TRIAL", "NODE_FAILURE"
+KEPT = "NODE_KEPT"
+TRIAL = "NODE_TRIAL"
+FAILURE = "NODE_FAILURE"
 NEEDED_MB = 600  # the download, its unpacked copy and the release
 
 
@@ -57,31 +59,38 @@ class NodeUpgrader:
     """Follow the gateway's orders while the node serves. `folder`: of the release that is ready, or on trial."""
 
     def __init__(self, releases: Releases, report: Report, folder: Path) -> None:
-        self.report, self.folder, self.may_switch = report, folder, False
+        self.report = report
+        self.folder = folder
+        self.may_switch = False
         self._releases = releases
         self._downloads = releases.root.with_name("downloads")
-        self._order, self._heard = Order("", "", ""), asyncio.Event()
+        self._order = Order("", "", "")
+        self._heard = asyncio.Event()
 
     def hear(self, order: Order) -> None:
         self._order = order
         self._heard.set()
 
     async def run(self) -> None:
-        fetched, is_tidy = "", False
+        fetched = ""
+        is_tidy = False
         while await self._heard.wait():
             self._heard.clear()
-            order, stage = self._order, self.report.stage
+            order = self._order
+            stage = self.report.stage
             if stage == rules.TRYING:
                 if order.step == rules.KEEP:
                     self._releases.switch(self.folder)
                 if order.step != rules.SWITCH:
                     return
             elif not order.step:
-                self.report, fetched = Report(stage=stage if stage == rules.REFUSED else rules.ALLOWED), ""
+                self.report = Report(stage=stage if stage == rules.REFUSED else rules.ALLOWED)
+                fetched = ""
                 if not is_tidy:
                     await asyncio.to_thread(self._tidy)
             elif stage in {rules.ALLOWED, rules.READY} and order.version != fetched:
-                self.report, fetched = Report(stage=rules.ALLOWED), order.version
+                self.report = Report(stage=rules.ALLOWED)
+                fetched = order.version
                 self.report = await self._fetch(order.command)
             elif stage == rules.READY and order.step == rules.SWITCH:
                 self.may_switch = True
@@ -112,7 +121,8 @@ class NodeUpgrader:
 
 def _try(folder: Path, patience_s: float) -> str:
     """Run a release as this node until it ends. Return the reason to report if it was not kept."""
-    command, (line, _) = [folder / NAME, *sys.argv[1:], "--exit-with-parent"], os.pipe()
+    command = [folder / NAME, *sys.argv[1:], "--exit-with-parent"]
+    (line, _) = os.pipe()
     try:
         options = {"env": _environment({TRIAL: str(folder)}), "stdin": line, "stderr": subprocess.PIPE}
         done = subprocess.run(command, timeout=patience_s, check=False, **options)  # type: ignore[call-overload]  # noqa: S603

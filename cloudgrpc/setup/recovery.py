@@ -15,7 +15,8 @@ from cloudgrpc.terminal import render, terminal
 if TYPE_CHECKING:
     from pathlib import Path
 
-NODES_S, COMPARING_S = 180, 3600
+NODES_S = 180
+COMPARING_S = 3600
 ARRIVAL_S = rpc.CONNECTION_S + NODES_S  # while an old server answers, a node may keep its connection to it
 LATER_FILES = """Files were stored after the backup of {made_at}. Opening the drive here loses them.
 If the old server still runs, point the name back to it, run cloudgrpc move there, and begin anew on an empty server."""

@@ -20,7 +20,8 @@ from cloudgrpc.trust import private_files
 if TYPE_CHECKING:
     from pathlib import Path
 
-NAME, OFFERED = "cloudgrpc", "offered"
+NAME = "cloudgrpc"
+OFFERED = "offered"
 
 
 @dataclass(frozen=True)
@@ -49,7 +50,8 @@ class Releases:
 
     def add(self, source: Path) -> Path:
         """Install a .tar.gz, its unpacked folder, a wheel or a single program. Return the folder. Run none of it."""
-        folder, aside = self.folder_for(source), self.root / "releases/.new"
+        folder = self.folder_for(source)
+        aside = self.root / "releases/.new"
         if (folder / NAME).exists():
             return folder
         for unfinished in (folder, aside):

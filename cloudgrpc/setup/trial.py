@@ -67,7 +67,8 @@ def check_files(config: Config, before: dict[str, Any]) -> None:
     admin("user", "add", email, "Check of an upgrade", "--quota", "1MB", "--no-mail", "--yes")
     auth = email, json.loads(admin("access-key", "add", email, "check", "--json"))["key"]
     for host in config.gateway.hosts:
-        ask, content = partial(_ask, host=host, path=f"/dav/{host}", auth=auth), os.urandom(10_000)
+        ask = partial(_ask, host=host, path=f"/dav/{host}", auth=auth)
+        content = os.urandom(10_000)
         status = machine.wait_for("the nodes", partial(_stored, ask, content), NODES_S + config.cluster.offline_after_s)
         if status != HTTPStatus.INSUFFICIENT_STORAGE and ask("GET").content != content:
             raise SetupFailed(reason="the drive does not store a file and return it")

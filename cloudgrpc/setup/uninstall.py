@@ -19,7 +19,8 @@ if TYPE_CHECKING:
 def run(args: argparse.Namespace) -> None:
     if upgrade.GUARD.exists():
         raise SetupFailed(reason="an upgrade is running; wait for its end")
-    plan, root = machine.Plan(), machine.RELEASES.root
+    plan = machine.Plan()
+    root = machine.RELEASES.root
     units = sorted(path for path in machine.UNITS.glob("cloudgrpc-*") if path.is_file())
     for name in sorted(
         {*gateways.services(), *machine.nodes(), *(unit.name for unit in units if "@." not in unit.name)}

@@ -92,7 +92,8 @@ def _hand_over(source: Path, args: argparse.Namespace) -> int:
 def _switch(target: Path | None, args: argparse.Namespace) -> None:
     if target is None:
         raise SetupFailed(reason="this machine has no earlier release")
-    earlier, has_gateway = machine.adopt_program(target), _has_gateway()
+    earlier = machine.adopt_program(target)
+    has_gateway = _has_gateway()
     if not (args.back or _is_due() or target != earlier):
         print("This release is installed already.")
         return
@@ -132,12 +133,14 @@ def _switch(target: Path | None, args: argparse.Namespace) -> None:
 
 def _consequences(target: Path, *, is_back: bool) -> tuple[list[str], Path | None, str]:
     """Return what to tell the operator, the backup that the release needs if any, and the database's schema."""
-    config, facts = settings_file.installed(), _schema(target / NAME)
+    config = settings_file.installed()
+    facts = _schema(target / NAME)
     if "fault" in facts:
         raise SetupFailed(reason=f"that release cannot work here: {facts['fault'].rstrip('.')}")
     if not (config.data_folder / "certs").is_dir():
         raise SetupFailed(reason="the nodes of this drive have no certificates yet; begin with: cloudgrpc certs init")
-    step, lines = facts["here"] or "", [f"back the database up in {BACKUPS}, and close the drive for about a minute"]
+    step = facts["here"] or ""
+    lines = [f"back the database up in {BACKUPS}, and close the drive for about a minute"]
     if step <= facts["known"]:
         return [*lines, "keep all files, accounts and keys"], None, step
     if not (is_back and (backup := BACKUPS / f"{facts['known']}.backup").exists()):

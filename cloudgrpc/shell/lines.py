@@ -21,7 +21,9 @@ WITH_LOCAL_PATHS = (["upload"], ["download"], ["sync"], ["lcd"], ["account", "ex
 def words_of(line: str) -> list[str]:
     """Split a line as a POSIX shell does, except that a backslash is a letter on Windows. Raises: ValueError."""
     lexer = shlex.shlex(line, posix=True)
-    lexer.whitespace_split, lexer.commenters, lexer.escape = True, "", ESCAPE
+    lexer.whitespace_split = True
+    lexer.commenters = ""
+    lexer.escape = ESCAPE
     return list(lexer)
 
 

@@ -111,10 +111,12 @@ def start_own(words: Sequence[str], environment: Mapping[str, str], **options: A
     names = ("_PYI_", UNPACKED_AT, "PYTHON", LIBRARIES, "TMPDIR")
     own = {name: value for name, value in os.environ.items() if name.startswith(names)}
     if getattr(sys, "frozen", False):
-        command, own = [sys.executable], own | library_path()
+        command = [sys.executable]
+        own = own | library_path()
     else:
         folders = os.pathsep.join(filter(None, [str(Path(__file__).parents[2]), os.environ.get("PYTHONPATH")]))
-        command, own = [sys.executable, "-m", "cloudgrpc"], own | {"PYTHONPATH": folders, "PYTHONSAFEPATH": "1"}
+        command = [sys.executable, "-m", "cloudgrpc"]
+        own = own | {"PYTHONPATH": folders, "PYTHONSAFEPATH": "1"}
     return subprocess.Popen([*command, *words], env={**environment, **own}, **options)  # noqa: S603 - our own program
 
 
@@ -140,7 +142,8 @@ def sweep(parent: Path, own: Path) -> list[Path]:
 def _remove_leftover(folder: Path, own_loader: int | None) -> bool:
     """Remove a folder if it belongs to this program and is unused. Return whether it was removed."""
     with contextlib.suppress(OSError), contextlib.ExitStack() as files:
-        status, mark = folder.lstat(), (folder / MARK).lstat()
+        status = folder.lstat()
+        mark = (folder / MARK).lstat()
         if status.st_uid != os.geteuid() or folder.is_symlink():
             return False
         loader = loader_of(folder) or 0

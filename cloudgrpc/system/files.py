@@ -20,7 +20,9 @@ else:
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-HAS_MODES = HAS_LINKS = sys.platform != "win32"  # Windows lets only administrators and developers create links
+# Windows lets only administrators and developers create links
+HAS_MODES = sys.platform != "win32"
+HAS_LINKS = HAS_MODES
 TIME_STEP_NS = 100 if sys.platform == "win32" else 1
 SEPARATORS = ("/", os.sep)
 SHORT_NAME = "is the short name of something else on this disk"

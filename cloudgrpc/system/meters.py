@@ -27,7 +27,8 @@ class Meters:
             registry=self.registry,
             buckets=SECONDS,
         )
-        self._requests_of, self._seconds_of = cache(self.requests.labels), cache(self.request_seconds.labels)
+        self._requests_of = cache(self.requests.labels)
+        self._seconds_of = cache(self.request_seconds.labels)
         # On a gateway, "in" is from clients, and "out" to clients. On a node, "in" is to its disk, and "out" from its
         # disk.
         self.transferred_bytes = counter("transferred_bytes", "Bytes of files, in and out.", "direction")

@@ -19,7 +19,8 @@ MIN_FILES = 4
 MAX_UNWRITTEN_KIB = 16 << 10  # `syncfs` also waits for large downloads, and for what other programs have written
 OLDEST_LINUX = (5, 17)  # before, `syncfs` did not report every failure
 FILE_SYSTEMS = {b"ext4", b"xfs"}  # others may ignore `syncfs`, as FUSE does
-MEMORY, MOUNTS = Path("/proc/meminfo"), Path("/proc/self/mountinfo")
+MEMORY = Path("/proc/meminfo")
+MOUNTS = Path("/proc/self/mountinfo")
 
 
 def flush_all(handles: Sequence[int]) -> None:

@@ -26,11 +26,13 @@ class TcpCounters:
     """`carriers` returns the peers of connections that carry those to `host:port`. They are counted instead."""
 
     def __init__(self, host: str, port: int, carriers: Peers = tuple) -> None:
-        self._host, self._port = host.strip("[]"), port
+        self._host = host.strip("[]")
+        self._port = port
         self._carriers = carriers
         self._addresses: set[str] = set()
         self._counts: dict[tuple[int, int], tuple[int, int]] = {}  # by file descriptor and both ports
-        self._searched_at = self._resolved_at = -RESOLVE_S
+        self._searched_at = -RESOLVE_S
+        self._resolved_at = -RESOLVE_S
         self._was_still = True
 
     def moved(self) -> tuple[int, int] | None:
@@ -44,7 +46,8 @@ class TcpCounters:
         if self._was_still and time.monotonic() - self._searched_at >= SEARCH_S:
             descriptors = self._search()
         peers = self._carriers() or {(address, self._port) for address in self._addresses}
-        before, self._counts = self._counts, dict(filter(None, (self._read(one, peers) for one in descriptors)))
+        before = self._counts
+        self._counts = dict(filter(None, (self._read(one, peers) for one in descriptors)))
         both = [(before[key], counts) for key, counts in self._counts.items() if key in before]
         received, acknowledged = (sum(max(0, new[way] - old[way]) for old, new in both) for way in (0, 1))
         self._was_still = not received + acknowledged
@@ -52,7 +55,9 @@ class TcpCounters:
 
     def restart(self) -> None:
         """Let the next call of `moved` only begin to count."""
-        self._counts, self._was_still, self._searched_at = {}, True, -RESOLVE_S
+        self._counts = {}
+        self._was_still = True
+        self._searched_at = -RESOLVE_S
 
     def _search(self) -> list[int]:
         self._searched_at = time.monotonic()

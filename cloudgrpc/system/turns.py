@@ -33,7 +33,8 @@ class Share:
 
     def __init__(self, turns: Turns, account: str) -> None:
         self.amount = 0
-        self.turns, self._account = turns, account
+        self.turns = turns
+        self._account = account
 
     def try_grow(self, amount: int) -> bool:
         """Take more if that is free and nobody waits for it."""
@@ -50,7 +51,8 @@ class Share:
         """Wait for as much of other turns, and then give this back."""
         moved = await turns.take(self.amount, self._account)
         self.release()
-        self.turns, self.amount = turns, moved.amount
+        self.turns = turns
+        self.amount = moved.amount
 
     def release(self, *_: object) -> None:
         """Give everything back. This may be repeated, and may be a task's done-callback."""
@@ -71,9 +73,12 @@ class Turns:
     """
 
     def __init__(self, capacity: int, of_one: int) -> None:
-        self.capacity, self.of_one = capacity, of_one
+        self.capacity = capacity
+        self.of_one = of_one
         self.taken = 0
-        self.waits, self.waited_s = 0, 0.0  # of all that had to wait, since the start
+        # of all that had to wait, since the start
+        self.waits = 0
+        self.waited_s = 0.0
         self._held = Counter[str]()
         self._queues: dict[str, deque[tuple[int, Share, asyncio.Future[None]]]] = {}  # in the order of their turns
 
@@ -92,7 +97,8 @@ class Turns:
         if share.try_grow(amount):
             return share
         loop = asyncio.get_running_loop()
-        began, turn = loop.time(), loop.create_future()
+        began = loop.time()
+        turn = loop.create_future()
         self._queues.setdefault(account, deque()).append((amount, share, turn))
         try:
             self.serve()

@@ -22,12 +22,22 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 # The numbers of winnt.h, winbase.h and winerror.h.
-READ, WRITE, DELETE, READ_ATTRIBUTES = 0x8000_0000, 0x4000_0000, 0x1_0000, 0x80
-SHARE_READ, SHARE_WRITE, SHARE_DELETE = 1, 2, 4
+READ = 0x8000_0000
+WRITE = 0x4000_0000
+DELETE = 0x1_0000
+READ_ATTRIBUTES = 0x80
+SHARE_READ = 1
+SHARE_WRITE = 2
+SHARE_DELETE = 4
 SHARE_ALL = SHARE_READ | SHARE_WRITE | SHARE_DELETE
-CREATE_NEW, OPEN_EXISTING, OPEN_ALWAYS = 1, 3, 4
-ALSO_FOLDERS, NO_FOLLOW = 0x200_0000, 0x20_0000
-SHARING_VIOLATION, LOCK_VIOLATION, END_OF_FILE = 32, 33, 38
+CREATE_NEW = 1
+OPEN_EXISTING = 3
+OPEN_ALWAYS = 4
+ALSO_FOLDERS = 0x200_0000
+NO_FOLLOW = 0x20_0000
+SHARING_VIOLATION = 32
+LOCK_VIOLATION = 33
+END_OF_FILE = 38
 ESCAPE_SEQUENCES = 4  # ENABLE_VIRTUAL_TERMINAL_PROCESSING
 TICK_NS = 100
 EPOCH_TICKS = 116_444_736_000_000_000  # from 1601 to 1970
@@ -56,7 +66,8 @@ def open_file(path: str | Path, access: int, share: int, creation: int = OPEN_EX
 
 
 def read_at(descriptor: int, buffer: memoryview, offset: int) -> int:
-    count, memory = wintypes.DWORD(), (ctypes.c_char * len(buffer)).from_buffer(buffer)
+    count = wintypes.DWORD()
+    memory = (ctypes.c_char * len(buffer)).from_buffer(buffer)
     where = ctypes.byref(_Overlapped(offset=offset))
     is_read = _kernel.ReadFile(_handle(descriptor), memory, len(buffer), ctypes.byref(count), where)
     if not is_read and ctypes.get_last_error() != END_OF_FILE:

@@ -14,7 +14,8 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
 TICK_S = 0.5
-FROM_THE_START, CLEAR = "\r", "\x1b[K"
+FROM_THE_START = "\r"
+CLEAR = "\x1b[K"
 
 
 @contextmanager

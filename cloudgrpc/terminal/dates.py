@@ -23,7 +23,9 @@ MONTHS = (
 )
 YEAR_FIRST = re.compile(r"([0-9]{4})[-/.]([0-9]{1,2})[-/.]([0-9]{1,2})")
 YEAR_LAST = re.compile(r"([0-9]{1,2})([-/.])([0-9]{1,2})\2([0-9]{4})")
-_DAY, _MONTH, _YEAR = r"(?P<day>[0-9]{1,2})(?:st|nd|rd|th|er)?", r"(?P<month>\w{3,9})\.?", r"(?P<year>[0-9]{4})"
+_DAY = r"(?P<day>[0-9]{1,2})(?:st|nd|rd|th|er)?"
+_MONTH = r"(?P<month>\w{3,9})\.?"
+_YEAR = r"(?P<year>[0-9]{4})"
 NAMED = (re.compile(f"{_DAY}[ -]{_MONTH},?[ -]{_YEAR}"), re.compile(f"{_MONTH} {_DAY},? {_YEAR}"))
 WITH_TIME = re.compile(r"(.+?),? ([0-9]{1,2})(?:h|[:h]([0-9]{2})(?::([0-9]{2}))?)")
 
@@ -95,7 +97,9 @@ def _readings(text: str) -> list[tuple[int, int, int]]:
     if found := YEAR_FIRST.fullmatch(text):
         return [(int(found[1]), int(found[2]), int(found[3]))]
     if found := YEAR_LAST.fullmatch(text):
-        first, second, year = int(found[1]), int(found[3]), int(found[4])
+        first = int(found[1])
+        second = int(found[3])
+        year = int(found[4])
         # Countries that write points put the day first.
         return [(year, second, first)] if found[2] == "." else [(year, second, first), (year, first, second)]
     if named := NAMED[0].fullmatch(text) or NAMED[1].fullmatch(text):

@@ -81,7 +81,8 @@ def _block(key: pb.AccessKeyInfo) -> str:
     made = f"created {render.local_time(key.created_at)}{' by an operator' if key.by_operator else ''}"
     source = f" from {render.printable(key.peer)}" if key.peer else ""
     used = f"last used {render.local_time(key.last_used_at)}{source}" if key.last_used_at else "never used"
-    lines, backup = [f"{render.printable(key.name)}{state}: {_terms(key)}", f"{made}, {used}"], key.backup
+    lines = [f"{render.printable(key.name)}{state}: {_terms(key)}", f"{made}, {used}"]
+    backup = key.backup
     if backup.last_photo_at:
         lines.append(f"last photo {render.local_time(backup.last_photo_at)}: {render.printable(backup.last_photo)}")
     if backup.missing:

@@ -23,7 +23,8 @@ if TYPE_CHECKING:
 
     from cloudgrpc.client.progress import Meter
 
-WINDOW_S, MIN_WINDOW_S = 10.0, 0.5
+WINDOW_S = 10.0
+MIN_WINDOW_S = 0.5
 
 
 @contextmanager

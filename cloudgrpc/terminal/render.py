@@ -24,7 +24,10 @@ if TYPE_CHECKING:
     from cloudgrpc.errors import CloudError
 
 PIPE_WIDTH = 100_000  # columns to assume in a pipe, so that no line wraps
-BOLD, DIM, FOLDER = "1", "2", "1;34"  # codes of ANSI styles
+# codes of ANSI styles
+BOLD = "1"
+DIM = "2"
+FOLDER = "1;34"
 LOCAL_TIME = "%Y-%m-%d %H:%M"
 NOT_ASCII = re.compile("[^\n -~]")
 

@@ -105,7 +105,8 @@ class SignInFlow:
             if may_enroll and self._user.is_there and (new := self._offer_account(email, request.verification_token)):
                 return new
             raise AccountUnknown(email=email) from error
-        sign_in, auth = self._store_session(email, reply.session_token), self._gateway.auth
+        sign_in = self._store_session(email, reply.session_token)
+        auth = self._gateway.auth
         with suppress(TermsDeclined):  # nobody is locked out
             if self._gateway.call(auth.WhoAmI, pb.WhoAmIRequest(session_token=reply.session_token)).terms_due:
                 self._accept(sign_in, self._ask_for_terms())

@@ -46,7 +46,8 @@ class StreamTable:
             return
         lines = []
         for start, last, style in zip(starts, lasts[1:], styles or [""] * len(rows), strict=True):
-            width, before = screen - len(start), start
+            width = screen - len(start)
+            before = start
             for part in folded(last, width) if width >= MIN_FOLD else [last]:
                 lines.append(f"{before}{styled(part, style)}".rstrip())
                 before = " " * len(start)
@@ -56,7 +57,8 @@ class StreamTable:
         """Return the cells of a column with equal widths, and widen the column if necessary."""
         is_ascii = all(map(str.isascii, column))
         widths = list(map(len if is_ascii else cells, column))
-        maximum = self._widths[index] = max(self._widths[index], *widths)
+        maximum = max(self._widths[index], *widths)
+        self._widths[index] = maximum
         pad = str.rjust if self._right[index] else str.ljust
         if is_ascii:
             return list(map(pad, column, repeat(maximum)))

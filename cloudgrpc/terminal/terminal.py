@@ -22,7 +22,8 @@ YES = {"y", "yes"}
 UNCHANGED = "Nothing was changed."
 DRAWN_EVERY_S = 0.2
 LOGGED_EVERY_S = 10.0  # in a log, progress cannot overwrite a line, so print it less often
-FROM_THE_START, CLEAR = "\r", "\x1b[K"
+FROM_THE_START = "\r"
+CLEAR = "\x1b[K"
 
 
 class AtStdin:

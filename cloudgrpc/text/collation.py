@@ -43,7 +43,8 @@ _IGNORED = re.compile(
 # In the order of the Unicode Collation Algorithm. In a key they become "!" to "A", which sort before all letters.
 _SIGNS = " _-,;:!?.'\"()[]{}@*/\\&#%^+<=>|~$"
 _RANKS = {sign: chr(ord("!") + rank) for rank, sign in enumerate(_SIGNS)}
-_SYMBOL, _NUMBER = "B", "C"
+_SYMBOL = "B"
+_NUMBER = "C"
 _NO_LETTER = re.compile(r"[0-9]+|[^a-z]")
 _KEPT_IN_KEY = re.compile(r"[1-9][0-9]*|[^\W\d_]+")
 

@@ -143,9 +143,11 @@ class Authority:
         from cryptography.x509.oid import ExtendedKeyUsageOID
 
         self._reload()
-        signer, request = self._trusted[0], read_request(csr_pem)
+        signer = self._trusted[0]
+        request = read_request(csr_pem)
         key = self._signing_key(signer)
-        moment, life_s = self._clock(), self._days * DAY_S
+        moment = self._clock()
+        life_s = self._days * DAY_S
         expires = min(_moment(moment + life_s) + dt.timedelta(seconds=1), signer.not_valid_after_utc)
         names = [x509.DNSName(identity.host), *map(general_name, dict.fromkeys(extra_names))]
         certificate = (
@@ -242,12 +244,14 @@ class Authority:
 
     def _reload(self) -> None:
         """Read the files if they changed. Raises: SettingsWrong, LocalFile."""
-        path, key_path = self._folder / CA_FILE, self._folder / KEY_FILE
+        path = self._folder / CA_FILE
+        key_path = self._folder / KEY_FILE
         mark = (private_files.mark_of(path), private_files.mark_of(key_path))
         if mark == self._mark:
             return
         private_files.check_folder(self._folder)
-        keys, bundle = private_files.read(key_path), private_files.read(path, is_secret=False)
+        keys = private_files.read(key_path)
+        bundle = private_files.read(path, is_secret=False)
         if keys is None or bundle is None:
             missing = key_path if keys is None else path
             raise SettingsWrong(faults=f"{missing}: is missing; restore it")
@@ -262,7 +266,8 @@ class Authority:
         from cryptography import x509
         from cryptography.hazmat.primitives.hashes import SHA256
 
-        moment, public = self._clock(), key.public_key()
+        moment = self._clock()
+        public = key.public_key()
         name = _common_name(f"{SUBJECT}{key_digest(public)[:ID_LETTERS]}")
         return (
             x509.CertificateBuilder()
@@ -286,7 +291,8 @@ def read_request(csr_pem: bytes) -> CertificateSigningRequest:
 
     try:
         request = x509.load_pem_x509_csr(csr_pem)
-        key, is_signed = request.public_key(), request.is_signature_valid
+        key = request.public_key()
+        is_signed = request.is_signature_valid
     except Exception as error:  # the parser raises several kinds of errors for invalid bytes
         raise InvalidField(field="csr", reason="is not a certificate signing request") from error
     if not is_signed or not isinstance(key, EllipticCurvePublicKey) or not isinstance(key.curve, SECP256R1):

@@ -53,12 +53,10 @@ class Credentials:
         """Use the files in `folder`, which is certs/. They need not exist yet: `request` and `accept` create them."""
         self.identity = identity
         self._folder = folder
-        self._key, self._next_key, self._certificate, self._trusted = (
-            folder / f"{identity.name}.key",
-            folder / f"{identity.name}.next.key",
-            folder / f"{identity.name}.crt",
-            folder / CA_FILE,
-        )
+        self._key = folder / f"{identity.name}.key"
+        self._next_key = folder / f"{identity.name}.next.key"
+        self._certificate = folder / f"{identity.name}.crt"
+        self._trusted = folder / CA_FILE
         self._mark: object = None
         self._snapshot: _Snapshot | None = None
 
@@ -121,7 +119,8 @@ class Credentials:
     @property
     def pending(self) -> str:
         """The digest of the key whose certificate was requested and has not arrived, or "" if there is none."""
-        pem, cert_pem = private_files.read(self._next_key), private_files.read(self._certificate, is_secret=False)
+        pem = private_files.read(self._next_key)
+        cert_pem = private_files.read(self._certificate, is_secret=False)
         if pem is None or (cert_pem is not None and _fits(self._next_key, pem, self._parsed(cert_pem))):
             return ""
         return _digest_of(self._next_key, pem)
@@ -163,7 +162,8 @@ class Credentials:
         with private_files.changing(self._folder):
             pem = private_files.read(self._next_key)
             try:
-                issued, trusted = x509.load_pem_x509_certificate(certificate), authorities(bundle)
+                issued = x509.load_pem_x509_certificate(certificate)
+                trusted = authorities(bundle)
             except ValueError as error:
                 raise PapersRefused(name=self.identity.name, reason="it cannot be read") from error
             for holds, reason in (
@@ -202,7 +202,8 @@ class Credentials:
 
     def _install_pending_key(self) -> None:
         """Put the pending key in the place of the old one, if its certificate has arrived."""
-        pem, cert_pem = private_files.read(self._next_key), private_files.read(self._certificate, is_secret=False)
+        pem = private_files.read(self._next_key)
+        cert_pem = private_files.read(self._certificate, is_secret=False)
         if pem is not None and cert_pem is not None and _fits(self._next_key, pem, self._parsed(cert_pem)):
             private_files.rename(self._next_key, self._key)
 

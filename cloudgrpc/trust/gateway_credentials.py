@@ -39,7 +39,8 @@ def open_gateway_credentials(config: Config, clock: Callable[[], float] = time.t
 
     Raises: SettingsWrong, LocalFile.
     """
-    folder, authority = config.data_folder / FOLDER, authority_of(config)
+    folder = config.data_folder / FOLDER
+    authority = authority_of(config)
     credentials = Credentials.open(folder, THE_GATEWAY)
     if authority is None:
         return credentials

@@ -11,7 +11,8 @@ from cloudgrpc.core.nodes.node_registration import NODE_ID
 if TYPE_CHECKING:
     from cryptography.x509 import Certificate
 
-GATEWAY, NODE = "gateway", "node"
+GATEWAY = "gateway"
+NODE = "node"
 DOMAIN = ".cloudgrpc"  # reserved: the names that people give a gateway must not end like this
 _HOST = re.compile(rf"(?P<name>[a-z0-9-]+)\.(?P<role>{GATEWAY}|{NODE})\.cloudgrpc")
 

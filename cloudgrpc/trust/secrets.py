@@ -113,7 +113,8 @@ def master_keys(config: Config) -> MasterKeys:
 
 def watched_master_keys(config: Config, clock: Callable[[], float] = time.monotonic) -> WatchedFile[MasterKeys]:
     """Return the master keys as `master_keys` does, but follow changes of the file."""
-    path, place = file_of(config, MASTER), secret_place(config, MASTER)
+    path = file_of(config, MASTER)
+    place = secret_place(config, MASTER)
 
     def read(make: Callable[[], str] | None = None) -> MasterKeys:
         # A key that existed at the start must not disappear, because stored data may be encrypted with it.

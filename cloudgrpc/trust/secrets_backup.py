@@ -34,7 +34,8 @@ if TYPE_CHECKING:
     from cloudgrpc.config import Config
 
 MARKER = "backed-up.json"
-MANIFEST, README = "manifest.json", "README"
+MANIFEST = "manifest.json"
+README = "README"
 SECRETS = [f"secrets/{name}.key" for name in NAMES.values()]
 AUTHORITY = ["certs/ca.crt", "certs/ca.key"]
 SETTINGS = ["config.toml", ".env"]
@@ -173,7 +174,9 @@ def _packed(files: dict[str, bytes]) -> bytes:
     with tarfile.open(fileobj=packed, mode="w:") as tar:
         for name, content in files.items():
             member = tarfile.TarInfo(name)
-            member.size, member.mode, member.mtime = len(content), 0o600, int(time.time())
+            member.size = len(content)
+            member.mode = 0o600
+            member.mtime = int(time.time())
             tar.addfile(member, io.BytesIO(content))
     return packed.getvalue()
 

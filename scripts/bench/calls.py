@@ -30,7 +30,8 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.accounts.accounts import Caller
 
 Figures = dict[str, float]  # milliseconds by call
-PAGE, REPEATS = 50, 21
+PAGE = 50
+REPEATS = 21
 
 
 def measure(disk: Path, files: int) -> dict[str, list[Figures]]:
@@ -58,7 +59,10 @@ def _grown(settings: config.Database, disk: Path, files: int) -> list[Figures]:
     with closing(Meta(db.open_database(settings, disk))) as database:
         database.run(schema.migrate)
         database.run(schema.cluster_id)
-        person, other, few, found = usual_calls.customer(database), usual_calls.customer(database), files // 10, []
+        person = usual_calls.customer(database)
+        other = usual_calls.customer(database)
+        few = files // 10
+        found = []
         for owner, first, end in ((person, 0, few), (other, files, 2 * files), (person, few, files)):
             say(f"generating the rows of {end - first:,} files …")
             usual_calls.grow(database, owner, first, end)

@@ -59,7 +59,8 @@ def upload_http(session: Session, port: str, path: str) -> dict[str, object]:
 
 
 def download_http(session: Session, port: str, file_id: str) -> dict[str, object]:
-    answer, buffer = _request(session, port, "GET", f"/files/{file_id}/big", headers={}), bytearray(1 << 20)
+    answer = _request(session, port, "GET", f"/files/{file_id}/big", headers={})
+    buffer = bytearray(1 << 20)
     return {"size": sum(iter(lambda: answer.readinto(buffer), 0))}
 
 
@@ -103,7 +104,8 @@ def main(words: list[str]) -> None:
     with Gateway(address) as gateway:
         print("ready", flush=True)
         sys.stdin.readline()
-        started, cpu_s = time.perf_counter(), time.process_time()
+        started = time.perf_counter()
+        cpu_s = time.process_time()
         answer = work(Session(gateway, token), *rest)
         spent = {"seconds": time.perf_counter() - started, "cpu_s": time.process_time() - cpu_s}
     print(json.dumps({**answer, **spent}), flush=True)

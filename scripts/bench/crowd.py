@@ -32,7 +32,8 @@ if TYPE_CHECKING:
     from support.faults.namespaces import Host
 
 BEFORE = "before"
-HOME_MBIT_S, HOME_ROUND_TRIP_MS = 2, 300
+HOME_MBIT_S = 2
+HOME_ROUND_TRIP_MS = 300
 MINIO_COPIES = 1.5  # two data shards and one for parity
 IDLE_S = 5.0  # one round of upkeep
 SLOW_READ_S = 8
@@ -83,7 +84,8 @@ class Crowd:
     """Each part starts a program on fresh data, and returns its figures."""
 
     def __init__(self, drive: CrowdDrive, options: argparse.Namespace) -> None:
-        self._drive, self._seconds = drive, options.seconds
+        self._drive = drive
+        self._seconds = options.seconds
         self._photos = len(drive.customers.phones)
         self._homes: list[Host] = []
 
@@ -98,9 +100,11 @@ class Crowd:
         return self._drive.run(self._bytes_from_nodes()) | self._drive.run(self._photo_costs())
 
     def home(self, checkout: Path) -> dict[str, float]:
-        drive, internet = self._drive, self._drive.site.internet
+        drive = self._drive
+        internet = self._drive.site.internet
         self._homes = self._homes or [internet.host(round_trip_ms=HOME_ROUND_TRIP_MS) for _ in range(NODES)]
-        video, times = media_files.video(), []
+        video = media_files.video()
+        times = []
         for homes in ([], self._homes):
             for host in homes:
                 host.limit(1000)  # until the customer has stored her files
@@ -115,7 +119,8 @@ class Crowd:
         return {row: SIGHT_S if max(slow, fast) >= SIGHT_S else max(0, slow - fast) for row, fast, slow in rows}
 
     def minio(self, files: Path) -> float:
-        site, store = self._drive.site, peers.minio(self._drive.site)
+        site = self._drive.site
+        store = peers.minio(self._drive.site)
         for name in ("photos", "back"):
             (files / name).mkdir()
         for number in range(self._photos):
@@ -127,7 +132,9 @@ class Crowd:
         return watch.servers_cpu_s * 1000 / self._photos / MINIO_COPIES
 
     async def _bytes_from_nodes(self) -> dict[str, float]:
-        drive, people, server = self._drive, self._drive.customers, self._drive.server()
+        drive = self._drive
+        people = self._drive.customers
+        server = self._drive.server()
         pace = Pace(PHONE_MBIT_S, end=int(min(SLOW_READ_S, self._seconds) * PHONE_MBIT_S * 1e6 / 8))
 
         before = drive.node_bytes()
@@ -142,11 +149,13 @@ class Crowd:
 
     async def _photo_costs(self) -> dict[str, float]:
         """Store photos under names that get no previews. Each cost is without what the servers use anyway."""
-        drive, server = self._drive, self._drive.server()
+        drive = self._drive
+        server = self._drive.server()
         phones = [server.app(key) for key in drive.customers.phones]
 
         async def spent(work: Awaitable[object]) -> tuple[dict[str, float], float]:
-            before, began = drive.cpu_s(), time.monotonic()
+            before = drive.cpu_s()
+            began = time.monotonic()
             await work
             cpu_s = {name: after - before[name] for name, after in drive.cpu_s().items() if name != "load"}
             return cpu_s, time.monotonic() - began
@@ -175,7 +184,8 @@ class Crowd:
         """Return the seconds until Photos shows a screen and until a video begins, while somebody else downloads."""
         server = self._drive.server()
         film = server.app(self._drive.customers.watchers[0]).request("GET", "/dav/film.bin", pace=Pace(FILM_MBIT_S))
-        downloading, browser = asyncio.create_task(film), server.browser(user.token)
+        downloading = asyncio.create_task(film)
+        browser = server.browser(user.token)
         await asyncio.sleep(1)
         start = browser.first_byte(f"/files/{video_id}/video.mp4?version=1")
         times = await asyncio.gather(_sight_s(show_screen(browser)), _sight_s(start))
@@ -201,7 +211,9 @@ async def _sight_s(work: Awaitable[object]) -> float:
 
 def measure(disk: Path, options: argparse.Namespace) -> Results:
     """Measure the chosen parts. After Ctrl-C, return what is known so far."""
-    results, earlier, began = Results(), disk / "baseline", time.monotonic()
+    results = Results()
+    earlier = disk / "baseline"
+    began = time.monotonic()
     archive = ["git", "-C", str(environment.ROOT), "archive", "--end-of-options", options.baseline]
     earlier.mkdir()
     try:

@@ -38,7 +38,9 @@ T = TypeVar("T")
 PORT = 8443
 SOURCES = range(10, 250)  # the last bytes of the customers' addresses
 FILM_BYTES = 32 * MIB
-SCREEN, SCREENS = 12, 2  # thumbnails on a phone's screen, and screens of an account
+# thumbnails on a phone's screen, and screens of an account
+SCREEN = 12
+SCREENS = 2
 PREVIEWS_S = 300
 # Only in its own mounts, the gateway reads that it has 1 GB. It sizes its budgets by that, and nothing enforces it.
 AS_SMALL_SERVER = """mount -t tmpfs tmpfs /sys/fs/cgroup; mkdir /sys/fs/cgroup/memory
@@ -71,8 +73,10 @@ class CrowdDrive:
     """`checkout`: the program that creates the data. Later ones migrate it."""
 
     def __init__(self, folder: Path, closing: ExitStack, checkout: Path, accounts: int) -> None:
-        self.site = site = Site(folder, closing)
-        self.cluster = cluster = site.cluster
+        site = Site(folder, closing)
+        self.site = site
+        cluster = site.cluster
+        self.cluster = cluster
         self.photo = media_files.jpeg(size=media_files.CAMERA, grain=media_files.CAMERA_GRAIN)
         self._small = media_files.jpeg(size=(400, 300), grain=media_files.CAMERA_GRAIN)
         self._numbers = itertools.count()
@@ -113,7 +117,8 @@ class CrowdDrive:
 
     def cpu_s(self) -> dict[str, float]:
         """Return the CPU time so far of the gateway, its decoders, Caddy, the nodes, and this process."""
-        gateway, own = psutil.Process(self.cluster.gateway.pid), os.times()
+        gateway = psutil.Process(self.cluster.gateway.pid)
+        own = os.times()
         times = gateway.cpu_times()
         return {
             "gateway": times.user + times.system,
@@ -159,7 +164,8 @@ class CrowdDrive:
 
         scrollers = [self.new_user(SCREENS) for _ in share(20)]
         bystanders = [self.new_user(1) for _ in range(2)]
-        pages, watchers = [self.new_user() for _ in share(50)], [self.new_user() for _ in share(10)]
+        pages = [self.new_user() for _ in share(50)]
+        watchers = [self.new_user() for _ in share(10)]
         for user in watchers:
             user.upload("film.bin", os.urandom(FILM_BYTES))
         link = pages[0].link(pages[0].upload("wedding.jpg", self.photo).file_id).url
@@ -169,12 +175,15 @@ class CrowdDrive:
             desktops, phones, late = ([*threads.map(self._new_account, [True] * count)] for count in counts)
             list(threads.map(self._new_account, [False] * silent))
         self.wait_for_previews()
-        keys, path = [user.add_key().key for user in watchers], link[link.index("/s/") :]
+        keys = [user.add_key().key for user in watchers]
+        path = link[link.index("/s/") :]
         visitors = len(share(100))
         return Customers(desktops, phones, late, pages, scrollers, keys, bystanders, visitors, path, len(self.photo))
 
     def _new_account(self, has_key: bool) -> str:
-        admin, key, email = self.cluster.admin, admin_key(self.cluster), f"customer{next(self._numbers)}@example.org"
+        admin = self.cluster.admin
+        key = admin_key(self.cluster)
+        email = f"customer{next(self._numbers)}@example.org"
         admin.CreateUser(pb.CreateUserRequest(admin_key=key, email=email, full_name="Customer"), timeout=CALL_S)
         request = pb.AddUserKeyRequest(admin_key=key, user=email, options=pb.AccessKeyOptions(name="app"))
         return str(admin.AddUserKey(request, timeout=CALL_S).key) if has_key else ""

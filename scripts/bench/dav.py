@@ -31,7 +31,9 @@ if TYPE_CHECKING:
 
     from bench.ops import Bench, Sample
 
-OURS, BARE, MINIO = "WebDAV", "bare starlette", "MinIO"
+OURS = "WebDAV"
+BARE = "bare starlette"
+MINIO = "MinIO"
 MIN_FILES_S = {"up": 310, "down": 1500}  # what MinIO once did on two cores
 UNPACED = "--webdav-pacer-min-sleep"
 UNLIMITED = {"limits_calls_per_second": 100_000, "limits_peer_calls_per_second": 100_000}
@@ -63,16 +65,19 @@ def measure(disk: Path, files: Path, size: int, count: int, rounds: int) -> list
 
 
 def small_files(servers: dict[str, Server], files: Path, count: int, rounds: int) -> Iterator[Figure]:
-    source, back = files / "small", files / "back"
+    source = files / "small"
+    back = files / "back"
     source.mkdir()
     for number in range(count):
         ops.random_file(source / f"{number:05}.bin", ops.SMALL_BYTES)
-    speeds, costs = defaultdict(list), defaultdict(list)
+    speeds = defaultdict(list)
+    costs = defaultdict(list)
     for number in range(rounds):
         for name, server in servers.items():
             remote = f"{server.remote}round{number}"
             for way, ends in (("up", (str(source), remote)), ("down", (remote, str(back)))):
-                began, cpu_s = time.perf_counter(), server.cpu_s()
+                began = time.perf_counter()
+                cpu_s = server.cpu_s()
                 _rclone(files, "copy", *ends, "--transfers=8", "--retries=1", *server.options)
                 speeds[way, name].append(count / (time.perf_counter() - began))
                 costs[way, name].append((server.cpu_s() - cpu_s) / count * 1000)
@@ -129,7 +134,8 @@ def _bare(bench: Bench) -> Iterator[Server]:
 
 @contextmanager
 def _minio(bench: Bench, folder: Path) -> Iterator[Server]:
-    port, password = free_port(), secrets.token_hex(16)
+    port = free_port()
+    password = secrets.token_hex(16)
     command = ["minio", "server", "--quiet", "--address", f"{HOST}:{port}", str(folder / "data")]
     login = {"MINIO_ROOT_USER": "bench", "MINIO_ROOT_PASSWORD": password}
     options = ["--s3-provider=Minio", f"--s3-endpoint=http://{HOST}:{port}"]

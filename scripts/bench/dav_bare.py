@@ -32,7 +32,8 @@ def build_app() -> Starlette:
     folders: defaultdict[str, dict[str, bytes]] = defaultdict(dict)
 
     async def respond(request: Request) -> Response:
-        path, body = request.scope["path"].rstrip("/"), await request.body()
+        path = request.scope["path"].rstrip("/")
+        body = await request.body()
         siblings = folders[path.rpartition("/")[0]]
         if request.method == "GET":
             return Response(siblings[path])

@@ -41,7 +41,8 @@ class Comparison:
         self._results = results
 
     def in_turns(self, systems: dict[str, System], size: int, count: int, rounds: int) -> None:
-        big, small = random_file(self._files / "big", size), self._small_files("small", count)
+        big = random_file(self._files / "big", size)
+        small = self._small_files("small", count)
         began = time.monotonic()
         for number in range(rounds):
             if number and (time.monotonic() - began) / number * (number + 1) > ROUNDS_S:
@@ -55,7 +56,8 @@ class Comparison:
                         self._results.note(f"small_{row}", name, count / watch.seconds)
 
     def zip(self, drive: Drive, count: int, rounds: int) -> None:
-        source, host = self._small_files("zipped", count), self._site.client
+        source = self._small_files("zipped", count)
+        host = self._site.client
         drive.prepare("zip")
         drive.upload(host, source, "zip")
         for _ in range(rounds):
@@ -107,7 +109,8 @@ def measure(disk: Path, files: Path, *, size: int, count: int, rounds: int, part
     try:
         with ExitStack() as closing:
             site = Site(disk, closing)
-            drive, comparison = Drive(site), Comparison(site, files, results)
+            drive = Drive(site)
+            comparison = Comparison(site, files, results)
             if "zip" in parts:
                 with results.attempt("zip"):
                     comparison.zip(drive, count * ZIPPED_PER_FILE, rounds)

@@ -25,7 +25,8 @@ COOKIE = "__Host-cloudgrpc"
 class Drive:
     def __init__(self, site: Site) -> None:
         self._site = site
-        cluster = self._cluster = site.cluster
+        cluster = site.cluster
+        self._cluster = cluster
         cluster.start()
         for number, host in enumerate(site.storage, 1):
             cluster.add_node(f"node{number}", host, capacity_gb=CAPACITY_MB // 1024)

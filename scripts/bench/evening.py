@@ -21,9 +21,14 @@ if TYPE_CHECKING:
     from bench.crowd_drive import CrowdDrive
     from bench.http_load import Device
 
-PHONE_MBIT_S, FILM_MBIT_S = 1, 4
-POLL_S, LOOK_S, SCROLL_S = 60, 3, 2.5  # as the desktop app and the page do, and a screen of Photos
-WARM_S, BURST_S = 5, 8
+PHONE_MBIT_S = 1
+FILM_MBIT_S = 4
+# as the desktop app and the page do, and a screen of Photos
+POLL_S = 60
+LOOK_S = 3
+SCROLL_S = 2.5
+WARM_S = 5
+BURST_S = 8
 TURN_S = 0.4  # between a bystander's calls, however long the earlier ones take
 ETAG = b'<d:propfind xmlns:d="DAV:"><d:prop><d:getetag/></d:prop></d:propfind>'
 
@@ -53,18 +58,24 @@ async def seconds_of(work: Awaitable[object]) -> float:
 
 class Evening:
     def __init__(self, drive: CrowdDrive, seconds: float) -> None:
-        self._drive, self._seconds = drive, seconds
-        self._server, self._chance, self._names = drive.server(), random.Random(0), itertools.count()  # noqa: S311
+        self._drive = drive
+        self._seconds = seconds
+        self._server = drive.server()
+        self._chance = random.Random(0)  # noqa: S311
+        self._names = itertools.count()
 
     async def play(self) -> dict[str, float]:
         """Return the figures of the evening. Then more phones begin at once, which only the bystander's include."""
-        drive, done = self._drive, self._server.done
+        drive = self._drive
+        done = self._server.done
         browsers = [self._server.browser(user.token) for user in drive.customers.bystanders]
         bystanders = [(browser, (await thumbnails(browser))[0]) for browser in browsers]
         tasks = [asyncio.create_task(one) for one in self._customers()]
         try:
             await asyncio.sleep(WARM_S)
-            before, done_before, began = drive.cpu_s(), done.copy(), time.monotonic()
+            before = drive.cpu_s()
+            done_before = done.copy()
+            began = time.monotonic()
             calm = await self._stand_by(bystanders, self._seconds)
             spent_s = time.monotonic() - began
             figures = {f"{name}_cores": (cpu_s - before[name]) / spent_s for name, cpu_s in drive.cpu_s().items()}
@@ -89,7 +100,8 @@ class Evening:
         return figures
 
     def _customers(self) -> list[Coroutine[None, None, None]]:
-        people, server = self._drive.customers, self._server
+        people = self._drive.customers
+        server = self._server
         polls = [
             partial(server.app(key).request, "PROPFIND", "/remote.php/webdav/", ETAG, {"Depth": "0"})
             for key in people.desktops
@@ -138,7 +150,8 @@ class Evening:
         photo = self._drive.photo
         await asyncio.sleep(head_start * WARM_S / 2)
         while True:
-            pace, head_start = Pace(PHONE_MBIT_S, start=int(len(photo) * head_start)), 0
+            pace = Pace(PHONE_MBIT_S, start=int(len(photo) * head_start))
+            head_start = 0
             try:
                 await phone.request("PUT", f"/remote.php/webdav/{next(self._names)}.jpg", photo_like(photo), pace=pace)
             except RequestFailed:
@@ -154,7 +167,8 @@ class Evening:
     async def _stand_by(
         self, bystanders: list[tuple[Device, list[str]]], seconds: float
     ) -> list[asyncio.Task[list[float]]]:
-        turns, ends_at = [], time.monotonic() + seconds
+        turns = []
+        ends_at = time.monotonic() + seconds
         for browser, addresses in itertools.cycle(bystanders):
             turns.append(asyncio.create_task(self._turn(browser, self._chance.choice(addresses))))
             await asyncio.sleep(TURN_S)

@@ -24,7 +24,9 @@ if TYPE_CHECKING:
     from bench.results import Results
     from support.faults.namespaces import Host
 
-ROUND_TRIP_MS, MBIT_S, LOSS = 200, 20, 0.01
+ROUND_TRIP_MS = 200
+MBIT_S = 20
+LOSS = 0.01
 
 
 class FarLine:

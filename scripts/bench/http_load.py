@@ -75,7 +75,8 @@ class Device:
         self._idle: list[Connection] = []
 
     async def call(self, method: str, **request: object) -> Any:
-        body, kind = json.dumps(request).encode(), {"Content-Type": "application/json"}
+        body = json.dumps(request).encode()
+        kind = {"Content-Type": "application/json"}
         return json.loads(await self.request("POST", f"/api/{method}", body, kind))
 
     async def request(
@@ -111,7 +112,8 @@ class Device:
         await self.request("GET", target, headers={"Range": "bytes=0-"}, pace=Pace(leaves=True))
 
     async def _connect(self, pace: Pace) -> Connection:
-        line, server = socket.socket(), self._server
+        line = socket.socket()
+        server = self._server
         try:
             line.setblocking(False)
             line.bind((self._source, 0))
@@ -125,7 +127,8 @@ class Device:
         return reader, writer, h11.Connection(h11.CLIENT)
 
     async def _send(self, connection: Connection, head: h11.Request, body: bytes, pace: Pace) -> None:
-        (_, writer, http), began = connection, time.monotonic()
+        (_, writer, http) = connection
+        began = time.monotonic()
         writer.write(http.send(head))
         step = RECORD_BYTES if pace.mbit_s else 1 << 20
         for start in range(0, len(body), step):
@@ -138,13 +141,17 @@ class Device:
         http.send(h11.EndOfMessage())
 
     async def _receive(self, connection: Connection, pace: Pace) -> bytes:
-        (reader, _, http), began, status, body = connection, 0.0, 0, bytearray()
+        (reader, _, http) = connection
+        began = 0.0
+        status = 0
+        body = bytearray()
         while not isinstance(event := http.next_event(), h11.EndOfMessage):
             if event is h11.NEED_DATA:
                 await _wait_until(began + pace.due_s(len(body)))
                 http.receive_data(await reader.read(SLOW_BUFFER_BYTES if pace.mbit_s else 1 << 20))
             elif isinstance(event, h11.Response):
-                began, status = time.monotonic(), event.status_code
+                began = time.monotonic()
+                status = event.status_code
             elif isinstance(event, h11.Data):
                 body += event.data
                 self._server.done["bytes"] += len(event.data)

@@ -49,7 +49,8 @@ def measure(disk: Path) -> list[Figure]:
         for mbit_s, size in CASES:
             for host in hosts:
                 host.limit(mbit_s)
-            content, began = os.urandom(size), time.monotonic()
+            content = os.urandom(size)
+            began = time.monotonic()
             file_id = user.upload(f"{size}.bin", content).file_id
             stored = time.monotonic()
             if user.download(file_id) != content:

@@ -47,7 +47,9 @@ class Site:
         credentials = Credentials(cluster.certs, THE_GATEWAY)
         certify(cluster.authority, credentials, [*HERE, *(host.address for host in (self.front, *self.storage))])
         self.certs = folder / "certs"
-        self.certificate, self.key = self.certs / "public.crt", self.certs / "private.key"  # as MinIO names them
+        # as MinIO names them
+        self.certificate = self.certs / "public.crt"
+        self.key = self.certs / "private.key"
         (self.certs / "CAs").mkdir(parents=True)
         (self.certs / "CAs" / "ca.crt").write_bytes(cluster.ca.read_bytes())
         self.certificate.write_bytes(credentials.tls.certificate)
@@ -57,7 +59,8 @@ class Site:
         """Start a server in a new folder of this name, and return its process ID."""
         home = self.folder / name
         home.mkdir()
-        command, env = [*host.inside.prefix, *map(str, words)], self._environment(env)
+        command = [*host.inside.prefix, *map(str, words)]
+        env = self._environment(env)
         with (self.folder / f"{name}.log").open("wb") as log:
             server = subprocess.Popen(command, cwd=home, env=env, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
         self._closing.enter_context(server)
@@ -92,7 +95,9 @@ class Site:
 class Stopwatch:
     """Measure the time of a block, and the CPU seconds that servers and ended clients spend in it."""
 
-    seconds = servers_cpu_s = client_cpu_s = 0.0
+    seconds = 0.0
+    servers_cpu_s = 0.0
+    client_cpu_s = 0.0
 
     def __init__(self, server_pids: Iterable[int] = ()) -> None:
         self._servers = [psutil.Process(pid) for pid in server_pids]

@@ -155,7 +155,8 @@ def start_up(rounds: int, *, is_json: bool) -> int:
     if wanted := [kind for kind in ("file", "folder") if not build.is_fresh(kind)]:
         build.build(wanted)
     environment.say(f"measuring starts, {rounds} rounds …")
-    starts, sizes = start.measure(rounds), start.sizes()
+    starts = start.measure(rounds)
+    sizes = start.sizes()
     if is_json:
         print(json.dumps({"seconds": {each.what: each.seconds for each in starts}, "bytes": sizes}))
     else:
@@ -186,7 +187,8 @@ def measure_deployed(options: argparse.Namespace, disk: Path, files: Path) -> in
             "the peers are missing; run `micromamba create -p DIR -c conda-forge seaweedfs minio-server curl`,"
             " and add --peers DIR/bin"
         )
-    size, count = options.size, options.files
+    size = options.size
+    count = options.files
     results = deployed.measure(disk, files, size=size, count=count, rounds=options.rounds, parts=options.parts)
     print(json.dumps({"figures": results.figures()}) if options.json else deployed.table(results, size, count))
     return refuse("\n".join(results.failures)) if results.failures else 0

@@ -30,7 +30,8 @@ if TYPE_CHECKING:
 
     from support.clients.grpc_user import User
 
-MIB, GIB = 1 << 20, 1 << 30
+MIB = 1 << 20
+GIB = 1 << 30
 COPIES = 2
 NODES = 3
 SMALL_BYTES = 4 << 10
@@ -80,7 +81,8 @@ class Meter:
         yield cpu_s, growth
         spent = {name: after - before[name] for name, after in self._cpu().items()}
         grown = {name: (_status(pid, "VmHWM") - self._idle[name]) / 1024 for name, pid in self._pids.items()}
-        gateway, nodes = spent.pop("gateway"), sum(spent.values())
+        gateway = spent.pop("gateway")
+        nodes = sum(spent.values())
         cpu_s.update(gateway=gateway, nodes=nodes)
         # For the nodes, take the highest value, because each single node must stay small.
         growth.update(gateway=grown.pop("gateway"), nodes=max(grown.values()))

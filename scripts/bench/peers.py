@@ -14,8 +14,10 @@ if TYPE_CHECKING:
     from support.faults.namespaces import Host
 
 PROGRAMS = ("weed", "minio")
-BUCKET, REGION = "bench", "us-east-1"
-KEY_ID, SECRET = "bench", secrets.token_hex(16)
+BUCKET = "bench"
+REGION = "us-east-1"
+KEY_ID = "bench"
+SECRET = secrets.token_hex(16)
 KEYS = {"AWS_ACCESS_KEY_ID": KEY_ID, "AWS_SECRET_ACCESS_KEY": SECRET}
 START_S = 45.0
 AT_ONCE = 16  # small files
@@ -26,7 +28,8 @@ class ObjectStore:
 
     def __init__(self, site: Site, url: str, pids: list[int]) -> None:
         self.pids = pids
-        self._site, self._url = site, f"{url}/{BUCKET}"
+        self._site = site
+        self._url = f"{url}/{BUCKET}"
         _when_ready(lambda: self._request(site.client, [f"request = PUT\nurl = {self._url}"]))
         _when_ready(lambda: self.upload(site.client, site.certificate, "warm"))
 
@@ -52,7 +55,8 @@ class ObjectStore:
 
 def seaweedfs(site: Site) -> ObjectStore:
     """Start master, filer and S3 in front, and three volume servers. Only the client's connection has TLS."""
-    front, master = site.front.address, f"-master={site.front.address}:9333"
+    front = site.front.address
+    master = f"-master={site.front.address}:9333"
     words = ["weed", "master", f"-ip={front}", "-mdir=.", "-peers=none", "-defaultReplication=001", "-telemetry=false"]
     pids = [site.serve(site.front, "weed-master", words)]
     for number, host in enumerate(site.storage):

@@ -37,7 +37,9 @@ PHONE_PHOTOS = 3000
 BACKUP_MS = 600_000
 IDLE_S = 5.0
 CPU_SLOWER = 4
-NEW_YEAR_S, YEARS_S = 1_767_225_599, 5 * 365 * 86_400  # the last second of 2025, and the time before it
+# the last second of 2025, and the time before it
+NEW_YEAR_S = 1_767_225_599
+YEARS_S = 5 * 365 * 86_400
 ALL_SHOWN = """(selector) => {
     const pictures = [...document.querySelectorAll(selector)];
     return pictures.length && pictures.every((one) => one.naturalWidth && one.complete);
@@ -55,7 +57,8 @@ def measure(disk: Path, files: Path, rounds: int) -> list[Figure]:
 
 def previews(bench: Bench, count: int) -> Iterator[Figure]:
     """Let the backlog make the previews of camera photos, and list a folder meanwhile."""
-    user, cluster = bench.user, bench.cluster
+    user = bench.user
+    cluster = bench.cluster
     photo = media_files.jpeg(size=media_files.CAMERA, grain=media_files.CAMERA_GRAIN, orientation=6)
     folder = user.mkdir("camera")
     file_ids = [user.upload(f"{number}.bin", photo, folder=folder).file_id for number in range(count)]
@@ -63,9 +66,11 @@ def previews(bench: Bench, count: int) -> Iterator[Figure]:
     cluster.wait(lambda: cluster.rows("SELECT 1 FROM media WHERE state = 'ready'"))
     servers = [psutil.Process(program.pid) for program in cluster.programs.values()]
     with Browser(user) as browser:
-        idle_from, before_s = time.monotonic(), _cpu_s(servers)
+        idle_from = time.monotonic()
+        before_s = _cpu_s(servers)
         _list_while(browser, lambda: time.monotonic() < idle_from + IDLE_S)
-        began, idle_s = time.monotonic(), _cpu_s(servers) - before_s
+        began = time.monotonic()
+        idle_s = _cpu_s(servers) - before_s
         for number, file_id in enumerate(file_ids):  # photos only from now on, so that their upload does not count
             user.move(file_id, folder, f"{number}.jpg")
         calls_s = _list_while(browser, lambda: cluster.rows("SELECT 1 FROM media WHERE state = 'waiting' LIMIT 1"))
@@ -100,7 +105,8 @@ def backing_up(chromium: Chromium, user: User, camera: Path, count: int) -> Iter
             tab.devtools.send("Emulation.setCPUThrottlingRate", {"rate": CPU_SLOWER})
             with tab.page.expect_file_chooser() as chooser:
                 tab.press("Choose the camera\u2019s folder")
-            before, began = line.up.count + line.down.count, time.monotonic()
+            before = line.up.count + line.down.count
+            began = time.monotonic()
             chooser.value.set_files(camera, timeout=0)
             tab.page.get_by_text(f"{count:,} were safe already, 0 added.").wait_for(timeout=BACKUP_MS)
             what = f"backing up {count:,} unchanged photos {when}"
@@ -123,7 +129,8 @@ def _list_while(browser: Browser, is_running: Callable[[], object]) -> list[floa
 
 def first_screens(bench: Bench, chromium: Chromium) -> Iterator[Figure]:
     """Open Photos with an empty cache. The drive holds copies of 30 photos, spread over five years."""
-    user, cluster = bench.user, bench.cluster
+    user = bench.user
+    cluster = bench.cluster
     folder = user.mkdir("30")
     for seed in range(30):
         photo = media_files.jpeg(size=(512, 384), seed=seed, grain=media_files.CAMERA_GRAIN)
@@ -174,7 +181,8 @@ def looking(bench: Bench, chromium: Chromium) -> Iterator[Figure]:
 def _phone(chromium: Chromium, bench: Bench) -> Iterator[tuple[Tab, list[int]]]:
     """Yield a slow phone on a slow line, and the sizes of what it receives, without the page's own files."""
     tab = Tab(chromium, bench.cluster, "phone", service_workers="block", bypass_csp=True)
-    received, of_page = list[int](), set[str]()
+    received = list[int]()
+    of_page = set[str]()
 
     def requested(event: dict[str, Any]) -> None:
         if event["type"] == "Document" or "/static/" in event["request"]["url"]:

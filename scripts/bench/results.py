@@ -13,7 +13,11 @@ import environment
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator
 
-OURS, SEAWEEDFS, MINIO, CURL, ONE_BY_ONE = "CloudGrpc", "SeaweedFS", "MinIO", "curl", "`download -r`"
+OURS = "CloudGrpc"
+SEAWEEDFS = "SeaweedFS"
+MINIO = "MinIO"
+CURL = "curl"
+ONE_BY_ONE = "`download -r`"
 COLUMNS = (OURS, SEAWEEDFS, MINIO)
 
 

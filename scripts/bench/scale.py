@@ -49,8 +49,12 @@ if TYPE_CHECKING:
 
 Figures = dict[str, float]
 MIB = 1 << 20
-NODES, COPIES, USERS, TRANSFER_MIB = 3, 2, 8, 8
-REPEATS, CALLS = 9, 100
+NODES = 3
+COPIES = 2
+USERS = 8
+TRANSFER_MIB = 8
+REPEATS = 9
+CALLS = 100
 LOOK_S = 10  # a connection to PostgreSQL may end during long work, and take its CPU time with it
 SERVING = "SELECT pid FROM pg_stat_activity WHERE datname = current_database() AND backend_type = 'client backend'"
 SETTINGS: dict[str, Any] = {
@@ -106,7 +110,8 @@ def _gateways(disk: Path, server: Postgres, seconds: float) -> dict[str, Figures
 
 def _loads(users: list[User], seconds: float) -> Figures:
     say("measuring calls and transfers …")
-    data, names = os.urandom(TRANSFER_MIB * MIB), count()
+    data = os.urandom(TRANSFER_MIB * MIB)
+    names = count()
     stored = {user.email: user.upload("large", data).file_id for user in users}
     loads: list[tuple[str, str, int, Callable[[User], object]]] = [
         ("listings", "call", 16, lambda user: user.ls()),
@@ -139,7 +144,8 @@ def _load(users: list[User], at_once: int, work: Callable[[User], object], secon
             done += 1
         return done
 
-    before_s, began = cpu_s(), time.monotonic()
+    before_s = cpu_s()
+    began = time.monotonic()
     with ThreadPoolExecutor(at_once) as pool:
         calls = sum(pool.map(repeat, range(at_once)))
     return calls / (time.monotonic() - began), (cpu_s() - before_s) * 1000 / calls
@@ -188,7 +194,8 @@ def _of_database(database: db.Database, files: int) -> Figures:
     )
     _sql(database, "UPDATE node SET is_online = TRUE, offline_since_at = NULL")
     figures["inventories, CPU ms a minute"] = 1000 * NODES * _inventory_s(database) * 60 / config.Upkeep().inventory_s
-    postgres_bytes, sqlite_bytes = "pg_database_size(current_database())", "page_count * page_size"
+    postgres_bytes = "pg_database_size(current_database())"
+    sqlite_bytes = "page_count * page_size"
     size = postgres_bytes if db.is_postgres() else f"{sqlite_bytes} FROM pragma_page_count, pragma_page_size"
     return figures | {"database, MB": _sql(database, f"SELECT {size}")[0][0] / 1e6}
 
@@ -212,7 +219,8 @@ def _inventory_s(database: db.Database) -> float:
 
     async def compare() -> None:
         for start in range(1, len(ids), PAGE):
-            after, listed = ids[start - 1], ids[start : start + PAGE]
+            after = ids[start - 1]
+            listed = ids[start : start + PAGE]
             listed_at, _ = await database.read(orphans.begin_page, "node1", after, COPIES_AT_ONCE)
             await database.read(orphans.differences, "node1", listed, (after, listed[-1]), listed_at, COPIES)
 
@@ -256,7 +264,8 @@ def _cpu_s(pids: Callable[[], list[int]], work: Callable[[], object]) -> float:
                 found[pid] = sum(psutil.Process(pid).cpu_times()[:2])
         return found
 
-    before, last = used(), dict[int, float]()
+    before = used()
+    last = dict[int, float]()
     with ThreadPoolExecutor(1) as pool:
         working = pool.submit(work)
         while wait([working], LOOK_S).not_done:

@@ -24,7 +24,8 @@ if TYPE_CHECKING:
     from bench.ops import Bench, Sample
     from support.clients.grpc_user import User
 
-LATENCY_MS, BITS_PER_S = 300, 1.6e6
+LATENCY_MS = 300
+BITS_PER_S = 1.6e6
 FILES = 10_000
 # Note when the first frame with the sign-in's field or with a file is drawn.
 USABLE = """window.usable = new Promise((done) => {
@@ -79,7 +80,8 @@ def measure(disk: Path, files: Path, size: int, rounds: int) -> list[Figure]:
 def first_visits(chromium: Chromium, user: User, rounds: int) -> Iterator[Figure]:
     """Open the page with an empty cache on a slow line."""
     for page in ("sign-in", "files"):
-        seconds, sizes = [], list[float]()
+        seconds = []
+        sizes = list[float]()
         for _ in range(rounds):
             tab = Tab(chromium, user.cluster, "phone")
             if page == "files":
@@ -111,7 +113,8 @@ def scrolling(chromium: Chromium, user: User, rounds: int) -> Iterator[Figure]:
 
 
 def transfers(bench: Bench, source: Path, rounds: int) -> Iterator[Figure]:
-    port, size = bench.cluster.settings["web_port"], source.stat().st_size
+    port = bench.cluster.settings["web_port"]
+    size = source.stat().st_size
     file_id = bench.run_clients([["upload", source]])[1][0]["file_id"]
     for op, what in (("upload", source), ("download", file_id)):
         works: dict[str, list[object]] = {"gRPC": [op, what], "HTTP": [f"{op}-http", port, what]}

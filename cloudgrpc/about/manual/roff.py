@@ -63,7 +63,8 @@ def prose(text: str) -> Iterator[str]:
                 kept.append(line)
             elif kept:
                 yield from _paragraph(filled, kept)
-                filled, kept = [line], []
+                filled = [line]
+                kept = []
             else:
                 filled.append(line)
         yield from _paragraph(filled, kept)

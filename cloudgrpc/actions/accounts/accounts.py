@@ -119,7 +119,8 @@ class Accounts:
 
         Raises: InvalidField, TooManyCodes, MailBudgetSpent, MailBusy, MailFailed.
         """
-        address, visitor = check_email(email), VISITOR.get()
+        address = check_email(email)
+        visitor = VISITOR.get()
         fresh = secrets.token_hex(16)
         code, token = self._code_and_token(fresh)
         waiting = self._resend_limit(parties.subject(address, visitor))
@@ -130,7 +131,8 @@ class Accounts:
         spend = partial(mail_budget.take, self._budget, mail_id, address, visitor) if self._budget else None
         remember = partial(accounts.remember_code, seed=fresh, link_digest=self._digest("link", token))
         kept = await self._db.run(remember, address, digest, rules, visitor, spend)
-        grant, (code, token) = kept.grant, self._code_and_token(kept.seed)
+        grant = kept.grant
+        (code, token) = self._code_and_token(kept.seed)
         link = sign_in_link(self._page, token) if self._page and link_path else ""
         if grant is Grant.RESERVE:
             _start(
@@ -179,7 +181,9 @@ class Accounts:
 
         Raises: InvalidField, CodeWrong, CodeSpent, TooManyTries.
         """
-        address, typed, visitor = check_email(email), code.strip(), VISITOR.get()
+        address = check_email(email)
+        typed = code.strip()
+        visitor = VISITOR.get()
         if not CODE.match(typed):
             raise InvalidField(field="otp", reason=faults.NotSixDigits())
         token = secrets.token_urlsafe(TOKEN_BYTES)
@@ -201,7 +205,9 @@ class Accounts:
 
     async def verify_link(self, email: str, link_token: str) -> tuple[str, str]:
         """Do the same as `verify_code` with the token of a mail's link. Raises: InvalidField, SignInLinkWrong."""
-        address, visitor, token = check_email(email), VISITOR.get(), secrets.token_urlsafe(TOKEN_BYTES)
+        address = check_email(email)
+        visitor = VISITOR.get()
+        token = secrets.token_urlsafe(TOKEN_BYTES)
         digests = self._digest("link", link_token), self._digest("proof", token)
         if await self._db.run(accounts.use_link, address, *digests, visitor) == address:  # known devices paid nothing
             await self._db.run(mail_budget.code_used, address, visitor, self._until_used(address, visitor))
@@ -216,7 +222,8 @@ class Accounts:
 
         `stays`: each use of the session renews it.
         """
-        address, name = check_email(email), check_full_name(full_name)
+        address = check_email(email)
+        name = check_full_name(full_name)
         session_token, session = self.new_session(stays=stays)
         proof = self.proof_digest(token)
         caller = await self._db.run(accounts.enroll, address, name, proof, session, self._promise, site=self._site)
@@ -258,7 +265,8 @@ class Accounts:
 
     async def key_holder(self, key: str) -> Caller:
         """Return who calls with this access key. Raises: TooManyCalls, and see `key_holders.find`."""
-        digest, visitor = self.key_digest(key), VISITOR.get()
+        digest = self.key_digest(key)
+        visitor = VISITOR.get()
         caller = await self._db.look(key_holders.find, digest)
         ACCOUNT.set(caller.account_id)
         self._rate_limiter.take(digest)

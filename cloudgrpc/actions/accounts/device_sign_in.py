@@ -51,7 +51,8 @@ class DeviceSignIn:
 
     async def allow(self, caller: Caller, request: DeviceRequest) -> None:
         """Give the device its key. A repeated call changes nothing. Raises: DeviceLinkEnded, TooManyAccessKeys."""
-        terms, visitor = KeyTerms(request.name, is_for_device=True), VISITOR.get()
+        terms = KeyTerms(request.name, is_for_device=True)
+        visitor = VISITOR.get()
         await self._db.run(
             access_keys.create_once, caller.account_id, terms, request.key_digest, self._limits, visitor=visitor
         )

@@ -90,7 +90,8 @@ class NoticeLists:
         def read() -> Choices:
             account = notice_lists.reader(caller.email) or Account()
             sealed = notice_lists.paid_phone(caller.account_id) if self._config.sms.url else ""
-            phone, is_muted = open_text(self.key, caller.account_id, sealed), notices.is_muted(digest)
+            phone = open_text(self.key, caller.account_id, sealed)
+            is_muted = notices.is_muted(digest)
             return Choices(account.language, account.time_zone, bool(account.wants_sms), phone, not is_muted)
 
         digest = mailbox_digest(caller.email)

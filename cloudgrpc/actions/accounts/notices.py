@@ -52,7 +52,8 @@ class Notices:
             digest = await self._db.run(notices.take, self._every_us, self._budget, self._config.web.zone)
             if digest is None:
                 continue
-            page, token = self._lists.page, self._lists.mail_token(digest.email)
+            page = self._lists.page
+            token = self._lists.mail_token(digest.email)
             mail = words.write_mail(digest.kind, list(digest.notices.values()), digest.locale, page, token)
             try:
                 await self._notify(digest.email, *mail)
@@ -79,7 +80,8 @@ class Notices:
 
     async def figures(self) -> list[str]:
         """Return the lines of the weekly report."""
-        lines, (count, _) = [], await self._db.read(notices.waiting)
+        lines = []
+        (count, _) = await self._db.read(notices.waiting)
         if self._budget:
             sent = sum((await self._db.read(mail_budget.sent_by_rank)).values())
             lines.append(f"Mails in the last 24 hours: {sent:,} of {self._budget.per_day:,}, and {count:,} wait")

@@ -31,15 +31,18 @@ class Passkeys:
 
     async def list(self, caller: Caller) -> tuple[list[ListedPasskey], str]:
         """Return the caller's passkeys, and the options with which a browser creates another one."""
-        found, host = await self._db.read(passkeys.list_all, caller.account_id), self._party.host
-        challenge, held = await self._challenge(caller.account_id), [one.credential for one in found]
+        found = await self._db.read(passkeys.list_all, caller.account_id)
+        host = self._party.host
+        challenge = await self._challenge(caller.account_id)
+        held = [one.credential for one in found]
         return found, host and self._party.creation_options(challenge, caller.account_id, caller.email, held)
 
     async def add(self, caller: Caller, text: str) -> None:
         """Raises: PasskeyRefused, TooManyPasskeys."""
         response = Response.parse(text, is_new=True)
         self._links.read_challenge(response.challenge, caller.account_id, await self._db.look(now))
-        credential, host = self._party.new_credential(response), self._party.host
+        credential = self._party.new_credential(response)
+        host = self._party.host
         await self._db.run(passkeys.add, caller, response.credential_id, credential, host, VISITOR.get())
 
     async def remove(self, caller: Caller, passkey_id: str) -> None:
@@ -51,7 +54,8 @@ class Passkeys:
 
     async def log_in(self, text: str, email: str, *, stays: bool) -> tuple[str, Caller]:
         """Do as `Accounts.log_in` with a passkey. `email`: "" for any account. Raises: PasskeyRefused."""
-        response, address = Response.parse(text, is_new=False), email and check_email(email)
+        response = Response.parse(text, is_new=False)
+        address = email and check_email(email)
         challenge = self._links.read_challenge(response.challenge, "", await self._db.look(now))
         passkey = await self._db.look(passkeys.find, response.credential_id, address)
         self._party.verify(response, passkey.credential)

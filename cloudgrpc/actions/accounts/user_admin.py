@@ -27,7 +27,10 @@ MAX_WHOLE_LIST = 40_000
 SEARCH_LETTERS = 320
 REASON_LETTERS = 200
 MAX_QUOTA = 1 << 50  # so that the sum of all quotas fits in a database column
-FILES, PAYMENTS, EVENTS = 100, 20, 50  # how many of the newest ones the details of an account contain
+# how many of the newest ones the details of an account contain
+FILES = 100
+PAYMENTS = 20
+EVENTS = 50
 
 
 @dataclass(frozen=True)
@@ -94,7 +97,8 @@ class UserAdmin:
         self, email: str, full_name: str, quota_bytes: int | None, operator: Operator, *, notify: bool
     ) -> User:
         """Create an account. `quota_bytes`: None for the usual one. Raises: InvalidField, EmailTaken, PoolPromised."""
-        address, name = check_email(email), check_full_name(full_name)
+        address = check_email(email)
+        name = check_full_name(full_name)
         policy = self._policy if quota_bytes is None else replace(self._policy, new_account_bytes=quota_bytes)
         _check_quota(policy.new_account_bytes)
         create = partial(account_admin.create, notify=notify)
@@ -103,7 +107,8 @@ class UserAdmin:
 
     async def rename(self, user: str, full_name: str, email: str, operator: Operator) -> User:
         """Change an account's name and address. "" keeps a value. Raises: InvalidField, UserUnknown, EmailTaken."""
-        name, address = full_name and check_full_name(full_name), email and check_email(email, "new_email")
+        name = full_name and check_full_name(full_name)
+        address = email and check_email(email, "new_email")
         account_id = await self._db.run(account_admin.rename, user, name, address, operator.name, VISITOR.get())
         return await self._db.read(users.user_of, account_id)
 

@@ -97,7 +97,8 @@ class BackupStore:
         Raises: NodesTooFew, LocalFile; as `ChunkStore.put`.
         """
         wanted, _ = await self._nodes.copies()
-        view, takers = await self._nodes.view(), await self._nodes.takers()
+        view = await self._nodes.view()
+        takers = await self._nodes.takers()
         manifest = Manifest(made.made_at, made.size_bytes, sorted(view), whole, is_last)
         ordered = placement.order(list(takers.values()), 0, [0.5] * len(takers))  # so always the same nodes
         ranked = sorted((view[one.node_id] for one in ordered if one.node_id in view), key=self.is_here)
@@ -119,10 +120,12 @@ class BackupStore:
 
     async def find(self) -> Found:
         """Search the nodes. Only pieces that open with a key count, so that no node can hide or invent a backup."""
-        groups, suspects = defaultdict[tuple[str, int], _Group](_Group), set[str]()
+        groups = defaultdict[tuple[str, int], _Group](_Group)
+        suspects = set[str]()
         probes = (self._probe(store, pieces, groups, suspects) for store, pieces in await self._listings())
         answered = set(filter(None, await asyncio.gather(*probes)))
-        found, unreadable = list["StoredBackup"](), list[str]()
+        found = list["StoredBackup"]()
+        unreadable = list[str]()
         for (name, count), group in sorted(groups.items(), reverse=True):
             # Under a key that this gateway lacks, several nodes have the same backup.
             if not group.holders and len(group.closed_on) >= min(2, len(answered) or 1):
@@ -154,7 +157,8 @@ class BackupStore:
                 log.warning("old backups stay on %s: %s", store.name, error)
 
     async def _write(self, name: str, manifest: Manifest, file: BinaryIO, store: ChunkStore) -> None:
-        count, key = 1 + -(-manifest.size_bytes // CHUNK_BYTES), self._keys()[0]
+        count = 1 + -(-manifest.size_bytes // CHUNK_BYTES)
+        key = self._keys()[0]
         file.seek(0)
         for position in range(count):
             data = await asyncio.to_thread(file.read, CHUNK_BYTES) if position else msgspec.json.encode(manifest)

@@ -52,7 +52,9 @@ class MoneyJournal:
         self._is_on = is_on
         self._lock = asyncio.Lock()
         self._rounds: set[asyncio.Task[None]] = set()
-        self._name, self._saved = "", set[str]()  # of the last journal: its name, and the IDs of its changes
+        # of the last journal: its name, and the IDs of its changes
+        self._name = ""
+        self._saved = set[str]()
         self._failure: tuple[float, str] | None = None  # since when, and why
         self._replayed: tuple[int, set[str]] | None = None  # for which restore, and from which nodes
         self._waits_until_s: dict[int, float] = {}  # by restore
@@ -115,7 +117,8 @@ class MoneyJournal:
         name = next_name(self._name, now_s, secrets.token_hex(2))
         async with self._backups.journal() as (file, made):
             await self._store.spread(name, made, file, await self._series.held())
-        self._name, self._saved = name, changes
+        self._name = name
+        self._saved = changes
         log.debug("the nodes have the journal of %d changed payments and vouchers", len(changes))
         await self._store.delete(lambda one: one < earlier)
 

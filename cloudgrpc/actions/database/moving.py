@@ -90,7 +90,8 @@ class Moving:
         with suppress(CloudError):  # the next look tries again
             store = self._nodes.store(node)
             listed = await store.page(f"{int(MARKS, 16) - 1:x}".ljust(32, "f"), MAX_MARKS)
-            state, keys = await self._db.look(restore_mode.state), self._keys()
+            state = await self._db.look(restore_mode.state)
+            keys = self._keys()
             latest = generation_of(listed[:MAX_MARKS], state.cluster_id, keys)
             if latest > state.generation and not state.is_replaced:
                 await self._db.run(moving.hear, latest)

@@ -85,7 +85,8 @@ class NodeBackups:
         async with self._lock:
             if not is_stopped:
                 await self._restore_mode.check()
-            began_s, name = clock.monotonic(), await self._db.run(node_backups.begin)
+            began_s = clock.monotonic()
+            name = await self._db.run(node_backups.begin)
             must_try = bool((await self._db.read(node_backups.series)).failure)
             try:
                 number = await self._write(name, is_last=is_last)
@@ -144,7 +145,8 @@ class NodeBackups:
                 await self._db.run(recent_backups.forget, hold_id)
                 raise
         await self._db.run(money_changes.forget, changes)
-        node_ids, is_elsewhere = sorted(node.node_id for node in holders), not all(map(self.store.is_here, holders))
+        node_ids = sorted(node.node_id for node in holders)
+        is_elsewhere = not all(map(self.store.is_here, holders))
         return await self._db.run(node_backups.finish, name, hold_id, made, node_ids, is_elsewhere=is_elsewhere)
 
     async def _thin(self, name: str) -> None:

@@ -38,7 +38,8 @@ async def review(
     """
     if action not in {"", "suspend", "resume"}:
         raise InvalidField(field="action", reason="must be suspend, resume or empty")
-    limit, after = check_page_size(size, MAX_PAGE, MAX_PAGE), read_token(token, str, str)
+    limit = check_page_size(size, MAX_PAGE, MAX_PAGE)
+    after = read_token(token, str, str)
     changed = Counts()
     if action:
         is_suspended = action == "suspend"

@@ -55,7 +55,9 @@ class Sealer:
         self._throttle = Throttle(config.encryption.background_mib_s, busy)
         # The last ID that each pass tried. The next round continues after it, so that rows that fail again and again do
         # not delay the others.
-        self._last_version, self._last_answer, self._last_chunk = "", "", ""
+        self._last_version = ""
+        self._last_answer = ""
+        self._last_chunk = ""
         self._rest_until = 0.0
         self._online: frozenset[str] = frozenset()
         self._has_storage = True
@@ -96,7 +98,8 @@ class Sealer:
 
     async def _seal_chunks(self, until: float) -> int:
         """Continue the pass over all chunks until it ends or the time is up. Return how many were encrypted."""
-        sealed, self._has_storage = 0, True
+        sealed = 0
+        self._has_storage = True
         while self._may_continue(until):
             page = await self._db.read(plain_data.chunks, self._last_chunk, PAGE)
             sealed += await self._seal_all(page.chunks, until)
@@ -141,7 +144,8 @@ class Sealer:
 
     async def _seal_all(self, chunks: Sequence[Plain], until: float) -> int:
         """Encrypt the chunks, a few at once, until the time is up. Return how many were encrypted."""
-        queue, sealed = iter(chunks), 0
+        queue = iter(chunks)
+        sealed = 0
 
         async def work() -> None:
             nonlocal sealed

@@ -29,11 +29,14 @@ class KeyRewrapping:
         current = sealing.keyring().current
         if not current or (current == self._last_key and clock.monotonic() < self._rest_until):
             return
-        after, done, stuck = "", 0, 0
+        after = ""
+        done = 0
+        stuck = 0
         while found := await self._db.read(master_keys.behind, after, BATCH):
             after = found[-1]
             rewrapped, left = await self._db.run(master_keys.rewrap, found)
-            done, stuck = done + rewrapped, stuck + left
+            done = done + rewrapped
+            stuck = stuck + left
         if not stuck:
             await self._db.run(sealing.follow, current)
         else:
@@ -42,4 +45,5 @@ class KeyRewrapping:
             )
         if done:
             log.info("the keys of %d accounts were wrapped with master key %s", done, current)
-        self._last_key, self._rest_until = current, clock.monotonic() + REST_S
+        self._last_key = current
+        self._rest_until = clock.monotonic() + REST_S

@@ -55,14 +55,13 @@ class Audit:
         """Record the refusals in a node's heartbeat. Check every field, because a node can send anything."""
         since, count = self._reported.get(node_id, (-QUIET_S, 0))
         if clock.monotonic() - since >= QUIET_S:
-            since, count = clock.monotonic(), 0
+            since = clock.monotonic()
+            count = 0
         for one in islice(refused, MAX_REPORTED - count):
             if one.error_code in CATALOGUE and is_recorded(CATALOGUE[one.error_code]):
-                method, reason, visitor = (
-                    reason_line(one.method),
-                    reason_line(one.message),
-                    Visitor(host=reason_line(one.peer)),
-                )
+                method = reason_line(one.method)
+                reason = reason_line(one.message)
+                visitor = Visitor(host=reason_line(one.peer))
                 refusal = RefusedCall(error=one.error_code, method=method, reason=reason, node_id=node_id)
                 self._note((one.error_code, f"{visitor.host} at {refusal}"), refusal, visitor)
                 count += 1

@@ -158,7 +158,8 @@ class EventFeed:
                 return last
 
     def _announce(self) -> None:
-        waiting, self.news = self.news, asyncio.Event()
+        waiting = self.news
+        self.news = asyncio.Event()
         waiting.set()
 
 

@@ -40,7 +40,8 @@ class Rewinds:
     async def preview(self, person: Person, folder_id: str, moment: int | None) -> Preview:
         """Count the steps of a rewind, and return the first ones. Raises: see `rewinding.job_for`."""
         job = await self._db.read(rewinding.job_for, person, folder_id, moment)
-        counts, shown = Counter[str](), []
+        counts = Counter[str]()
+        shown = []
         for step in await self._db.read(rewinding.plan, job):
             counts[step.action] += 1
             if counts[step.action] <= SHOWN_STEPS:
@@ -66,7 +67,8 @@ class Rewinds:
 
     async def _work(self, job: Job) -> tuple[int, bool]:
         """Plan and take steps until none changes anything. A further plan gives back the names that were taken."""
-        steps, total = [], 0
+        steps = []
+        total = 0
         with suppress(Missing):  # the folder was deleted meanwhile
             while steps := [step for step in await self._db.read(rewinding.plan, job) if step.action != "lost"]:
                 before = total

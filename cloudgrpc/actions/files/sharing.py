@@ -67,7 +67,8 @@ class Sharing:
         self, person: Person, entry_id: str, text: str, permission: str, until: str, *, notify: bool
     ) -> Report:
         """Share with all addresses in a pasted text, except the person's own. Raises: as `share`."""
-        found, terms = address_lists.parse(text, "addresses"), _terms(permission, until)
+        found = address_lists.parse(text, "addresses")
+        terms = _terms(permission, until)
         emails = [email for email in found.emails if email != person.email]
         if not emails and not found.unclear:
             raise InvalidField(field="addresses", reason=faults.OwnAddress())

@@ -60,7 +60,8 @@ class Trash:
 
     async def restore_since(self, person: Person, since: int, key_id: str = "") -> Restored:
         """Restore everything that was deleted at the moment `since` or later, in batches. See `trash.page`."""
-        total, after = trash.Restored(), None
+        total = trash.Restored()
+        after = None
         while True:
             restored, after = await self._db.run(
                 trash.restore_since, person, since, after, RESTORED_AT_ONCE, self._limits, key_id=key_id
@@ -76,7 +77,8 @@ class Trash:
     async def empty(self, person: Person) -> Emptied:
         """Permanently delete everything that is in the trash now, in batches."""
         until = await self._db.read(trash.last_trashed_at, person)
-        entries = size = 0
+        entries = 0
+        size = 0
         while (emptied := await self._db.run(trash.empty, person, until, TAKEN_AT_ONCE)).entries:
             entries += emptied.entries
             size += emptied.size_bytes

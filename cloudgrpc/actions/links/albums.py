@@ -17,7 +17,9 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.files.tree import Person
     from cloudgrpc.meta.links.albums import ListedAlbum
 
-MAX_ALBUMS, MAX_MEMBERS = 100, 1000  # in one page
+# in one page
+MAX_ALBUMS = 100
+MAX_MEMBERS = 1000
 
 
 class Albums:
@@ -49,7 +51,8 @@ class Albums:
 
     async def members(self, person: Person, album_id: str, size: int, token: str) -> tuple[list[Found], str]:
         """Return a page of an album, which may be empty although more follow. Raises: AlbumUnknown."""
-        limit, (after,) = check_page_size(size, MAX_MEMBERS, MAX_MEMBERS), read_token(token, int) or (0,)
+        limit = check_page_size(size, MAX_MEMBERS, MAX_MEMBERS)
+        (after,) = read_token(token, int) or (0,)
         found, last = await self._db.read(albums.members, person, album_id, after, limit)
         count = how_many_fit(len(one.path.encode()) for one in found.values())
         if count < len(found):

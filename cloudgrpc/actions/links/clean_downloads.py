@@ -48,7 +48,8 @@ class CleanDownloads(Downloads):
         return replace(opened, file=copy, length=max(0, min(opened.length, size_bytes - offset)))
 
     async def send(self, opened: Opened, write: Write, delivered_bytes: Callable[[], int] = lambda: 0) -> None:
-        cleaning, offset = await self._cleaning(opened.file), opened.offset
+        cleaning = await self._cleaning(opened.file)
+        offset = opened.offset
 
         async def cleaned(piece: memoryview) -> None:
             nonlocal offset
@@ -83,7 +84,8 @@ class CleanDownloads(Downloads):
         return cleaning
 
     async def _examine(self, file: File) -> Cleaning | None:
-        held, fetches = dict[int, bytes](), 0
+        held = dict[int, bytes]()
+        fetches = 0
 
         async def chunk(number: int) -> bytes:
             nonlocal fetches
@@ -101,7 +103,8 @@ class CleanDownloads(Downloads):
 
         async def read(offset: int, length: int) -> bytes:
             await asyncio.sleep(0)  # thousands of reads within one chunk must not hold up other calls
-            data, end = b"", min(offset + length, file.size_bytes)
+            data = b""
+            end = min(offset + length, file.size_bytes)
             while offset + len(data) < end:
                 number, start = divmod(offset + len(data), CHUNK_BYTES)
                 data += (await chunk(number))[start : start + end - offset - len(data)]

@@ -36,7 +36,8 @@ if TYPE_CHECKING:
     Options = Mapping[str, Any]  # the fields of the proto's LinkOptions that are set
 
 MAX_PAGE_SIZE = 500
-REASON_LETTERS, REVIEW_US = 200, 3_600_000_000
+REASON_LETTERS = 200
+REVIEW_US = 3_600_000_000
 
 
 class Links:
@@ -62,7 +63,8 @@ class Links:
         if not self.is_enabled:
             raise LinksOff
         sealed = self._key.seal(secrets.token_bytes(TOKEN_BYTES))
-        chosen, digest = await self._chosen(person, options), token_digest(self._key.token(sealed))
+        chosen = await self._chosen(person, options)
+        digest = token_digest(self._key.token(sealed))
         return await self._db.run(
             links.create,
             person,

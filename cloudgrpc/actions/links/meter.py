@@ -20,15 +20,20 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.links.visits import OpenLink
 
 STORE_S = 1.0  # a gallery's pictures then cost one transaction, and a crash forgets no more
-HEAVY_PART, HOSTS_KEPT = 10, 100  # an address is heavy once it has taken a tenth of an allowance
+# an address is heavy once it has taken a tenth of an allowance
+HEAVY_PART = 10
+HOSTS_KEPT = 100
 
 
 class Meter:
     def __init__(self, database: Database, settings: Settings) -> None:
-        self._db, self._settings = database, settings
+        self._db = database
+        self._settings = settings
         self._unstored: defaultdict[str, Counter[str]] = defaultdict(Counter)  # by account and link
         self._overrun: set[str] = set()
-        self._day, self._taken = 0, defaultdict[str, Counter[str]](Counter)  # by account and address
+        # by account and address
+        self._day = 0
+        self._taken = defaultdict[str, Counter[str]](Counter)
 
     def check(self, link: OpenLink) -> None:
         """Check that a request may begin. Raises: LinkPaused.
@@ -64,7 +69,8 @@ class Meter:
                 await self._store()
 
     async def _store(self) -> None:
-        unstored, self._unstored = self._unstored, defaultdict(Counter)
+        unstored = self._unstored
+        self._unstored = defaultdict(Counter)
         for account_id, by_link in unstored.items():
             with suppress(CloudError):  # a database that cannot count stops no download
                 if await self._db.run(traffic.count, account_id, by_link, self._allowance):

@@ -39,10 +39,12 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.links.visits import OpenLink
 
 UNLOCKED_DAYS = 7
-REPORTS_PER_HOUR, NOTE_LETTERS = 5, 800
+REPORTS_PER_HOUR = 5
+NOTE_LETTERS = 800
 BROWSER_LETTERS = 32  # of the random part of a visitor's cookie, and of its signature
 # Bytes are counted in steps before they are sent, so a crash or a dead connection costs a download one step.
-STEPS, MIN_STEP_BYTES = 64, 1 << 20
+STEPS = 64
+MIN_STEP_BYTES = 1 << 20
 
 
 @dataclass(frozen=True)
@@ -162,7 +164,8 @@ class Visits:
 
     async def check_may_download(self, visit: Visit, *, has_tag: bool) -> None:
         """Check that a download is left, or that the visitor may resume one. Raises: LinkUsedUp."""
-        link, who = visit.link, self._downloader(visit, has_tag=has_tag)
+        link = visit.link
+        who = self._downloader(visit, has_tag=has_tag)
         if link.is_used_up and not await self._db.read(visits.may_continue, link.link_id, who):
             raise LinkUsedUp(most=link.terms.max_downloads)
 
@@ -176,9 +179,12 @@ class Visits:
         link = visit.link
         step = max(MIN_STEP_BYTES, portion.length // STEPS)
         limited_bytes = portion.length if link.terms.max_downloads else 0
-        name, sent_bytes, counted_bytes = "", 0, min(step, limited_bytes)
+        name = ""
+        sent_bytes = 0
+        counted_bytes = min(step, limited_bytes)
         if link.terms.max_downloads or not (is_preview or link.guest.is_operator):
-            who, host = self._downloader(visit, has_tag=has_tag), VISITOR.get().host
+            who = self._downloader(visit, has_tag=has_tag)
+            host = VISITOR.get().host
             name = await self._db.run(visits.count_download, link.link_id, who, portion, host, counted_bytes)
 
         async def check(piece_bytes: int) -> None:
@@ -206,7 +212,9 @@ class Visits:
             raise LinkFull from error
 
     async def _request(self, visit: Visit, file: DroppedFile, stated: Stated | None) -> UploadRequest:
-        link, guest, name = visit.link, visit.link.guest, dropped_name(file.sender, file.name)
+        link = visit.link
+        guest = visit.link.guest
+        name = dropped_name(file.sender, file.name)
         if visit.is_album:
             guest = await self._db.run(drops.album_sender, guest, self._uploads.limits)
         # Many people may share an address, and choose the same request_id.

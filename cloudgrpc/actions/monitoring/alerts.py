@@ -65,14 +65,13 @@ class Alerts:
         self._next_s = clock.monotonic() + self._delay_s / LOOKS_PER_DELAY
         if self._channels:
             await self._probe()
-        now, facts = clock.wall_us(), []
+        now = clock.wall_us()
+        facts = []
         try:
             status = await self._overviews.status()
-            self._concerns, now, facts = (
-                status.concerns,
-                status.figures.asked_at,
-                _facts(status) + await self._figures(),
-            )
+            facts = _facts(status) + await self._figures()
+            self._concerns = status.concerns
+            now = status.figures.asked_at
         except DatabaseUnavailable as error:
             failure = error
         concerns = [DatabaseFails(error=str(failure)), *self._concerns] if failure else self._concerns
@@ -106,7 +105,8 @@ class Alerts:
 
 
 def _facts(status: Status) -> list[str]:
-    figures, made_at = status.figures, status.figures.backups.made_at
+    figures = status.figures
+    made_at = status.figures.backups.made_at
     return [
         f"Accounts: {figures.users:,}, with {status.count.files:,} files of {format_size(figures.used_bytes)}",
         f"Nodes online: {sum(node.status != 'offline' for node in status.nodes)} of {len(status.nodes)}",

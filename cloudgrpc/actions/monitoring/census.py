@@ -32,7 +32,8 @@ class Census:
         async with self._counting:
             if self._last is None or self._began_at <= asked_at:
                 began_at = clock.monotonic()
-                self._last, self._began_at = await self._db.read(census.count, self._factor), began_at
+                self._last = await self._db.read(census.count, self._factor)
+                self._began_at = began_at
                 self._trend = trends.recent(self._trend, Sample(began_at, self._last.bytes_missing))
             return self._last
 

@@ -27,7 +27,9 @@ LONG_QUEUE = 100  # calls that wait for the database
 LOOK_S = 0.01  # between two looks at a long queue
 MAX_WAIT_S = 4.0
 RETRY_AFTER_S = (2, 3, 4, 5)  # in turn, so that the refused do not all return at once
-WARNING_REFUSALS, WARNING_S = 50, 900.0  # so many refusals warn, until there was none for so long
+# so many refusals warn, until there was none for so long
+WARNING_REFUSALS = 50
+WARNING_S = 900.0
 LEASE = "overloaded"  # any gateway that warns renews it, and so the one that sends alerts learns of it
 
 
@@ -35,7 +37,8 @@ class Overload:
     def __init__(self, database: Database) -> None:
         self._db = database
         self.turns = Turns(CALLS_PER_ROUND, CALLS_PER_ROUND)
-        self._refusals, self._refused_at = 0, -math.inf
+        self._refusals = 0
+        self._refused_at = -math.inf
 
     async def admit(self, address: str) -> None:
         """Wait until a call from this address may begin. Raises: Overloaded."""
@@ -62,7 +65,8 @@ class Overload:
             async with asyncio.timeout(MAX_WAIT_S):
                 return await self.turns.take(account=address)
         except TimeoutError:
-            self._refusals, self._refused_at = self._recent_refusals + 1, clock.monotonic()
+            self._refusals = self._recent_refusals + 1
+            self._refused_at = clock.monotonic()
             raise Overloaded(seconds=RETRY_AFTER_S[self._refusals % len(RETRY_AFTER_S)]) from None
 
     def _pass_on_soon(self, turn: Share) -> None:

@@ -91,7 +91,8 @@ class Status:
     @property
     def disk(self) -> dict[str, int]:
         """Return the parts of the disk space, which add up to the capacity."""
-        used, recorded = self.disk_used_bytes, self.count.disk
+        used = self.disk_used_bytes
+        recorded = self.count.disk
         free = max(0, self.figures.capacity_bytes - used)
         return asdict(recorded) | {"other_bytes": used - recorded.total_bytes, "free_bytes": free}
 
@@ -132,7 +133,8 @@ class Overviews:
 
     async def status(self) -> Status:
         """Return the state of the cluster. Raises: DatabaseUnavailable."""
-        figures, count = await self._db.read(overview.overview), await self._census.latest()
+        figures = await self._db.read(overview.overview)
+        count = await self._census.latest()
         nodes = await self.nodes()
         _, quorum = await self._nodes.copies()
         promisable = await self._db.read(overcommit.limit_bytes, self._promise)
@@ -190,12 +192,15 @@ class Overviews:
         return next((node for node in await self.nodes() if node.record.state.node_id == node_id), None)
 
     def _view(self, record: NodeRecord) -> NodeView:
-        state, left, seconds_left = record.state, record.copies_left, 0.0
+        state = record.state
+        left = record.copies_left
+        seconds_left = 0.0
         if state.draining_at is None:
             self._drains.pop(state.node_id, None)
         else:
             samples = trends.recent(self._drains.get(state.node_id, []), Sample(clock.monotonic(), left))
-            self._drains[state.node_id], seconds_left = samples, trends.seconds_left(samples)
+            self._drains[state.node_id] = samples
+            seconds_left = trends.seconds_left(samples)
         nodes = self._nodes
         return NodeView(
             record, nodes.health(state), left, seconds_left, nodes.speeds(state), nodes.way(state), nodes.earned(state)

@@ -41,7 +41,8 @@ class Readiness:
 
     async def _look(self) -> Ready:
         try:
-            takers, (_, quorum) = len(await self._nodes.takers()), await self._nodes.copies()
+            takers = len(await self._nodes.takers())
+            (_, quorum) = await self._nodes.copies()
         except CloudError as error:
             return Ready(False, False, [str(error)])
         if takers < quorum:

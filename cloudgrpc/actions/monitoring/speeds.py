@@ -75,7 +75,8 @@ class Speeds:
             self._traffic.save()
 
     def look(self) -> None:
-        reading, last = self._read(), self._newest[-1]
+        reading = self._read()
+        last = self._newest[-1]
         self._traffic.add(clock.wall_s(), int(reading.up - last.up), int(reading.down - last.down))
         self._newest.append(reading)
         if reading.at_s - self._span_began.at_s >= SPAN_S:

@@ -26,7 +26,8 @@ class Traffic:
 
     def __init__(self, folder: Path, number: int = 1) -> None:
         self._path = folder / f"traffic{number if number > 1 else ''}.json"
-        self._saved = self._moved = _read(self._path)
+        self._saved = _read(self._path)
+        self._moved = self._saved
 
     def day(self, now_s: float) -> dict[int, Moved]:
         """Return the half hours by their start, the running one last, with what the other gateways have saved."""
@@ -41,7 +42,8 @@ class Traffic:
 
     def save(self) -> None:
         """Write the file if something was added. A failure is only logged."""
-        moved, fresh = self._moved, self._path.with_suffix(".new")
+        moved = self._moved
+        fresh = self._path.with_suffix(".new")
         if moved is self._saved:
             return
         try:

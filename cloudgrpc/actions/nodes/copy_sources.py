@@ -58,7 +58,8 @@ class CopySources:
             await connection.release()
 
     def _connect(self, address: Address) -> _Connection:
-        connection = self._open[address] = _Connection(self._reach(*address))
+        connection = _Connection(self._reach(*address))
+        self._open[address] = connection
         task = asyncio.create_task(self._keep(address, connection))
         self._keeping.add(task)
         task.add_done_callback(self._keeping.discard)

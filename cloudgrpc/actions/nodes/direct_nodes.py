@@ -53,11 +53,15 @@ class DirectNodes:
         return {node.node_id: access for node, access in zip(online, found, strict=True) if access}
 
     async def _access(self, node: NodeState) -> DirectAccess | None:
-        store, known, now = self._nodes.store(node), self._known.get(node.node_id), clock.monotonic()
+        store = self._nodes.store(node)
+        known = self._known.get(node.node_id)
+        now = clock.monotonic()
         if known is None or known.store is not store:
-            known = self._known[node.node_id] = _Known(store)
+            known = _Known(store)
+            self._known[node.node_id] = known
         if known.asking is None or (known.asking.done() and now - known.answered_at > FRESH_S):
-            known.asking, known.waited_until = asyncio.create_task(known.ask()), now + PATIENCE_S
+            known.asking = asyncio.create_task(known.ask())
+            known.waited_until = now + PATIENCE_S
         if not known.asking.done():
             await asyncio.wait({known.asking}, timeout=max(0.0, known.waited_until - now))
         if known.access is None:

@@ -61,7 +61,9 @@ REQUEST_BYTES = 16 << 10
 # Limits on new certificates for one node: 20 at once, and then one an hour, or six in a certificate's life if that is
 # more often. A node that renews in time needs only one in two thirds of that life, and a few more while the authority
 # is replaced.
-CERTIFICATES_AT_ONCE, CERTIFICATE_EVERY_S, RENEWALS_IN_A_LIFE = 20, 3600.0, 6
+CERTIFICATES_AT_ONCE = 20
+CERTIFICATE_EVERY_S = 3600.0
+RENEWALS_IN_A_LIFE = 6
 
 
 @dataclass(frozen=True)

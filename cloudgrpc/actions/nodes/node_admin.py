@@ -60,7 +60,8 @@ class NodeAdmin:
 
         Raises: NodeUnknown, NodeNotEmpty, NodeNotOffline.
         """
-        forgotten, after = 0, ""
+        forgotten = 0
+        after = ""
         while is_lost:
             count, after = await self._db.run(node_admin.forget_spare, node_id, after)
             forgotten += count

@@ -23,7 +23,8 @@ if TYPE_CHECKING:
 MAX_PAGE = 50_000
 MAX_DELETE = 10_000
 MAX_VERIFY = 1000
-MAX_GET, MAX_GET_BYTES = 64, 3 << 20
+MAX_GET = 64
+MAX_GET_BYTES = 3 << 20
 MAX_PUT = 1000  # far more than gateways send at once; without a limit, a message could hold two million empty chunks
 # How many IDs fit in a reply of 4 MiB. Each ID takes 34 bytes, and 64 bytes are left for the other fields.
 MAX_WHOLE_LIST = ((4 << 20) - 64) // 34

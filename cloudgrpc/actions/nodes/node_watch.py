@@ -48,8 +48,10 @@ class _Record:
     """The recent calls and probes of one node."""
 
     def __init__(self) -> None:
-        self.calls, self.failures = DecayingSum(), DecayingSum()
-        self.probes, self.probe_s = DecayingSum(), DecayingSum()
+        self.calls = DecayingSum()
+        self.failures = DecayingSum()
+        self.probes = DecayingSum()
+        self.probe_s = DecayingSum()
 
 
 class NodeWatch:
@@ -64,20 +66,23 @@ class NodeWatch:
 
     def note(self, node_id: str, error: CloudError | None) -> None:
         """Record how a call to the node ended. A missing chunk, a full disk or a refusal is no failure of the node."""
-        record, moment = self._records[node_id], self._clock()
+        record = self._records[node_id]
+        moment = self._clock()
         record.calls.add(1, moment)
         if isinstance(error, NodeUnavailable | DiskFailed):
             record.failures.add(1, moment)
 
     def error_rate(self, node_id: str) -> float:
         """Return the share of recent calls that failed, from 0 to 1. It is 0 if there were too few calls."""
-        record, moment = self._records[node_id], self._clock()
+        record = self._records[node_id]
+        moment = self._clock()
         calls = record.calls.at(moment)
         return min(1.0, record.failures.at(moment) / calls) if calls >= FEWEST_CALLS else 0.0
 
     def latency_s(self, node_id: str) -> float | None:
         """Return the average latency of recent probes, or None before the first one."""
-        record, moment = self._records[node_id], self._clock()
+        record = self._records[node_id]
+        moment = self._clock()
         probes = record.probes.at(moment)
         return record.probe_s.at(moment) / probes if probes else None
 
@@ -129,7 +134,8 @@ class NodeWatch:
             return False
         self._failing_since.pop(node_id, None)
         self.answered.add(node_id)
-        record, moment = self._records[node_id], self._clock()
+        record = self._records[node_id]
+        moment = self._clock()
         record.probes.add(1, moment)
         record.probe_s.add(moment - began, moment)
         return True

@@ -112,7 +112,8 @@ class Nodes:
         self.copy = NodeCopies(self.store, self.way).copy
         self._stores: dict[tuple[str, str, int], NodeStore] = {}
         self._view: dict[str, NodeState] = {}
-        self._viewed_at = self._read_at = -VIEW_S
+        self._viewed_at = -VIEW_S
+        self._read_at = -VIEW_S
         self._forgotten = 0  # how often the view was discarded
         self._suspects: dict[str, float] = {}
         self._logged_unhealthy: set[str] = set()  # nodes that the log already reports as unhealthy
@@ -220,7 +221,8 @@ class Nodes:
 
     def candidate(self, node: NodeState) -> Candidate:
         is_crowded = self.store(node).line.outward.is_crowded
-        free_bytes, is_suspect = self._free_bytes(node), self.is_suspect(node.node_id)
+        free_bytes = self._free_bytes(node)
+        is_suspect = self.is_suspect(node.node_id)
         return Candidate(node.node_id, free_bytes, is_suspect, node.failure_zone, is_crowded, self.earned(node))
 
     def earned(self, node: NodeState) -> float:

@@ -64,7 +64,8 @@ class Ways:
 
         The own address of a node with tunnels is tried less and less often.
         """
-        decision, moment = self._decision(node), clock.monotonic()
+        decision = self._decision(node)
+        moment = clock.monotonic()
         if decision.way == TUNNEL:
             pause_s = min(decision.tried_at - decision.decided_at, LONGEST_PAUSE_S)
             is_due = moment - decision.tried_at >= pause_s or (is_failing and not self._tunnels.has(_folder(node)))
@@ -78,7 +79,8 @@ class Ways:
             return False
         if way == TUNNEL and not await self._answers(node.node_id, self._tunnels.place(_folder(node)), TUNNEL_S):
             return False
-        decision.way, decision.decided_at = way, moment
+        decision.way = way
+        decision.decided_at = moment
         if way == TUNNEL:
             log.warning("%s does not answer at %s:%d; using its tunnel", node.node_id, node.host, node.port)
         else:
@@ -86,10 +88,12 @@ class Ways:
         return True
 
     def _decision(self, node: NodeState) -> _Decision:
-        registered, known = (node.instance_id, node.host, node.port, node.way), self._decisions.get(node.node_id)
+        registered = (node.instance_id, node.host, node.port, node.way)
+        known = self._decisions.get(node.node_id)
         if known is None or known.registered != registered:
             moment = clock.monotonic()
-            known = self._decisions[node.node_id] = _Decision(registered, node.way, moment, moment)
+            known = _Decision(registered, node.way, moment, moment)
+            self._decisions[node.node_id] = known
         return known
 
 

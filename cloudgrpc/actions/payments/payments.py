@@ -116,10 +116,8 @@ class Payments:
         bought, under_way = await self._db.read(payment_lists.bought, caller.account_id)
         quota, used = await self._db.read(payment_lists.quota_and_use, caller.account_id)
         sources = await self._db.read(plans.sources, caller.account_id)
-        plan, renewal = (
-            await self._db.read(plans.of, caller.account_id),
-            await self._db.read(plans.to_renew, caller.account_id),
-        )
+        plan = await self._db.read(plans.of, caller.account_id)
+        renewal = await self._db.read(plans.to_renew, caller.account_id)
         phone = open_text(self._key, caller.account_id, plan.sealed_phone)
         lack = await self._db.read(shortage, caller.account_id, waiting_bytes)
         return Shelf(await self.offers(), bought, under_way, quota, used, sources, plan, renewal, phone, lack)

@@ -34,7 +34,8 @@ if TYPE_CHECKING:
 
 PLANS_AT_ONCE = 200
 COUNTDOWN_ROUNDS = 120  # countdowns read all accounts, so they run only once in this many rounds
-MAX_VOUCHERS = PAGE = 500
+MAX_VOUCHERS = 500
+PAGE = 500
 MAX_NOTE = 200
 GUESSES_PER_HOUR = 10
 
@@ -62,7 +63,8 @@ class Shop:
         for account_id in await self._db.read(plans.due, PLANS_AT_ONCE):
             await self._db.run(plans.settle, account_id)
         if clock.monotonic() >= self._next_countdown_s:
-            self._next_countdown_s, free_bytes = clock.monotonic() + self._countdown_s, self._promise.new_account_bytes
+            self._next_countdown_s = clock.monotonic() + self._countdown_s
+            free_bytes = self._promise.new_account_bytes
             for account_id, kind in await self._db.read(countdowns.candidates, self._days, free_bytes):
                 while await self._db.run(countdowns.advance, account_id, kind, self._days[kind], free_bytes):
                     pass
@@ -70,7 +72,8 @@ class Shop:
     async def redeem(self, caller: Caller, code: str) -> Payment:
         """Raises: VoucherUnknown, VoucherUsed, TooManyTries, SoldOut."""
         async with self._guess(caller):
-            digest, seller = voucher_codes.digest(code), await self._payments.seller()
+            digest = voucher_codes.digest(code)
+            seller = await self._payments.seller()
             payment = await self._db.run(vouchers.redeem, caller, digest, self._promise, seller)
         await self._save()
         return payment

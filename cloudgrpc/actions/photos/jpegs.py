@@ -28,7 +28,8 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.files.files import File
 
 ENDINGS = (".heic", ".heif", ".hif")
-MAX_SOURCE_BYTES, MAX_BYTES = 64 << 20, 16 << 20
+MAX_SOURCE_BYTES = 64 << 20
+MAX_BYTES = 16 << 20
 KEPT_S = 600.0  # for other visitors, and for a download that is resumed
 KEPT = 100  # at most
 
@@ -38,7 +39,8 @@ class Jpeg:
 
     def __init__(self, folder: Path) -> None:
         stack = contextlib.ExitStack()
-        self.spool, self.digest = stack.enter_context(spooled(folder, MIN_RESERVE_BYTES)), hashlib.sha256()
+        self.spool = stack.enter_context(spooled(folder, MIN_RESERVE_BYTES))
+        self.digest = hashlib.sha256()
         weakref.finalize(self, stack.close)
 
     async def add(self, piece: bytes) -> None:
@@ -51,7 +53,9 @@ class Jpeg:
 
 class Jpegs:
     def __init__(self, downloads: Downloads, scheduler: Scheduler, folder: Path) -> None:
-        self._downloads, self._scheduler, self._folder = downloads, scheduler, folder
+        self._downloads = downloads
+        self._scheduler = scheduler
+        self._folder = folder
         self._kept: dict[str, Jpeg] = {}  # by version
 
     def is_offered(self, file: File) -> bool:

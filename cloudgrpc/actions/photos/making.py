@@ -41,8 +41,11 @@ PRIORITIES: dict[media.Size, Priority] = {"thumbnail": Priority.THUMBNAIL, "prev
 
 class Making:
     def __init__(self, parts: Parts, downloads: Downloads, grace_s: float) -> None:
-        self._db, self._nodes, self._storing = parts.db, parts.nodes, parts.storing
-        self._downloads, self._cache = downloads, parts.cache
+        self._db = parts.db
+        self._nodes = parts.nodes
+        self._storing = parts.storing
+        self._downloads = downloads
+        self._cache = parts.cache
         self.grace_us = int(grace_s * 1_000_000)
 
     async def attempt(self, version_id: str, decoder: Decoder) -> int:

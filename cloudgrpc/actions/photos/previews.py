@@ -78,7 +78,8 @@ class Previews:
 
     async def shrunk(self, account_id: str, preview: Picture, side: int) -> Picture:
         """Return a preview whose longer side has at most this many pixels, or as it is if no decoder can do that."""
-        length, result = len(preview.content), None
+        length = len(preview.content)
+        result = None
         request = Request(length, [(0, length)], THUMBNAIL_BYTES, side * side // PIXELS_PER_BYTE, side)
 
         async def content() -> AsyncIterator[bytes]:

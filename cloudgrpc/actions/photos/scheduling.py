@@ -53,7 +53,8 @@ class Scheduler:
         settings: Settings,
     ) -> None:
         self._db = database
-        self._making, self._side_files = making, side_files
+        self._making = making
+        self._side_files = side_files
         self._fingerprint = ""
         self._restore_mode = restore_mode
         self._throttle = throttle

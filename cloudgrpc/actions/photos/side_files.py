@@ -18,12 +18,15 @@ if TYPE_CHECKING:
 
 class SideFiles:
     def __init__(self, database: Database, downloads: Downloads, restore_mode: RestoreMode) -> None:
-        self._db, self._downloads, self._restore_mode = database, downloads, restore_mode
+        self._db = database
+        self._downloads = downloads
+        self._restore_mode = restore_mode
         self._after = ""  # so that files which cannot be read now hold up no others
 
     async def read_some(self) -> bool:
         """Read the next side files. Return whether any was read."""
-        unread, has_read = await self._db.read(dating.unread_side_files, self._after), False
+        unread = await self._db.read(dating.unread_side_files, self._after)
+        has_read = False
         self._after = unread[-1][0] if len(unread) == dating.PAGE else ""
         for version_id, name, owner_id in unread if unread and not await self._restore_mode.is_paused() else ():
             with contextlib.suppress(CloudError):

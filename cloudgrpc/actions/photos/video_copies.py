@@ -46,8 +46,12 @@ class VideoCopies:
     def __init__(
         self, parts: Parts, making: Making, restore_mode: RestoreMode, throttle: Throttle, settings: Settings
     ) -> None:
-        self._db, self._nodes, self._disk = parts.db, parts.nodes, parts.spool_folder
-        self._making, self._restore_mode, self._throttle = making, restore_mode, throttle
+        self._db = parts.db
+        self._nodes = parts.nodes
+        self._disk = parts.spool_folder
+        self._making = making
+        self._restore_mode = restore_mode
+        self._throttle = throttle
         self._max_bytes = settings.video_copy_mb << 20 if settings.enabled else 0
 
     async def state(self, file: File, *, is_played: bool) -> bounds.State:
@@ -70,7 +74,8 @@ class VideoCopies:
         file = original.file
         if (found := await self._db.read(video_copies.stored, file.version_id)) is None:
             raise Missing(what=f"A small copy of {file.name}")
-        (tag, size_bytes), name = found, f"{PurePosixPath(file.name).stem}.mp4"
+        (tag, size_bytes) = found
+        name = f"{PurePosixPath(file.name).stem}.mp4"
         copy = replace(file, name=name, mime_type=bounds.MIME_TYPE, size_bytes=size_bytes, digest="")
         return replace(original, file=copy, length=size_bytes, first_position=bounds.FIRST_POSITION), tag
 
@@ -83,7 +88,8 @@ class VideoCopies:
             await asyncio.Future()  # the gateway ends with the first of its tasks
 
     async def _work(self, limits: Limits) -> None:
-        decoder, account_id = Decoder(self._disk), ""
+        decoder = Decoder(self._disk)
+        account_id = ""
         try:
             while True:
                 try:
@@ -121,7 +127,8 @@ class VideoCopies:
                 await self._db.run(video_copies.hold, version_id, LEASE_US)
 
     async def _make(self, job: Job, decoder: Decoder) -> None:
-        video, max_bytes = job.video, bounds.max_bytes(job.duration_ms)
+        video = job.video
+        max_bytes = bounds.max_bytes(job.duration_ms)
         request = Conversion(video.size_bytes, "video", max_bytes, bounds.cpu_s(job.duration_ms))
         self._disk.mkdir(mode=0o700, parents=True, exist_ok=True)
         if shutil.disk_usage(self._disk).free < 2 * video.size_bytes + MIN_RESERVE_BYTES:  # the database may be there
@@ -129,7 +136,8 @@ class VideoCopies:
             await self._db.run(video_copies.give_up, video.version_id)
             return
         await self._nodes.place(max_bytes)  # fail before the work if no node could take its result
-        seal, stored = (await self._db.read(checksums.content, video.version_id)).seal, list["Picture"]()
+        seal = (await self._db.read(checksums.content, video.version_id)).seal
+        stored = list["Picture"]()
 
         async def store(data: bytes) -> None:
             first = bounds.FIRST_POSITION

@@ -82,7 +82,8 @@ class ChunkCopier:
         self, orders: Iterable[CopyOrder], throttle: Callable[[CopyOrder], Throttle], stop: Stop
     ) -> Carried:
         """Make copies in the given order, a few at once, until `stop` returns True. Those of busy nodes come later."""
-        paused, view = await self.paused(), await self._nodes.view()
+        paused = await self.paused()
+        view = await self._nodes.view()
         usable = view.keys() - paused
         open_orders = (replace(one, sources=tuple(filter(usable.__contains__, one.sources))) for one in orders)
         queue = [one for one in open_orders if one.sources and one.target in usable]

@@ -115,7 +115,8 @@ class ConsistencyCheck:
         lists = _NodeLists()
         for node in await self._add_new_nodes(lists):
             yield _unreachable(node.node_id, "no gateway can read from it" if node.is_unreachable else "it is offline")
-        after, ranges = "", 0
+        after = ""
+        ranges = 0
         while True:
             end = await lists.list_ahead(after)
             id_range = await self._db.read(consistency.read_range, after, end)
@@ -127,7 +128,8 @@ class ConsistencyCheck:
                 yield _unreachable(node_id, reason)
             if not id_range.last:
                 break
-            after, ranges = id_range.last, ranges + 1
+            after = id_range.last
+            ranges = ranges + 1
             if ranges % RANGES_PER_REPORT == 0:
                 yield Finding(Level.PROGRESS, "chunks", f"{counts['needed']} chunks were compared with nodes")
         for node_id, files in lists.seen.items():
@@ -152,7 +154,8 @@ class ConsistencyCheck:
         reported.
         """
         wanted = await self._db.read(consistency.wanted, self._nodes.settings.replication_factor)
-        before, elsewhere = lists.take(id_range.last), await self._nodes.read_elsewhere()
+        before = lists.take(id_range.last)
+        elsewhere = await self._nodes.read_elsewhere()
         found = [*short_chunks(id_range, before, wanted, elsewhere), *unknown_files(id_range, before)]
         if not found:
             return
@@ -198,7 +201,9 @@ class _NodeLists:
         """Add a node. `store`: None if the node is offline. It is then left out, even if it comes back."""
         self.met.add(node_id)
         if store is not None:
-            self.seen[node_id], self._stores[node_id], self._ahead[node_id] = 0, store, []
+            self.seen[node_id] = 0
+            self._stores[node_id] = store
+            self._ahead[node_id] = []
 
     async def list_ahead(self, after: str) -> str:
         """Read more IDs from every node of which less than a page is waiting to be taken.
@@ -225,7 +230,8 @@ class _NodeLists:
         return {node_id: here for node_id, here in zip(node_ids, lists, strict=True) if here is not None}
 
     def take_failures(self) -> list[tuple[str, str]]:
-        failures, self._failures = self._failures, []
+        failures = self._failures
+        self._failures = []
         return failures
 
     async def _list_more(self, node_id: str, after: str) -> None:

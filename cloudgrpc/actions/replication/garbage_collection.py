@@ -101,7 +101,8 @@ class GarbageCollector:
     async def _continue_inventory(self, node: NodeState) -> None:
         inventory = self._inventories.get(node.node_id)
         if inventory is None or not inventory.is_of(node):
-            inventory = self._inventories[node.node_id] = Inventory(node, await self._db.read(now))
+            inventory = Inventory(node, await self._db.read(now))
+            self._inventories[node.node_id] = inventory
         enough = inventory.files + self._files_per_round(node, inventory)
         while inventory.files < enough:
             await self._compare_page(node, inventory)
@@ -123,7 +124,8 @@ class GarbageCollector:
         listed = without_pieces(await self._nodes.store(node).page(inventory.after, PAGE))
         last = listed[-1] if len(listed) == PAGE else ""
         if bound and (not last or bound < last):
-            listed, last = [chunk_id for chunk_id in listed if chunk_id <= bound], bound
+            listed = [chunk_id for chunk_id in listed if chunk_id <= bound]
+            last = bound
         page = node.node_id, listed, (inventory.after, last), listed_at, wanted
         found = await self._db.read(orphans.differences, *page)
         if found.changes_rows and (missing := (await self._db.run(orphans.compare_page, *page)).missing):
@@ -135,7 +137,9 @@ class GarbageCollector:
         inventory.unknown += found.unknown
 
     async def _end_inventory(self, inventory: Inventory) -> None:
-        node, files, unknown = inventory.node, inventory.files, inventory.unknown
+        node = inventory.node
+        files = inventory.files
+        unknown = inventory.unknown
         is_collecting = unknown <= files * UNKNOWN_PART
         if not is_collecting:
             log.error("%d of %d files on %s are unknown: nothing is deleted there", unknown, files, node.node_id)

@@ -60,7 +60,8 @@ class ReplicationManager:
         survey = await self._db.read(spread.look, factor, self._delay_us, list(earned.keys() - paused))
         self._not_before = clock.monotonic() + SURVEYS_APART * (clock.monotonic() - began)
         is_more, is_short = await self._repair.make_missing(survey, self._stop_after_batch())
-        given_up, may_delete = 0, await self._db.read(is_confirmed)
+        given_up = 0
+        may_delete = await self._db.read(is_confirmed)
         if may_delete:
             given_up = await self._surplus.give_up_surplus(survey, self._stop_after_batch())
         given_up += await self._surplus.give_up_leaving(survey, self._stop_after_batch())

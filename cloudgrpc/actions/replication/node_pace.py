@@ -44,7 +44,8 @@ class NodeLimits:
     async def refresh(self) -> None:
         new = []
         for node in (await self._nodes.view()).values():
-            store, moment = self._nodes.store(node), clock.monotonic()
+            store = self._nodes.store(node)
+            moment = clock.monotonic()
             before, at, asking = self._asked.get(node.node_id, (None, 0.0, None))
             if node.is_online and (before is not store or (asking and asking.done() and moment - at >= FRESH_S)):
                 new.append(asyncio.create_task(self._ask(node.node_id, store)))
@@ -90,7 +91,8 @@ class NodePace:
         work: Callable[[], Awaitable[bool]],
     ) -> bool:
         """Book a copy on both nodes at once, and make it after `wait`. `work` returns whether it succeeded."""
-        began, is_large = clock.monotonic(), length >= LARGE_BYTES
+        began = clock.monotonic()
+        is_large = length >= LARGE_BYTES
         ends = [(self._from[source.name], source.line.inward), (self._to[target.name], target.line.outward)]
         for node_id in (source.name, target.name):
             if mib_s := self.limits.of(node_id).repair_mib_s:

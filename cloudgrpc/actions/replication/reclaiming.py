@@ -49,7 +49,8 @@ class Reclaiming:
         self._report_s = REPORT_HEARTBEATS * config.cluster.heartbeat_s + VIEW_S
         self.longest_wait_s = config.drive.silence_s + 2 * self._report_s  # until an unused chunk's space can be used
         self._freeing = asyncio.Lock()
-        self._is_freeing, self._fresh_until = False, 0.0
+        self._is_freeing = False
+        self._fresh_until = 0.0
 
     async def relieve(self) -> None:
         """Delete the oldest unused chunks from nodes that are nearly full. Upkeep calls this every round."""
@@ -66,7 +67,8 @@ class Reclaiming:
             if not self._is_freeing or clock.monotonic() >= self._fresh_until:
                 await self._trash.sweep()
                 await self.relieve()
-                within_us, report_us = self._holds.transfer_us, int(self._report_s * 1_000_000)
+                within_us = self._holds.transfer_us
+                report_us = int(self._report_s * 1_000_000)
                 self._is_freeing = await self._db.read(reclaiming.is_freeing, self._holds, within_us, report_us)
                 self._fresh_until = clock.monotonic() + FRESH_S
             return self._is_freeing

@@ -66,7 +66,8 @@ class Repair:
         self._db = database
         self._nodes = nodes
         self._copier = copier
-        self._fast, self._slow = fast, slow
+        self._fast = fast
+        self._slow = slow
         self._meters = meters
         self._checked_at: dict[tuple[str, str], float] = {}
         self._backoff = RepairBackoff()
@@ -108,7 +109,8 @@ class Repair:
         """Forget some bad copies that were replaced, and try those of chunks that have no good copy left."""
         if (span := await self._db.read(copies.next_bad, self._bad_after, BATCH)) is None:
             return
-        self._bad_after, factor = span.last, self._nodes.settings.replication_factor
+        self._bad_after = span.last
+        factor = self._nodes.settings.replication_factor
         if needless := await self._db.read(copies.needless_bad, factor, BATCH, span):
             await self._db.run(copies.drop_bad, needless, factor)
         moment = clock.monotonic()

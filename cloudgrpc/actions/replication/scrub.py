@@ -78,7 +78,8 @@ class Scrub:
 
     async def prove(self) -> None:
         """Read one random chunk back from each node whose proof is due."""
-        view, cut_off = await self._nodes.view(), await self._nodes.read_elsewhere()
+        view = await self._nodes.view()
+        cut_off = await self._nodes.read_elsewhere()
         for node in view.values():
             if not node.is_online or node.node_id in cut_off:  # then the fault is not the node's
                 self._proving[node.node_id].stalls = 0
@@ -96,16 +97,19 @@ class Scrub:
         return is_rested and node.read_at - node.proved_at >= interval_s * 1_000_000
 
     async def _prove(self, node: NodeState) -> None:
-        state, limits = self._proving[node.node_id], self._limits.of(node.node_id)
+        state = self._proving[node.node_id]
+        limits = self._limits.of(node.node_id)
         claim = await self._choose(node.node_id, state)
         fault = await self._read_back(node, claim) if claim else ""
         rates = [mib_s * MIB for mib_s in (limits.repair_mib_s, limits.scrub_mib_s) if mib_s]
         rest_s = claim.length / min(rates) if claim and rates else 0
         state.not_before = clock.monotonic() + max(rest_s, self._nodes.settings.proof_s / scrub.NEW_RATE)
         if claim and fault is None and state.stalls + 1 < MAX_STALLS:
-            state.stalled_id, state.stalls = claim.chunk_id, state.stalls + 1
+            state.stalled_id = claim.chunk_id
+            state.stalls = state.stalls + 1
             return
-        state.stalled_id, state.stalls = "", 0
+        state.stalled_id = ""
+        state.stalls = 0
         fault = "never delivered" if fault is None else fault
         if await self._db.run(scrubs.note_proof, node.node_id, claim.chunk_id if claim else "", fault):
             log.warning("%s failed a proof: %s", node.node_id, fault)
@@ -143,7 +147,8 @@ class Scrub:
 
     def _may_read(self, one: Pass) -> bool:
         """Apply the node's own limits. An operator's request overrides its hours, but not its rate."""
-        limits, throttle = self._limits.of(one.node_id), self._throttles[one.node_id]
+        limits = self._limits.of(one.node_id)
+        throttle = self._throttles[one.node_id]
         throttle.mib_s = min(self._mib_s, limits.scrub_mib_s or self._mib_s)
         return (one.is_asked or not limits.is_paused) and (not limits.scrub_mib_s or throttle.is_free)
 
@@ -151,7 +156,8 @@ class Scrub:
         began_at = await self._db.run(scrubs.begin, one.node_id)
         if began_at is None:
             return
-        after, until = one.after if one.began_at == began_at else "", clock.monotonic() + ROUND_S
+        after = one.after if one.began_at == began_at else ""
+        until = clock.monotonic() + ROUND_S
         while True:
             claims = await self._db.read(scrubs.next_claims, one.node_id, after, scrub.BATCH)
             if not claims:

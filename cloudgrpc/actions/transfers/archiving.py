@@ -157,14 +157,17 @@ class Archiving:
             yield Member(path + names.add(entry.name), entry, folder_id)
             return
         if entry.name:  # the root folder has none, and its contents are at the top of the archive
-            path, names = f"{path}{names.add(entry.name)}/", FolderNames()
+            path = f"{path}{names.add(entry.name)}/"
+            names = FolderNames()
             yield Member(path, entry, folder_id)
         async for child in self._children(person, entry):
             async for member in self._with_contents(person, child, entry.folder_id, path, names):
                 yield member
 
     async def _children(self, person: Person, folder: Folder) -> AsyncIterator[File | Folder]:
-        passes, after, renames = Passes(folder.name or "/"), None, 0
+        passes = Passes(folder.name or "/")
+        after = None
+        renames = 0
         while True:
             async with self._turn(person):
                 page = await self._db.read(
@@ -174,20 +177,23 @@ class Archiving:
             for child in children:
                 if passes.is_new(child.file_id if isinstance(child, File) else child.folder_id):
                     yield child
-            renames, after = renames if after else page.rename_count, page.last
+            renames = renames if after else page.rename_count
+            after = page.last
             if after is None and passes.is_complete(renames, page.rename_count):
                 return
 
 
 async def _batches(members: AsyncIterator[Member]) -> AsyncIterator[list[Member]]:
     """Group consecutive small members, up to the bytes that any stalled download holds. A large one is alone."""
-    batch, batch_bytes = list[Member](), 0
+    batch = list[Member]()
+    batch_bytes = 0
     async for member in members:
         if batch and (
             not member.is_small or len(batch) == BATCH_FILES or batch_bytes + member.size_bytes > PIECE_BYTES
         ):
             yield batch
-            batch, batch_bytes = [], 0
+            batch = []
+            batch_bytes = 0
         if member.is_small:
             batch.append(member)
             batch_bytes += member.size_bytes

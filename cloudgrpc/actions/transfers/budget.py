@@ -21,7 +21,8 @@ if TYPE_CHECKING:
 SMALL_BYTES = 512 << 10  # saves, thumbnails and previews
 # A counted byte takes up to three in all: gRPC copies a chunk for each node, and the allocator keeps freed memory.
 MEMORY_PER_BYTE = 10
-MIN_BYTES, MAX_BYTES = 64 << 20, 1 << 30
+MIN_BYTES = 64 << 20
+MAX_BYTES = 1 << 30
 CHUNKS_OF_ONE = 5  # more make one account's transfers no faster
 LAGGING_S = 2.0  # a chunk that waits longer for a node changes to the pool for slow ones
 BUSY_BYTES = 8 * CHUNK_BYTES
@@ -48,8 +49,10 @@ class Budget:
 
         self.arriving = pool(5, 8)  # nobody waits for it: what does not fit is spooled
         self.small = pool(1, 1)
-        self.to_nodes, self.to_slow_nodes = pool(3, CHUNKS_OF_ONE), pool(2, 3)
-        self.from_nodes, self.from_slow_nodes = pool(3, CHUNKS_OF_ONE), pool(2, 3)
+        self.to_nodes = pool(3, CHUNKS_OF_ONE)
+        self.to_slow_nodes = pool(2, 3)
+        self.from_nodes = pool(3, CHUNKS_OF_ONE)
+        self.from_slow_nodes = pool(2, 3)
         self.spooled = Turns(SPOOLED_CHUNKS, SPOOLED_OF_ONE)
         self.spooled_of_guests = Turns(SPOOLED_CHUNKS, SPOOLED_OF_GUESTS)
 

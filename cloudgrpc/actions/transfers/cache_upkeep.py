@@ -23,10 +23,12 @@ ROUND_S = 10.0
 class CacheUpkeep:
     def __init__(self, database: Database, config: Config) -> None:
         self._db = database
-        self._folder, self._processes = config.data_folder / FOLDER, config.gateway.processes
+        self._folder = config.data_folder / FOLDER
+        self._processes = config.gateway.processes
         self._round_s = min(ROUND_S, config.upkeep.round_s)
         self._grace_us = int(config.upkeep.grace_s * 1_000_000)
-        max_bytes, reserve_bytes = config.cache.size_mb * MIB // self._processes, config.cache.disk_reserve_mb * MIB
+        max_bytes = config.cache.size_mb * MIB // self._processes
+        reserve_bytes = config.cache.disk_reserve_mb * MIB
         self.cache = ChunkCache(self._folder / str(config.gateway.number), max_bytes, reserve_bytes)
 
     async def run(self) -> None:
@@ -38,7 +40,8 @@ class CacheUpkeep:
             self.cache.trim()
             await asyncio.sleep(self._round_s)
             unexamined = unexamined or self.cache.chunk_ids()
-            page, unexamined = unexamined[: orphans.BATCH], unexamined[orphans.BATCH :]
+            page = unexamined[: orphans.BATCH]
+            unexamined = unexamined[orphans.BATCH :]
             with suppress(CloudError):
                 for chunk_id in await self._db.read(orphans.forgotten, page, self._grace_us) if page else ():
                     self.cache.discard(chunk_id)

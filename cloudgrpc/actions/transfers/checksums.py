@@ -99,7 +99,8 @@ class ContentChecksums:
         """Begin to read a version, or join the read that is running. Its result is None if it fails."""
         read = self._reads.get(version_id)
         if read is None:
-            read = self._reads[version_id] = _Read(is_awaited)
+            read = _Read(is_awaited)
+            self._reads[version_id] = read
             read.task = asyncio.create_task(self._try(version_id, read))
             read.task.add_done_callback(lambda _: self._reads.pop(version_id))
         read.is_awaited |= is_awaited
@@ -116,7 +117,8 @@ class ContentChecksums:
 
     async def _compute(self, version_id: str, read: _Read) -> str:
         stored = await self._db.read(checksums.content, version_id)
-        page, count = functools.partial(files.pieces, version_id, seal=stored.seal), chunk_count(stored.size_bytes)
+        page = functools.partial(files.pieces, version_id, seal=stored.seal)
+        count = chunk_count(stored.size_bytes)
         content = Content(Checksums())
         while content.position < count:
             end = min(count, content.position + CHUNKS_PER_STEP)

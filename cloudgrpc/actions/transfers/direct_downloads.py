@@ -51,20 +51,23 @@ class TicketPage:
 
 class DirectDownloads:
     def __init__(self, parts: Parts, direct_nodes: DirectNodes) -> None:
-        self._db, self._nodes = parts.db, parts.nodes
+        self._db = parts.db
+        self._nodes = parts.nodes
         self._direct_nodes = direct_nodes
         self._count = parts.meters.transferred_bytes.labels("out").inc
 
     async def tickets(self, opened: Opened) -> TicketPage:
         """Return tickets for the first chunks of a part. Unencrypted chunks get none, as no client can verify them."""
-        file, first = opened.file, opened.offset // CHUNK_BYTES
+        file = opened.file
+        first = opened.offset // CHUNK_BYTES
         if file.seal is None or file.size_bytes <= DIRECT_BYTES or not opened.length:
             return TicketPage()
         count = min(PAGE_CHUNKS, chunk_count(opened.end) - first)
         pieces = await self._db.look(files.pieces, file.version_id, first - 1, count, file.seal)
         if len(pieces) != count:  # the file is being purged
             return TicketPage()
-        direct, chunks = await self._direct_nodes.current(), []
+        direct = await self._direct_nodes.current()
+        chunks = []
         for piece in pieces:
             holders = [one.node_id for one in piece.holders if piece.seal and one.is_good and one.node_id in direct]
             holders = sorted(reading_order(piece.chunk_id, holders), key=self._nodes.is_suspect)
@@ -78,7 +81,8 @@ class DirectDownloads:
 
     async def doubt(self, opened: Opened, node_id: str) -> None:
         """Let a node verify its copy of a part's first chunk. Only the node's own answer can mark that copy bad."""
-        node, file = (await self._nodes.view()).get(node_id), opened.file
+        node = (await self._nodes.view()).get(node_id)
+        file = opened.file
         for piece in await self._db.read(files.pieces, file.version_id, opened.offset // CHUNK_BYTES - 1, 1, file.seal):
             if node is None or all(one.node_id != node_id for one in piece.holders):
                 return

@@ -50,7 +50,9 @@ class Delivery:
 
 class DirectUploads:
     def __init__(self, parts: Parts, direct_nodes: DirectNodes, settings: Drive) -> None:
-        self._db, self._nodes, self._storing = parts.db, parts.nodes, parts.storing
+        self._db = parts.db
+        self._nodes = parts.nodes
+        self._storing = parts.storing
         self._direct_nodes = direct_nodes
         self._lease_us = int(settings.upload_days * 86400 * 1_000_000)
         self._count = parts.meters.transferred_bytes.labels("in").inc
@@ -76,7 +78,9 @@ class DirectUploads:
         if not await self._storing.admit_tickets(upload_id, sum(lengths.values())):
             return TicketPage()
         await self._db.run(uploads.receive, upload_id, [], planned, self._lease_us)
-        direct, view, chunks = await self._direct_nodes.current(), await self._nodes.view(), []
+        direct = await self._direct_nodes.current()
+        view = await self._nodes.view()
+        chunks = []
         for one, placing in zip(planned, placings, strict=True):
             names = [store.name for store in placing.stores]
             usable = [name for name in names if name in direct and name not in avoided][: placing.wanted + 1]
@@ -102,7 +106,8 @@ class DirectUploads:
         positions = await self._db.look(direct_uploads.unrecorded, upload_id, list(by_id))
         direct = await self._direct_nodes.current()
         wanted, quorum = await self._nodes.copies()
-        turns, suspects = asyncio.Semaphore(COPIES_AT_ONCE), set(avoided)
+        turns = asyncio.Semaphore(COPIES_AT_ONCE)
+        suspects = set(avoided)
 
         async def complete(one: Delivery) -> Stored:
             length = sealed_bytes(size_bytes, positions[one.chunk_id])
@@ -123,7 +128,8 @@ class DirectUploads:
 
     async def _copy(self, chunk: Stored, wanted: int, suspects: set[str]) -> Stored:
         """Let other nodes fetch the chunk from its first holder. Those that fail are added to `suspects`."""
-        takers, view = await self._nodes.takers(), await self._nodes.view()
+        takers = await self._nodes.takers()
+        view = await self._nodes.view()
         holders = [view[node_id] for node_id in chunk.node_ids if node_id in view]
         others = [
             replace(one, is_suspect=one.is_suspect or node_id in suspects)
@@ -136,7 +142,8 @@ class DirectUploads:
         for candidate in placement.order(others, chunk.length + TAG_BYTES, draws, zones)[:wanted]:
             if not 0 < len(holders) < wanted:
                 break
-            source, target = holders[0], view[candidate.node_id]
+            source = holders[0]
+            target = view[candidate.node_id]
             try:
                 await self._nodes.copy(chunk.chunk_id, chunk.checksum, source, target)
             except CloudError as error:
@@ -154,7 +161,8 @@ def _chained(tickets: Sequence[NodeTicket], chunk_id: str, view: Mapping[str, No
     chain = list(tickets)
     for at in reversed(range(min(len(chain) - 1, MAX_HOPS))):
         this, following = chain[at : at + 2]
-        source, target = view.get(this.node_id), view.get(following.node_id)
+        source = view.get(this.node_id)
+        target = view.get(following.node_id)
         if following.is_spare or source is None or target is None:
             continue
         if rpc.is_loopback(source.host) or not rpc.is_loopback(target.host):

@@ -45,7 +45,9 @@ if TYPE_CHECKING:
     Write = Callable[[memoryview], Awaitable[None]]  # returns when the client can take more
 
 PIECES_PER_QUERY = 256  # chunks that one query finds: 1 GiB of a file
-MIN_AT_ONCE, MAX_AT_ONCE = 2, 5  # chunks that one download holds: more while it has to wait for them
+# chunks that one download holds: more while it has to wait for them
+MIN_AT_ONCE = 2
+MAX_AT_ONCE = 5
 SLOW_S = 1.0  # a client that needs longer for a piece gets smaller ones
 SLOW_PIECE_BYTES = 64 << 10  # if only whole pieces show progress; even a very slow client takes one in time
 
@@ -126,7 +128,8 @@ class _Reading:
         return data
 
     async def whole(self) -> Bytes:
-        pieces, offset = [], 0
+        pieces = []
+        offset = 0
         while offset < self.piece.length:
             pieces.append(await self.read(offset))
             offset += len(pieces[-1])
@@ -173,7 +176,10 @@ class Downloads:
         """
         if not opened.length:
             return
-        file, offset, first, piece_bytes = opened.file, opened.offset, opened.first_position, PIECE_BYTES
+        file = opened.file
+        offset = opened.offset
+        first = opened.first_position
+        piece_bytes = PIECE_BYTES
         page = functools.partial(files.pieces, file.version_id, seal=file.seal)
         chunks = Chunks(file.name, first + chunk_count(opened.end), page, opened.priority)
         recheck = Recheck(self._db, functools.partial(access.check_download, opened.reader, file.file_id))
@@ -191,7 +197,8 @@ class Downloads:
 
     async def small(self, opened: Opened) -> bytes | None:
         """Return the bytes at once if a stalled client may hold as many anyway, else None. Raises: as `send`."""
-        file, piece = opened.file, opened.first
+        file = opened.file
+        piece = opened.first
         if piece is None or file.size_bytes > SLOW_PIECE_BYTES:
             return None
         content = await self._ahead.content(file, piece)
@@ -244,7 +251,8 @@ class Downloads:
 
     async def _readings(self, chunks: Chunks, position: int) -> AsyncGenerator[_Reading]:
         """Yield each chunk once its fetch has ended, and fetch some ahead."""
-        ahead, at_once = collections.deque[_Reading](), MIN_AT_ONCE
+        ahead = collections.deque[_Reading]()
+        at_once = MIN_AT_ONCE
         pieces = self._pieces(chunks, position)
         try:
             upcoming = await anext(pieces, None)

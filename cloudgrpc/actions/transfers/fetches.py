@@ -31,7 +31,9 @@ if TYPE_CHECKING:
 class Fetches:
     def __init__(self, parts: Parts) -> None:
         self._parts = parts
-        self._db, self._nodes, self._cache = parts.db, parts.nodes, parts.cache
+        self._db = parts.db
+        self._nodes = parts.nodes
+        self._cache = parts.cache
         self._joinable: dict[str, HeldChunk] = {}  # by chunk ID
 
     async def hold(self, piece: Piece, priority: Priority | None, *, is_proof: bool, earlier: int) -> HeldChunk | None:

@@ -38,8 +38,10 @@ class HeldChunk:
     ) -> None:
         self.readers = 0
         self.settled = asyncio.Event()  # the chunk has arrived, or cannot be fetched
-        self._budget, self._spool_folder = parts.budget, parts.spool_folder
-        self._length, self._share = length, share
+        self._budget = parts.budget
+        self._spool_folder = parts.spool_folder
+        self._length = length
+        self._share = share
         self._pieces: Bytes = ()
         self._was_read = False
         self._spool: Spool | None = None
@@ -78,7 +80,8 @@ class HeldChunk:
             self._files.close()
 
     async def _run(self, fetch: Callable[[], Awaitable[Bytes]], *, is_lagging: bool) -> None:
-        self._share = share = self._share or await self._budget.to_send(self._length, is_lagging=is_lagging)
+        share = self._share or await self._budget.to_send(self._length, is_lagging=is_lagging)
+        self._share = share
         try:
             with self._budget.making_way(share):
                 self._pieces = await fetch()

@@ -27,7 +27,8 @@ class Reading:
     """The read of `length` bytes that has just been started on `lane`."""
 
     def __init__(self, lane: Lane, length: int) -> None:
-        self._lane, self._length = lane, length
+        self._lane = lane
+        self._length = length
         self._began_at = clock.monotonic()
         self._longest_s = lane.expected_s()
 

@@ -192,8 +192,11 @@ class Intake:
         content: Content | None,
         note: Callable[[Content], None] = lambda _: None,
     ) -> None:
-        self._parts, self._db, self._storing = parts, parts.db, parts.storing
-        self._range, self._cache = chunk_range, parts.cache
+        self._parts = parts
+        self._db = parts.db
+        self._storing = parts.storing
+        self._range = chunk_range
+        self._cache = parts.cache
         self._reader = ByteReader(
             read,
             chunk_range.length,
@@ -282,7 +285,9 @@ class Intake:
         self._write_now.set()
 
     def _arriving(self, length: int) -> ArrivingChunk:
-        parts, account_id, is_guest = self._parts, self._range.account_id, self._range.is_guest
+        parts = self._parts
+        account_id = self._range.account_id
+        is_guest = self._range.is_guest
         return ArrivingChunk(
             parts.budget,
             length,
@@ -331,7 +336,8 @@ class Intake:
             await self._write_down(upcoming)
 
     async def _write_down(self, upcoming: list[Planned]) -> None:
-        stored, self.unwritten = self.unwritten, []
+        stored = self.unwritten
+        self.unwritten = []
         await self._db.run(uploads.receive, self._range.upload_id, stored, upcoming, self._range.lease_us)
         for one in upcoming:
             self._planned.put_nowait(one)

@@ -45,8 +45,10 @@ if TYPE_CHECKING:
 
 class MultipartUploads:
     def __init__(self, parts: Parts, sessions: UploadSessions, downloads: Downloads, settings: Drive) -> None:
-        self._parts, self._db = parts, parts.db
-        self._sessions, self._downloads = sessions, downloads
+        self._parts = parts
+        self._db = parts.db
+        self._sessions = sessions
+        self._downloads = downloads
         self._limits = limits_of(settings)
         self._contents = Contents()
 
@@ -75,7 +77,8 @@ class MultipartUploads:
 
         Raises: UploadSizeWrong, and what `multipart.begin_part` and `Intake.run` raise.
         """
-        run, keep = self._db.run, self._limits.keep_versions
+        run = self._db.run
+        keep = self._limits.keep_versions
         part, lead = await run(multipart.begin_part, person, upload, number, name, size_bytes, keep=keep)
         try:
             async with self._ending_if_lost(upload):
@@ -96,7 +99,8 @@ class MultipartUploads:
         Raises: UploadBusy, UploadEnded, CopiesUnreachable, ChecksumWrong (nothing of the upload is kept).
         """
         layout = await self._db.run(multipart.lay_out, upload, parts, await self._sessions.quorum())
-        stated, content = request.stated_checksums or (), self._contents.furthest(upload.upload_id)
+        stated = request.stated_checksums or ()
+        content = self._contents.furthest(upload.upload_id)
         known_ids = (piece.chunk_id if piece else "" for piece in layout.ready[: content.position])
         if not (content.is_of(known_ids) and content.expect(stated)):
             content = Content(Checksums(stated))

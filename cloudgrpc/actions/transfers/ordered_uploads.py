@@ -76,7 +76,8 @@ class OrderedUploads:
     async def _put_tail(self, person: Person, session: Session, part: _Part) -> None:
         read = rechecked(self._db, person, session.parent_id, part.read_batch)
         while data := bytes(await read()):
-            quorum, offset = await self.sessions.quorum(), part.offset - len(data)
+            quorum = await self.sessions.quorum()
+            offset = part.offset - len(data)
             await self._db.run(
                 upload_tails.append,
                 person,

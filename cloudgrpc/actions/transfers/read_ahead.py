@@ -21,7 +21,9 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.files.files import File, Piece
 
 FILE_BYTES = BATCH_BYTES // BATCH_FILES
-FOLDERS, CHUNKS_OF_FOLDER = 16, BATCH_FILES + 16  # so 40 MiB at most
+# so 40 MiB at most
+FOLDERS = 16
+CHUNKS_OF_FOLDER = BATCH_FILES + 16
 KEPT_S = 2.0
 PATIENCE_S = 0.3  # a frozen node must not hold up the files that are on other nodes
 CREDIT_PER_READ = 3  # chunks; this limits what is fetched in vain for a client that reads in another order
@@ -63,7 +65,8 @@ class ReadAhead:
         return self._folders[folder_id]
 
     async def _fetch_from(self, file: File, folder: _Folder) -> None:
-        count, folder.credit = folder.credit, 0
+        count = folder.credit
+        folder.credit = 0
         pieces = await self._db.look(small_downloads.chunks_from, file, count)
         wanted = [piece for piece in pieces if piece.length <= FILE_BYTES and piece.chunk_id not in folder.chunks]
         fetched = await self._batches.fetch(wanted)

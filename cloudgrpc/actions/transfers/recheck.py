@@ -25,14 +25,16 @@ class Recheck:
     def __init__(self, database: Database, check: Callable[[], None]) -> None:
         self._db = database
         self._check = check
-        self._checked_at, self._passed_bytes = clock.monotonic(), 0
+        self._checked_at = clock.monotonic()
+        self._passed_bytes = 0
 
     async def admit(self, length: int) -> None:
         """Let the next `length` bytes pass. Raises: what the check raises."""
         self._passed_bytes += length
         if self._passed_bytes >= RECHECK_BYTES or clock.monotonic() - self._checked_at >= RECHECK_S:
             await self._db.look(self._check)
-            self._checked_at, self._passed_bytes = clock.monotonic(), 0
+            self._checked_at = clock.monotonic()
+            self._passed_bytes = 0
 
 
 def rechecked(database: Database, person: Person, parent_id: str, read: Read) -> Read:

@@ -26,7 +26,9 @@ if TYPE_CHECKING:
 
 class SmallDownloads:
     def __init__(self, parts: Parts) -> None:
-        self._db, self._nodes, self._budget = parts.db, parts.nodes, parts.budget
+        self._db = parts.db
+        self._nodes = parts.nodes
+        self._budget = parts.budget
         self._cache = parts.cache
         self._count_out = parts.meters.transferred_bytes.labels("out").inc
 
@@ -85,7 +87,8 @@ class SmallDownloads:
 
     async def _fetch_from(self, store: NodeStore, pieces: Sequence[Piece]) -> dict[str, bytes]:
         try:
-            length, chunk_ids = sum(piece.length for piece in pieces), [piece.chunk_id for piece in pieces]
+            length = sum(piece.length for piece in pieces)
+            chunk_ids = [piece.chunk_id for piece in pieces]
             outcomes = await store.line.inward.run(length, lambda: store.fetch_each(chunk_ids))
         except CloudError as error:
             self._nodes.report(store.name, "", error)

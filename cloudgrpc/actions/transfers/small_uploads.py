@@ -98,11 +98,13 @@ class _Upload:
             parts = [self.file.content]
             content.add(one.chunk_id, parts)
             self.chunks.append(closed(self.key, one.chunk_id, one.position, parts, compress=compress))
-        self.digest, self.checksums = content.digest, content.checksums
+        self.digest = content.digest
+        self.checksums = content.checksums
         try:
             content.check_stated(request.name)
         except CloudError as error:
-            self.outcome, self.chunks = error, []
+            self.outcome = error
+            self.chunks = []
 
 
 class SmallUploads:
@@ -161,7 +163,8 @@ class SmallUploads:
                 await self._begin(uploads)
             await self._admit([upload for upload in uploads if upload.outcome is None])
             # Take memory only now, because `_begin` may wait long for a locked drive and must not block others then.
-            budget, is_lagging = self._parts.budget, self._parts.nodes.are_lines_crowded()
+            budget = self._parts.budget
+            is_lagging = self._parts.nodes.are_lines_crowded()
             share = await budget.to_store(size_bytes, account_id, is_lagging=is_lagging)
             with share, budget.making_way(share):
                 await self._send_all([upload for upload in uploads if upload.outcome is None])
@@ -195,7 +198,9 @@ class SmallUploads:
                 sending.create_task(self._send(upload, placing))
 
     async def _send(self, upload: _Upload, placing: Placing | None) -> None:
-        chunks, upload.chunks = upload.chunks, []  # free the memory before others get it
+        # free the memory before others get it
+        chunks = upload.chunks
+        upload.chunks = []
         try:
             for chunk in chunks:
                 copies = await self._parts.storing.store(chunk, placing)

@@ -41,7 +41,8 @@ class Spool:
         self._read_bytes = 0
         self._key = algorithms.AES(secrets.token_bytes(32))
         cipher = Cipher(self._key, modes.CTR(bytes(BLOCK_BYTES)))
-        self._encryptor, self._decryptor = cipher.encryptor(), cipher.decryptor()
+        self._encryptor = cipher.encryptor()
+        self._decryptor = cipher.decryptor()
 
     async def write(self, data: bytes | bytearray | memoryview) -> None:
         """Append bytes. Raises: BodyTooLarge if the disk is nearly full."""

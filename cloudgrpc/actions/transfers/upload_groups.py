@@ -22,7 +22,9 @@ if TYPE_CHECKING:
 
     Storing = asyncio.Task[list[Answer | CloudError]]
 
-FILE_BYTES, MAX_FILES = 64 << 10, 32  # a group is no larger than a batch
+# a group is no larger than a batch
+FILE_BYTES = 64 << 10
+MAX_FILES = 32
 LONGEST_WAIT_S = 0.02
 
 

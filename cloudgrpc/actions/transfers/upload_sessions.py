@@ -49,7 +49,9 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.transfers.uploads import Answer, UploadRequest
 
 MAX_PAGE_SIZE = 100
-SESSION_BYTES, SPAN_BYTES = 1300, 14  # largest size in a reply: of a session, and of each span of its stored chunks
+# largest size in a reply: of a session, and of each span of its stored chunks
+SESSION_BYTES = 1300
+SPAN_BYTES = 14
 RENEW_S = 1.0  # shortest time between two renewals of the lease while content is read back
 
 
@@ -69,7 +71,8 @@ class UploadSessions:
         `is_resumed`: continue an unfinished upload of the same file, which `fingerprint` identifies.
         """
         let_small_pass(request.size_bytes)
-        upload_id, quorum = secrets.token_hex(16), await self.quorum()
+        upload_id = secrets.token_hex(16)
+        quorum = await self.quorum()
         return await self._db.run(
             sessions.begin,
             upload_id,

@@ -50,7 +50,8 @@ class Uploads:
         QuotaExceeded, RequestIdReused, UploadSizeWrong, ChecksumWrong, and what `Intake.run` raises.
         """
         let_small_pass(request.size_bytes)
-        run, upload_id = self._parts.db.run, secrets.token_hex(16)
+        run = self._parts.db.run
+        upload_id = secrets.token_hex(16)
         chunk_range = ChunkRange(
             upload_id,
             request.person.account_id,
@@ -63,7 +64,8 @@ class Uploads:
             media_kind=kind_of(request.name, request.mime_type),
         )
         read = rechecked(self._parts.db, request.person, request.parent_id, read)
-        planned, content = chunk_range.plan(), Content(for_upload(request.size_bytes, request.stated_checksums))
+        planned = chunk_range.plan()
+        content = Content(for_upload(request.size_bytes, request.stated_checksums))
         try:
             async with self._begin_lock(request):
                 begun = await run(beginning.begin, upload_id, request, planned, self._lease_us, self.limits)

@@ -87,7 +87,8 @@ class PathUploads:
 
     async def put(self, request: DavRequest, file: Incoming) -> tuple[Answer, bool]:
         """Store a file, and return whether it is new. Raises: as `reading.upload_target` and `Uploads.upload`."""
-        began, target = clock.monotonic(), await self.target(request)
+        began = clock.monotonic()
+        target = await self.target(request)
         store = self._spool if file.size_bytes is None else self._store
         place = key_id_of(request.person), request.names
         self._failed_at[place] = math.inf  # on a dead line, the client knows of the failure first
@@ -134,7 +135,8 @@ class PathUploads:
 
     async def _spool(self, request: DavRequest, target: UploadTarget, file: Incoming, began: float) -> Answer:
         left = await self._db.read(reading.upload_limit, request.person, target, self._settings.keep_versions)
-        held_bytes, read = 0, rechecked(self._db, request.person, target.parent_id, file.read)
+        held_bytes = 0
+        read = rechecked(self._db, request.person, target.parent_id, file.read)
         try:
             with spooled(self._folder) as spool:
                 while piece := await self._next_piece(read):

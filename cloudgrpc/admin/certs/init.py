@@ -48,7 +48,8 @@ def init(config: Config, args: argparse.Namespace, _role_args: argparse.Namespac
     credentials = Credentials.open(folder, THE_GATEWAY)
     if credentials is None or set(names := _names(config, credentials, args.names)) != set(credentials.names):
         names = _names(config, credentials, args.names)
-        is_first, credentials = credentials is None, credentials or Credentials(folder, THE_GATEWAY)
+        is_first = credentials is None
+        credentials = credentials or Credentials(folder, THE_GATEWAY)
         certify(authority, credentials, names)
     else:
         is_first = False

@@ -85,7 +85,8 @@ def _warnings(address: str) -> list[str]:
 
 def revoke(config: Config, args: argparse.Namespace, role_args: argparse.Namespace) -> None:
     terminal.check_can_ask(args)
-    key, node_id = admin_key(config), args.node_id
+    key = admin_key(config)
+    node_id = args.node_id
     with gateway_of(config, role_args) as gateway:
         listing = gateway.call(gateway.admin.ListCertificates, pb.ListCertificatesRequest(admin_key=key))
         good = [each for each in listing.certificates if each.node_id == node_id and each.is_good]

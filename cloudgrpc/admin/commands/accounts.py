@@ -23,7 +23,8 @@ if TYPE_CHECKING:
     from cloudgrpc.admin.client import AdminClient
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
-QUOTA, USER = "quota", "user"
+QUOTA = "quota"
+USER = "user"
 CHANGE = re.compile(r"[-+]\s*\d.*", re.DOTALL)
 READ_ONLY = "The account uses more than that, so the account is read-only until files are deleted."
 

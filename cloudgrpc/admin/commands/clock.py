@@ -47,7 +47,8 @@ def _clock(client: AdminClient, args: argparse.Namespace) -> None:
         last_jump = status.clock_finding or None
         render.print_json({"time": status.asked_at, "confirmed": not status.clock_unconfirmed, "last_jump": last_jump})
         return
-    theirs, ours = micros_of(status.asked_at, "asked_at"), MachineClocks().wall()
+    theirs = micros_of(status.asked_at, "asked_at")
+    ours = MachineClocks().wall()
     print(f"Cluster        {minute(theirs)}, {'unconfirmed' if status.clock_unconfirmed else 'confirmed'}")
     print(f"This computer  {minute(ours)}")
     common.print_status(f"Last jump      {status.clock_finding or 'none'}")

@@ -20,7 +20,10 @@ if TYPE_CHECKING:
     from cloudgrpc.admin.client import AdminClient
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
-CHECK, BACKUP, RESTORE, RECONCILE = "check", "backup", "restore", "reconcile"
+CHECK = "check"
+BACKUP = "backup"
+RESTORE = "restore"
+RECONCILE = "reconcile"
 PROGRESS = "progress"
 # How many chunks `check` lists of each level that the cluster settles automatically. The summary counts them all.
 LISTED = {"note": 0, "missing": 10}

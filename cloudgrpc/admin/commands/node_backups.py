@@ -77,5 +77,6 @@ def _doubts(listing: pb.ListNodeBackupsResponse) -> list[str]:
 
 
 def _row(backup: pb.NodeBackupInfo) -> list[str]:
-    made, whole = render.local_time(backup.made_at), "yes" if backup.is_whole else "not sure"
+    made = render.local_time(backup.made_at)
+    whole = "yes" if backup.is_whole else "not sure"
     return [backup.name, made, format_size(backup.size_bytes), whole, ", ".join(backup.node_ids)]

@@ -20,7 +20,9 @@ if TYPE_CHECKING:
     from cloudgrpc.admin.client import AdminClient
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
-NODE, REPAIR, SCRUB = "node", "repair", "scrub"
+NODE = "node"
+REPAIR = "repair"
+SCRUB = "scrub"
 NODES = "List the nodes with: cloudgrpc admin --nodes"
 
 

@@ -117,7 +117,8 @@ def _close(client: AdminClient, before: pb.PaymentRecord, args: argparse.Namespa
 
 
 def _print_change(before: pb.PaymentRecord, after: pb.PaymentRecord) -> None:
-    was, now = receipt.status_words(before), receipt.status_words(after)
+    was = receipt.status_words(before)
+    now = receipt.status_words(after)
     change = f"is still {now}" if was == now else f"was {was} and is now {now}"
     # Omit the message of an open payment, because it is written for the buyer.
     message = "" if after.status in OPEN else f" {after.message}"

@@ -75,9 +75,13 @@ def _change(client: AdminClient, args: argparse.Namespace) -> None:
     terminal.check_can_ask(args)
     before = client.restored_access(args.user, with_accounts=args.accounts, page_size=1)
     if args.action == "suspend":
-        lines, question, done = [WAY_BACK], f"Suspend {_counted(before.working)}?", "Suspended"
+        lines = [WAY_BACK]
+        question = f"Suspend {_counted(before.working)}?"
+        done = "Suspended"
     else:
-        lines, question, done = [UNKNOWN], f"Resume {_counted(before.suspended)}?", "Resumed"
+        lines = [UNKNOWN]
+        question = f"Resume {_counted(before.suspended)}?"
+        done = "Resumed"
     if not common.confirm_unless_yes(args, lines, question):
         return
     changed = client.restored_access(args.user, with_accounts=args.accounts, action=args.action, page_size=1).changed

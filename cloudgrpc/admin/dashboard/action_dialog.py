@@ -91,9 +91,12 @@ class ActionDialog(ModalScreen[None]):
     def _show(self, step: Choice | Prompt) -> None:
         self._step = step
         self.query_one(Static).update(Text("\n".join(map(printable, step.lines))))
-        options, field = self.query_one(OptionList), self.query_one(Input)
+        options = self.query_one(OptionList)
+        field = self.query_one(Input)
         names = step.options if isinstance(step, Choice) else {}
         options.set_options([Option(Text(printable(name)), name) for name in names])
         options.highlighted = 0
-        options.display, field.display, field.value = bool(names), isinstance(step, Prompt), ""
+        options.display = bool(names)
+        field.display = isinstance(step, Prompt)
+        field.value = ""
         self.set_focus(field if field.display else options)

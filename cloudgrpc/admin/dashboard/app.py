@@ -34,7 +34,8 @@ if TYPE_CHECKING:
 
     from cloudgrpc.admin.client import AdminClient
 
-FEED_S, CLOCK_S = 0.25, 1.0
+FEED_S = 0.25
+CLOCK_S = 1.0
 TALL = 30  # lines; a higher terminal shows more warnings
 KEYS = [
     ("s", "status of the cluster"),

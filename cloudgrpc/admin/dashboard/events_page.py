@@ -109,7 +109,8 @@ class EventsPage(Page):
         await self._filter.action_submit()
 
     def on_input_submitted(self) -> None:
-        self._type, self._found = self._filter.value.strip(), []
+        self._type = self._filter.value.strip()
+        self._found = []
         self._filter.display = bool(self._type)
         self._title.say(f"Events of type {self._type}" if self._type else "Events")
         self._scroll.focus()

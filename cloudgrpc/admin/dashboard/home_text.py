@@ -107,7 +107,8 @@ def _wide_top(status: pb.SystemStatusResponse, width: int) -> list[Text]:
 
 
 def _graph(label: str, values: Sequence[float], span: str, style: str, width: int) -> list[Text]:
-    now, maximum = values[-1], max(values)
+    now = values[-1]
+    maximum = max(values)
     heading = Text.assemble(
         (f"{label} ", LABEL),
         (charts.speed(now), f"bold {style}"),

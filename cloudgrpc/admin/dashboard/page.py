@@ -127,7 +127,8 @@ class Table(DataTable[Text]):
 
         The cursor stays on its row if the row still exists.
         """
-        before, at = self.chosen, self.cursor_row
+        before = self.chosen
+        at = self.cursor_row
         with self.app.batch_update():
             self.clear(columns=True)
             # Set the widths, because Textual's automatic widths ignored rows that were added together with their

@@ -32,7 +32,8 @@ if TYPE_CHECKING:
 
 # Seconds between requests. They are rare, because for each one the gateway requests the balance from Campay.
 EVERY_S = 30.0
-NEWEST, WAITING = 50, 20
+NEWEST = 50
+WAITING = 20
 
 
 @dataclass(frozen=True)

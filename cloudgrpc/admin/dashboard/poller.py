@@ -134,7 +134,8 @@ class Poller:
     def _poll(self) -> None:
         while not self._stopped.is_set():
             self._wake.clear()
-            polls_now, self._polls_now = self._polls_now, False
+            polls_now = self._polls_now
+            self._polls_now = False
             report = self._report if polls_now else self._report_unless_paused
             try:
                 self._poll_once(report)

@@ -17,8 +17,16 @@ if TYPE_CHECKING:
 
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
-GOOD, BAD, WARN, ACTION, BAR, UP, DOWN = "#5fd787", "#ff6b6b", "#ffd75f", "#c39bff", "#5fafff", "#5fd7af", "#d7a7ff"
-FAINT, TITLE, LABEL = "#8a94a6", "bold #9ecbff", "#9ecbff"
+GOOD = "#5fd787"
+BAD = "#ff6b6b"
+WARN = "#ffd75f"
+ACTION = "#c39bff"
+BAR = "#5fafff"
+UP = "#5fd7af"
+DOWN = "#d7a7ff"
+FAINT = "#8a94a6"
+TITLE = "bold #9ecbff"
+LABEL = "#9ecbff"
 LABEL_LETTERS = 14
 WEIGHTS = {Weight.GRAVE: BAD, Weight.GOOD: GOOD, Weight.ACTION: ACTION, Weight.PLAIN: ""}
 # The name and colour that the first line of the dashboard shows for each state.

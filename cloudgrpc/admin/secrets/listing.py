@@ -23,7 +23,8 @@ MICROS = 1_000_000
 
 
 def show(config: Config, args: argparse.Namespace, _role_args: argparse.Namespace) -> None:
-    found, saved = kept(config), last(config)
+    found = kept(config)
+    saved = last(config)
     if args.json:
         render.print_json([_facts(each, saved) for each in found])
         return
@@ -39,7 +40,8 @@ def show(config: Config, args: argparse.Namespace, _role_args: argparse.Namespac
 
 
 def _row(each: SecretStatus, saved: Saved, now: datetime) -> list[str]:
-    first, others = each.fingerprints[:1], each.fingerprints[1:]
+    first = each.fingerprints[:1]
+    others = each.fingerprints[1:]
     return [
         each.name,
         *(first or ["not yet created"]),

@@ -12,10 +12,13 @@ from cloudgrpc.terminal.stream_table import cells
 if TYPE_CHECKING:
     from collections.abc import Collection, Sequence
 
-FULL, EMPTY = "█", "░"
+FULL = "█"
+EMPTY = "░"
 EIGHTHS = " ▁▂▃▄▅▆▇█"
 GAP = "  "
-MINUTE, HOUR, DAY = 60, 3600, 86400
+MINUTE = 60
+HOUR = 3600
+DAY = 86400
 
 
 def meter(part: float, whole: float, width: int) -> str:
@@ -55,7 +58,8 @@ def _eighths(value: float, top: float, height: int) -> int:
 
 def sizes(part: int, whole: int) -> str:
     """Format two sizes, such as "1.2 of 2.0 GB". If both have the same unit, print it only once."""
-    words, all_words = format_size(part), format_size(whole)
+    words = format_size(part)
+    all_words = format_size(whole)
     number, _, unit = words.partition(" ")
     return f"{number} of {all_words}" if all_words.endswith(f" {unit}") else f"{words} of {all_words}"
 

@@ -19,7 +19,8 @@ if TYPE_CHECKING:
 TITLES = ["Node", "State", "Way", "Zone", "Health", "Full", "Used", "Chunks", "Latency", "Seen"]
 RIGHT = ["Health", "Used", "Chunks", "Latency", "Seen"]
 BAR = 5  # width of the bar that shows how full a node is
-ONLINE, OFFLINE = "online", "offline"
+ONLINE = "online"
+OFFLINE = "offline"
 WAYS = {INBOUND: "inbound: the gateway calls its address", TUNNEL: "tunnel: the node connects to the gateway"}
 UPGRADES = {
     upgrades.BY_HAND: "cannot be upgraded from the server",

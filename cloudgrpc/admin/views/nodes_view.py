@@ -15,7 +15,9 @@ if TYPE_CHECKING:
     from cloudgrpc.admin.client import AdminClient
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
-RED, YELLOW = "31", "33"  # ANSI styles
+# ANSI styles
+RED = "31"
+YELLOW = "33"
 
 
 def wanted(args: argparse.Namespace) -> bool:

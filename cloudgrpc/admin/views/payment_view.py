@@ -29,7 +29,9 @@ TITLES = ["ID", "When", "Tier", "Amount", "Status", "From", "Who"]
 DAYS = 14
 FULL = "█"
 EIGHTHS = " ▏▎▍▌▋▊▉"
-MIN_BAR, MAX_BAR = 10, 60  # limits for the width of the longest bar
+# limits for the width of the longest bar
+MIN_BAR = 10
+MAX_BAR = 60
 GAP = "  "
 
 

@@ -78,7 +78,8 @@ def repair(counts: pb.ChunkCounts) -> str:
 
 
 def encryption(status: pb.SystemStatusResponse) -> str:
-    left, size = status.chunks.unsealed, format_size(status.chunks.bytes_unsealed)
+    left = status.chunks.unsealed
+    size = format_size(status.chunks.bytes_unsealed)
     if not status.encrypts:
         return f"off: {size} stored unencrypted" if left else "off for new data"
     if not left:

@@ -21,8 +21,13 @@ if TYPE_CHECKING:
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 LABEL_LETTERS = 14
-BAR, GRAPH = 30, 30  # widths in terminal cells
-RED, GREEN, YELLOW = "31", "32", "33"  # ANSI styles
+# widths in terminal cells
+BAR = 30
+GRAPH = 30
+# ANSI styles
+RED = "31"
+GREEN = "32"
+YELLOW = "33"
 STYLES = {State.HEALTHY: GREEN, State.LOST: RED}
 COUNTED_LATELY = timedelta(minutes=1)
 DISK_PARTS = {

@@ -21,7 +21,9 @@ if TYPE_CHECKING:
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 LABEL_LETTERS = 14
-FILES, EVENTS = 10, 20  # highest number of files and events to print; --json returns more
+# highest number of files and events to print; --json returns more
+FILES = 10
+EVENTS = 20
 
 
 @dataclass(frozen=True)

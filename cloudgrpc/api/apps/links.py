@@ -27,7 +27,9 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.webdav.reading import Resource
 
 PATH = "/apps/files_sharing/api/v1/shares"
-READ, CREATE = 1, 4  # bits of `permissions`; no link lets visitors change or delete
+# bits of `permissions`; no link lets visitors change or delete
+READ = 1
+CREATE = 4
 PERMISSIONS = {"read": READ, "upload": READ | CREATE, "drop": CREATE}
 
 
@@ -88,7 +90,8 @@ class LinkShares:
         return [await self._one(caller, await self._named(request, caller))]
 
     async def _change(self, request: Request, caller: Caller) -> object:
-        link, options = await self._named(request, caller), _options(await ocs.fields_of(request))
+        link = await self._named(request, caller)
+        options = _options(await ocs.fields_of(request))
         return await self._one(caller, await self._links.change(caller, link.link_id, options))
 
     async def _end(self, request: Request, caller: Caller) -> object:
@@ -159,7 +162,8 @@ def _end_of(day: str) -> str:
 
 
 def _share(caller: Caller, link: ListedLink, entry: Resource, url: str) -> object:
-    terms, path = link.terms, "/" + "/".join(entry.names)
+    terms = link.terms
+    path = "/" + "/".join(entry.names)
     until = terms.until_at and datetime.fromtimestamp(terms.until_at // 10**6, UTC).strftime("%Y-%m-%d 00:00:00")
     password = "hidden" if terms.password_hash else None  # apps only look whether there is one
     return {

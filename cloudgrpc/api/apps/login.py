@@ -18,7 +18,8 @@ if TYPE_CHECKING:
     from cloudgrpc.api.webdav.key_calls import KeyCalls
     from cloudgrpc.meta.accounts.accounts import Caller
 
-BEGIN, POLL = "/index.php/login/v2", "/index.php/login/v2/poll"
+BEGIN = "/index.php/login/v2"
+POLL = "/index.php/login/v2/poll"
 
 
 class Login:

@@ -27,7 +27,8 @@ if TYPE_CHECKING:
     OcsEndpoint = Callable[[Request, Caller], Awaitable[object]]
 
 PREFIX = "/ocs/v{version:int}.php"
-FORM_BYTES, FORM_S = 8 << 10, 30.0
+FORM_BYTES = 8 << 10
+FORM_S = 30.0
 HEADERS = {name: value for name, value in replies.HEADERS.items() if name != "Content-Type"}
 
 

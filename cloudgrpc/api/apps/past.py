@@ -53,7 +53,8 @@ class TrashFolder:
 
     async def _list(self, request: Request, caller: Caller) -> Response:
         ids = tuple(filter(None, request.path_params.get("ids", "").split("/")))
-        names, folder_id = ("trashbin", request.path_params["user"], "trash", *ids), "".join(ids[-1:])
+        names = ("trashbin", request.path_params["user"], "trash", *ids)
+        folder_id = "".join(ids[-1:])
         first = await self._trash.list(caller, 0, "", folder_id)
 
         async def write_body(write: Write) -> None:
@@ -112,7 +113,8 @@ class VersionFolders:
         """Return the file's ID, and its older versions by name. Those of one second take the following seconds."""
         file_id = await self._resources.id_by_number(caller, to_number(request.path_params["number"], "path"))
         found, _ = await self._versions.list(caller, file_id, 0, "")
-        older, time_s = {}, 0
+        older = {}
+        time_s = 0
         for one in reversed(found[1:]):
             time_s = max(time_s + 1, one.created_at // 10**6)
             older[time_s] = one

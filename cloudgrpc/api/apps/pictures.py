@@ -30,7 +30,9 @@ PATHS = (
 )
 TILE_PIXELS = 512  # a dense screen asks for this much in a grid, where a preview would cost many times the data
 HALF_SCREEN_PIXELS = 1600  # of the longest phones
-MIN_PIXELS, MAX_PIXELS = 256, 800  # of the longer side of a shrunk preview
+# of the longer side of a shrunk preview
+MIN_PIXELS = 256
+MAX_PIXELS = 800
 
 
 def routes(keys: KeyCalls, resources: Resources, previews: Previews) -> list[Route]:

@@ -46,7 +46,8 @@ if TYPE_CHECKING:
 
 ROOT = "/remote.php/dav"
 RPC = "FileService/SearchFiles"
-PAGE_SIZE, NAMES_AT_ONCE = 500, 25
+PAGE_SIZE = 500
+NAMES_AT_ONCE = 25
 
 
 class Search:
@@ -105,7 +106,8 @@ class Search:
                 return [await self._resources.id_by_number(dav.person, query.number)]
             return []
         place, _ = await self._resources.find(dav, with_usage=False)
-        folder_id, end = place.entry.entry_id if place.entry else None, query.skipped + query.limit
+        folder_id = place.entry.entry_id if place.entry else None
+        end = query.skipped + query.limit
         pages = _nothing if folder_id is None else self._pages(dav.person, folder_id, query)
         if query.name or query.only_favourites:
             found = await _first(pages, query, max(end, MAX_RESULTS))
@@ -142,7 +144,8 @@ class Search:
 
 async def _first(pages: Pages, query: Query, count: int) -> list[File | Folder]:
     """Return up to `count` entries of the wanted types."""
-    found, token = list["File | Folder"](), ""
+    found = list["File | Folder"]()
+    token = ""
     while True:
         page, token = await pages(PAGE_SIZE, token)
         found += [one.entry for one in page if not query.types or _has_type(one.entry, query)]

@@ -17,7 +17,8 @@ if TYPE_CHECKING:
     from xml.etree.ElementTree import Element
 
 DAV = "{DAV:}"
-CHANGED, TAKEN = f"{DAV}getlastmodified", f"{NC}metadata-photos-original_date_time"
+CHANGED = f"{DAV}getlastmodified"
+TAKEN = f"{NC}metadata-photos-original_date_time"
 MAX_RESULTS = 5000
 
 
@@ -65,7 +66,8 @@ def report_in(body: bytes) -> Query:
 
 def _add(query: Query, conditions: Element | None) -> None:
     for one in () if conditions is None else conditions:
-        operator, name = one.tag.removeprefix(DAV), next((prop.tag for prop in one.iterfind(f"{DAV}prop/*")), "")
+        operator = one.tag.removeprefix(DAV)
+        name = next((prop.tag for prop in one.iterfind(f"{DAV}prop/*")), "")
         if operator in {"and", "or"}:  # apps join only types by `or`
             _add(query, one)
         else:

@@ -57,7 +57,8 @@ class ServerFacts:
 
     async def _capabilities(self, request: Request) -> Response:
         """Answer with every key that Android insists on."""
-        apps, title = self._config.apps, (await self._site.for_pages()).title
+        apps = self._config.apps
+        title = (await self._site.for_pages()).title
         version = {"major": apps.version, "minor": 0, "micro": 0, "string": f"{apps.version}.0.0", "edition": ""}
         capabilities = {
             "core": {"pollinterval": POLL_S, "webdav-root": "remote.php/webdav"},
@@ -78,7 +79,8 @@ class ServerFacts:
 
     async def _user(self, request: Request, caller: Caller) -> object:
         usage = await self._files.storage_usage(caller)
-        total, used = usage.allocated_bytes, usage.kept_bytes
+        total = usage.allocated_bytes
+        used = usage.kept_bytes
         percent = round(100 * used / total, 2) if total else 100
         name = caller.full_name if phone_of(request.headers.get("user-agent", "")) else _name_with_device(caller)
         return {

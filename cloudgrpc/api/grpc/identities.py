@@ -34,7 +34,8 @@ CERTIFICATE = "x509_pem_cert"  # gRPC's name for the property
 MAX_KNOWN = 1024
 
 ANYBODY = frozenset({GATEWAY, NODE})  # every machine of the cluster
-ONLY_GATEWAYS, ONLY_NODES = frozenset({GATEWAY}), frozenset({NODE})
+ONLY_GATEWAYS = frozenset({GATEWAY})
+ONLY_NODES = frozenset({NODE})
 # The roles that may call methods of NodeService, by the callers that their rules name.
 AT_GATEWAYS: Mapping[int, frozenset[str]] = {pb.Rule.NODE: ONLY_NODES}
 AT_NODES: Mapping[int, frozenset[str]] = {pb.Rule.MACHINE: ANYBODY}

@@ -53,7 +53,8 @@ class RequestMeter(grpc.aio.ServerInterceptor):
             # One label for all unknown methods, because callers can invent any number of them.
             self._meters.requests.labels("other", "UNIMPLEMENTED").inc()
             return None
-        kind, method = _kind(handler), str(details.method)
+        kind = _kind(handler)
+        method = str(details.method)
         return handler._replace(**{kind: self._metered(getattr(handler, kind), method)})
 
     def _metered(self, behaviour: Callable[..., Any], method: str) -> Callable[..., Any]:

@@ -21,7 +21,8 @@ class Compressed(Response):
     """
 
     def __init__(self, plain: Response) -> None:
-        self.status_code, self.raw_headers = plain.status_code, plain.raw_headers
+        self.status_code = plain.status_code
+        self.raw_headers = plain.raw_headers
         self._app = GZipMiddleware(plain, PACKET_BYTES, LEVEL)
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:

@@ -35,13 +35,16 @@ class Conversions:
     """No result has the position where it was taken."""
 
     def __init__(self, calls: HttpCalls, downloads: Downloads, videos: VideoCopies, jpegs: Jpegs) -> None:
-        self._calls, self._downloads = calls, downloads
-        self.videos, self.jpegs = videos, jpegs
+        self._calls = calls
+        self._downloads = downloads
+        self.videos = videos
+        self.jpegs = jpegs
 
     def routes(self) -> list[Route]:
         def route(folder: str, answer: Callable[[Request, Opened], Awaitable[Response]]) -> Route:
             async def send(request: Request) -> Response:
-                caller, version = await self._calls.caller_of(request), parameters.number(request, "version") or 0
+                caller = await self._calls.caller_of(request)
+                version = parameters.number(request, "version") or 0
                 return await answer(
                     request, await self._downloads.open(caller, request.path_params["file_id"], version)
                 )

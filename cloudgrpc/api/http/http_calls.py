@@ -62,7 +62,9 @@ OWN_STATUS: dict[type[CloudError], int] = {BodyTooLarge: 413, PeerSilent: 408, L
 # What most browsers report besides their name and system. Only the first letters of it all are kept.
 COMPATIBLE = re.compile(r"AppleWebKit/\S+ \(KHTML, like Gecko\) ")
 HEADER_LETTERS = 500
-TINY_PIECES, TINY_BYTES = 1000, 256  # each piece of a body costs the event loop as much as many kilobytes
+# each piece of a body costs the event loop as much as many kilobytes
+TINY_PIECES = 1000
+TINY_BYTES = 256
 
 
 class HttpCalls:
@@ -149,7 +151,9 @@ class _Call:
     """An ASGI app that runs one endpoint as a call. Starlette treats objects as apps, and functions as endpoints."""
 
     def __init__(self, calls: HttpCalls, endpoint: Endpoint, method: str) -> None:
-        self._calls, self._endpoint, self._method = calls, endpoint, method
+        self._calls = calls
+        self._endpoint = endpoint
+        self._method = method
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         await self._calls.run(Request(scope, receive, send), self._method, self._endpoint, send)
@@ -180,7 +184,8 @@ async def body_of(request: Request, max_bytes: int, patience_s: float) -> bytes:
         raise BodyTooLarge(most=limit)
     if length in {"", "0"} and "transfer-encoding" not in request.headers:
         return b""
-    body, pieces = bytearray(), 0
+    body = bytearray()
+    pieces = 0
     try:
         async with asyncio.timeout(patience_s):
             async for piece in request.stream():

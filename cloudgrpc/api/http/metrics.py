@@ -81,7 +81,8 @@ class GatewayFigures(_Figures):
             is_up = isinstance(error, TimeoutError) and (await self.look()).can_answer
             from_database = []
         else:
-            is_up, from_database = True, [*_of_status(status), *_of_nodes(status.nodes)]
+            is_up = True
+            from_database = [*_of_status(status), *_of_nodes(status.nodes)]
         self._metrics = [_single("database_up", "Whether the database answers.", is_up), *lanes, *from_database]
 
     async def close(self) -> None:
@@ -105,7 +106,8 @@ class NodeFigures(_Figures):
             self._metrics = [_single("disk_up", "Whether the disk answers.", 0)]
 
     async def _disk(self) -> list[Metric]:
-        usage, disk = await self._store.usage(), await self._store.free_space()
+        usage = await self._store.usage()
+        disk = await self._store.free_space()
         return [
             _single("disk_up", "Whether the disk answers.", 1),
             _single("disk_used_bytes", "Bytes of the chunks kept.", usage.used_bytes),
@@ -118,7 +120,8 @@ class NodeFigures(_Figures):
 
 
 def _of_status(status: Status) -> Iterator[Metric]:
-    figures, count = status.figures, status.count
+    figures = status.figures
+    count = status.count
     states = {"whole": count.whole, "missing": count.missing, "lost": count.lost}
     yield _gauge("chunks", "Chunks that files need: whole, missing or lost.", states, "state")
     yield _single("chunks_unreadable", "Missing chunks whose copies are all on offline nodes.", count.unreachable)

@@ -36,7 +36,8 @@ def is_set(request: Request, name: str) -> bool:
 
 def attributes(values: Mapping[str, str]) -> pb.FileAttributes:
     """Return the parameters `modified_ns`, `mode` and `link_target` of an upload. Raises: InvalidField."""
-    time, mode = values.get("modified_ns", ""), values.get("mode", "")
+    time = values.get("modified_ns", "")
+    mode = values.get("mode", "")
     if time and not (re.fullmatch("-?[0-9]{1,19}", time) and int(time) in TIME_RANGE_NS):
         raise InvalidField(field="modified_ns", reason="must be nanoseconds since 1970, in the years 1678 to 2261")
     if not re.fullmatch("[0-7]{0,4}", mode):

@@ -26,7 +26,8 @@ PATIENCE_S = 30.0  # for the picture to arrive
 def routes(calls: HttpCalls, previews: Previews) -> list[Route]:
     def sending(size: Size) -> Route:
         async def send(request: Request) -> Response:
-            caller, (file_id, version) = await calls.caller_of(request), _version_in(request)
+            caller = await calls.caller_of(request)
+            (file_id, version) = _version_in(request)
             picture = await previews.read(caller, file_id, version, size, conditional.is_settled(request))
             return picture_response(request, picture, size, names_version=bool(version))
 

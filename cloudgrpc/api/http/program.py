@@ -20,7 +20,8 @@ if TYPE_CHECKING:
 
 def routes(upgrades: NodeUpgrades, files: Callable[[], list[Path]]) -> list[Route]:
     async def program(request: Request) -> Response:
-        name, script = request.path_params["name"], (await upgrades.offer()).script
+        name = request.path_params["name"]
+        script = (await upgrades.offer()).script
         if script and name == SCRIPT:
             return PlainTextResponse(script, headers={"Cache-Control": "no-store"})
         path = next((path for path in files() if path.name == name), None)

@@ -161,7 +161,8 @@ class TusUploads:
             error = error_response(InvalidField(field="Content-Type", reason=f"must be {CONTENT}"))
             error.status_code = 415
             return error
-        progress, offset = await self._find(request, caller), _bytes(request, "Upload-Offset")
+        progress = await self._find(request, caller)
+        offset = _bytes(request, "Upload-Offset")
         if offset != progress.offset:
             raise UploadMoved(offset=progress.offset, sent=offset)
         if not progress.session.answer:
@@ -193,7 +194,8 @@ class TusUploads:
 
         Raises: UploadInUse, InvalidField, and what `OrderedUploads.put` and `UploadSessions.finish` raise.
         """
-        left, length = session.size_bytes - offset, length_of(request)
+        left = session.size_bytes - offset
+        length = length_of(request)
         if (length or 0) > left:
             raise InvalidField(field="Content-Length", reason=f"must be at most {left}, the rest of the file")
         if session.upload_id in self._senders:
@@ -207,7 +209,8 @@ class TusUploads:
             await self._sessions.finish(caller, session.upload_id, "", expected_version)
             return await self._uploads.find(caller, session.upload_id)
 
-        sender = self._senders[session.upload_id] = _Sender(body, asyncio.create_task(work()))
+        sender = _Sender(body, asyncio.create_task(work()))
+        self._senders[session.upload_id] = sender
         try:
             progress = await sender.work
         except asyncio.CancelledError:

@@ -91,7 +91,8 @@ class Webhook:
         if not is_signed(parameters.get("signature", ""), self._key):
             log.warning("a webhook call without a valid signature was refused")
             return _response(403, UNSIGNED)
-        payment_id, reference = _id(parameters.get("external_reference", "")), _id(parameters.get("reference", ""))
+        payment_id = _id(parameters.get("external_reference", ""))
+        reference = _id(parameters.get("reference", ""))
         try:
             await self._payments.ring(payment_id, reference)
         except CloudError as error:

@@ -47,8 +47,11 @@ LEFT_OUT = (
     "Ce fichier a été omis, car le lieu de la prise de vue ne peut pas en être retiré.\n"
 )
 PACKET_BYTES = 64 << 10  # less is collected before it is sent
-FILE_MODE, FOLDER_MODE = 0o644, 0o755  # if none is stored
-WINDOWS_FILE, WINDOWS_FOLDER = 0x20, 0x10
+# if none is stored
+FILE_MODE = 0o644
+FOLDER_MODE = 0o755
+WINDOWS_FILE = 0x20
+WINDOWS_FOLDER = 0x10
 
 
 def routes(calls: HttpCalls, archiving: Archiving, downloads: Downloads) -> list[Route]:
@@ -68,7 +71,8 @@ class ZipDownload:
         entry_ids = list(dict.fromkeys(form.get("id", [])))
         if not 1 <= len(entry_ids) <= MAX_SELECTED:
             raise InvalidField(field="id", reason=f"must be there 1 to {MAX_SELECTED} times")
-        selected, name = [serializers.folder_id(one) for one in entry_ids], form.get("name", [""])[0]
+        selected = [serializers.folder_id(one) for one in entry_ids]
+        name = form.get("name", [""])[0]
         return conditional.generated(request, await self.archive(caller, selected, name))
 
     async def archive(self, caller: Person, entry_ids: Sequence[str], name: str = "") -> Response:
@@ -84,7 +88,8 @@ class ZipDownload:
         return StreamedResponse(write_body, {**headers, "Cache-Control": "no-store"})
 
     async def _send(self, caller: Person, selected: Sequence[File | Folder], write: Write) -> None:
-        archive, output = ZipWriter(self._archiving.utc_offset_s), _Output(write)
+        archive = ZipWriter(self._archiving.utc_offset_s)
+        output = _Output(write)
         async with aclosing(self._archiving.contents(caller, selected, self._downloads)) as members:
             async for member, content in members:
                 if content is None:
@@ -117,7 +122,9 @@ class _Output:
             await self.flush()
 
     async def flush(self) -> None:
-        data, self._waiting, self._waiting_bytes = b"".join(self._waiting), [], 0
+        data = b"".join(self._waiting)
+        self._waiting = []
+        self._waiting_bytes = 0
         if data:
             await self._write(data)
 
@@ -133,7 +140,8 @@ async def _form(request: Request) -> dict[str, list[str]]:
 
 
 def _entry(path: str, entry: File | Folder) -> ZipEntry:
-    modified_ns, is_file = entry.attributes.modified_ns, isinstance(entry, File)
+    modified_ns = entry.attributes.modified_ns
+    is_file = isinstance(entry, File)
     seconds = entry.modified_at // 1_000_000 if modified_ns is None else modified_ns // 1_000_000_000
     if entry.attributes.is_foreign:  # Windows has neither modes nor links, so unzip applies the umask
         return ZipEntry(path, seconds, WINDOWS, WINDOWS_FILE if is_file else WINDOWS_FOLDER)
@@ -142,7 +150,8 @@ def _entry(path: str, entry: File | Folder) -> ZipEntry:
 
 def _mode(path: str, entry: File | Folder) -> int:
     """Return the type and permissions as on Unix. A link that leads out of its top folder becomes a text file."""
-    mode, target = entry.attributes.mode, entry.attributes.link_target
+    mode = entry.attributes.mode
+    target = entry.attributes.link_target
     if target:
         return stat.S_IFLNK | 0o777 if stays_inside(target, max(0, path.count("/") - 1)) else stat.S_IFREG | FILE_MODE
     kind, usual = (stat.S_IFREG, FILE_MODE) if isinstance(entry, File) else (stat.S_IFDIR, FOLDER_MODE)

@@ -58,7 +58,8 @@ class DavApp:
         }
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
-        verb, mount = scope["method"], mount_of(scope)
+        verb = scope["method"]
+        mount = mount_of(scope)
         if (verb, scope["path"]) == ("OPTIONS", "/"):  # Windows asks the server's root before it connects
             await capabilities()(scope, receive, send)
         elif mount is None or (mount.is_for_apps and not self._has_apps):

@@ -22,8 +22,11 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.webdav.places import DavRequest
     from cloudgrpc.meta.webdav.reading import Resource
 
-FAVOURITE, SHARE_TYPES, DIMENSIONS = f"{OC}favorite", f"{OC}share-types", f"{NC}metadata-photos-size"
-SHAREES, LIVE_PHOTO = f"{NC}sharees", f"{NC}metadata-files-live-photo"
+FAVOURITE = f"{OC}favorite"
+SHARE_TYPES = f"{OC}share-types"
+DIMENSIONS = f"{NC}metadata-photos-size"
+SHAREES = f"{NC}sharees"
+LIVE_PHOTO = f"{NC}metadata-files-live-photo"
 SHARE_DEPTH = 3  # shared/OWNER/NAME
 LINK_SHARE = 3  # the apps' number for a public link
 # Android ignores one without an ID or a name.
@@ -44,7 +47,8 @@ def has_preview(entry: object) -> bool:
 
 def _permissions(one: Resource, dav: DavRequest) -> str:
     """Return the letters: G read, W write, CK create, D delete, N rename, V move, R share, S shared with me."""
-    key, is_own = dav.person.key, one.permission == "own"
+    key = dav.person.key
+    is_own = one.permission == "own"
     letters = "G" if is_own else "SG"
     if one.permission in {"", "read"} or (key and key.is_read_only):
         return letters

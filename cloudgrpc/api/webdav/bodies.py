@@ -18,7 +18,9 @@ MAX_BYTES = 64 << 10
 MAX_LEVELS = 32
 MAX_ELEMENTS = 2500  # with their attributes
 # A list repeats the requested names and the owners of locks for every entry.
-NAME_LETTERS, ALL_NAMES_LETTERS, OWNER_LETTERS = 512, 16 << 10, 1024
+NAME_LETTERS = 512
+ALL_NAMES_LETTERS = 16 << 10
+OWNER_LETTERS = 1024
 LANGUAGE = "{http://www.w3.org/XML/1998/namespace}lang"
 
 
@@ -88,7 +90,8 @@ def serialized(element: Element) -> str:
 
 def parse(body: bytes, root_name: str) -> Element:
     """Parse with expat itself, because ElementTree's parser cannot be stopped before it expands entities."""
-    builder, open_names = TreeBuilder(), list[str]()
+    builder = TreeBuilder()
+    open_names = list[str]()
     elements = 0
 
     def start(name: str, attributes: dict[str, str]) -> None:

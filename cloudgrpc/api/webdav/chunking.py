@@ -41,7 +41,8 @@ class Chunking:
     """`public_url`: as in [web]."""
 
     def __init__(self, uploads: PartUploads, methods: Methods, public_url: str) -> None:
-        self._uploads, self._parts = uploads, uploads.parts
+        self._uploads = uploads
+        self._parts = uploads.parts
         self._methods = methods
         self._public_url = public_url
 
@@ -62,7 +63,8 @@ class Chunking:
         found = _OLD_PART.fullmatch("".join(dav.names[-1:]))
         if found is None or int(found["index"]) >= int(found["count"]):
             raise InvalidField(field="path", reason="must end with -chunking-ID-COUNT-INDEX")
-        dav, number = replace(dav, names=(*dav.names[:-1], check_name(found["name"], "path"))), int(found["index"]) + 1
+        dav = replace(dav, names=(*dav.names[:-1], check_name(found["name"], "path")))
+        number = int(found["index"]) + 1
         name = sha256(repr((dav.names, found["upload"])).encode()).hexdigest()  # IDs repeat: they are the time
         await self._uploads.begin(name, dav, _total(request))
         response = await self._store(request, dav.person, name, number, found["index"])
@@ -77,7 +79,8 @@ class Chunking:
 
     async def _list(self, request: Request, caller: Caller) -> Response:
         name = _name(request)
-        upload, folder = await self._parts.find_open(caller, name), (caller.account_id, name)
+        upload = await self._parts.find_open(caller, name)
+        folder = (caller.account_id, name)
         found = [replies.response(ROOT, folder, {200: [_FOLDER]}, is_folder=True)]
         for part in upload.parts if request.headers.get("depth") != "0" else ():
             xml = f"<d:resourcetype/><d:getcontentlength>{part.size_bytes}</d:getcontentlength>"

@@ -89,7 +89,8 @@ def depth_of(request: Request, *allowed: str) -> str:
 
 def destination_of(request: Request, public_url: str, *, is_deep: bool = True) -> Destination:
     """Return the destination of COPY or MOVE. Raises: DavRefused if it is not in this drive."""
-    address, overwrite = request.headers.get("destination", ""), request.headers.get("overwrite", "T").upper()
+    address = request.headers.get("destination", "")
+    overwrite = request.headers.get("overwrite", "T").upper()
     if not _ADDRESS.fullmatch(address):
         raise InvalidField(field="Destination", reason="must be an address")
     if overwrite not in {"T", "F"}:

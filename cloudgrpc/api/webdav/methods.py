@@ -154,7 +154,8 @@ class Methods:
         return response
 
     async def propfind(self, request: Request, dav: DavRequest) -> Response:
-        depth, wanted = headers.depth_of(request, "0", "1", INFINITY), bodies.wanted_in(await xml_of(request))
+        depth = headers.depth_of(request, "0", "1", INFINITY)
+        wanted = bodies.wanted_in(await xml_of(request))
         place, resource = await self._resources.find(dav, with_usage=not properties.QUOTA.isdisjoint(wanted.names))
         has_members = depth != "0" and not isinstance(resource.entry, File)
         has_checksums = properties.CHECKSUMS in wanted.names and not dav.is_by_app
@@ -233,7 +234,8 @@ class Methods:
         )
 
     async def lock(self, request: Request, dav: DavRequest) -> Response:
-        body, seconds = await xml_of(request), headers.timeout_of(request)
+        body = await xml_of(request)
+        seconds = headers.timeout_of(request)
         if not body:
             return replies.granted(dav.root, await self._resources.refresh(dav, seconds), 200)
         terms = bodies.lock_terms_in(body, seconds, is_deep=headers.depth_of(request, "0", INFINITY) == INFINITY)

@@ -49,7 +49,8 @@ class Patch:
 
 
 def patch_of(dav: DavRequest, changes: Mapping[str, Element | None]) -> Patch:
-    patch, letters = Patch(), 0
+    patch = Patch()
+    letters = 0
     for name, value in changes.items():
         if name in TIMES and value is not None:
             patch.modified_ns = time_ns(value.text or "")
@@ -65,17 +66,21 @@ def patch_of(dav: DavRequest, changes: Mapping[str, Element | None]) -> Patch:
             patch.dead[name] = None
         else:
             # Past the limit the whole patch is refused, so writing out thousands of further values would waste time.
-            patch.dead[name] = xml = serialized(value) if letters <= MAX_BYTES else "too large"
+            xml = serialized(value) if letters <= MAX_BYTES else "too large"
+            patch.dead[name] = xml
             letters += len(xml)
     return patch
 
 
 def describe(dav: DavRequest, resource: Resource, wanted: Wanted) -> str:
     """Return the part of PROPFIND's reply for one file or folder."""
-    found, missing = [], []
-    live, dead = _LIVE, resource.dead
+    found = []
+    missing = []
+    live = _LIVE
+    dead = resource.dead
     if dav.has_app_prefix:  # a stored `oc:id` or `oc:permissions` would mislead them
-        live, dead = _FOR_APPS, {name: xml for name, xml in dead.items() if not name.startswith((OC, NC))}
+        live = _FOR_APPS
+        dead = {name: xml for name, xml in dead.items() if not name.startswith((OC, NC))}
     for name in dict.fromkeys((*live, *dead, *wanted.names)) if wanted.is_all else wanted.names:
         xml = _checksums(resource) if name == CHECKSUMS else dead.get(name)
         if not xml and name in live and (content := live[name](resource, dav)) is not None:

@@ -22,10 +22,12 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.webdav.reading import ShownLock
 
 PROLOG = '<?xml version="1.0" encoding="utf-8"?>\n'
-OC, NC = "{http://owncloud.org/ns}", "{http://nextcloud.org/ns}"
+OC = "{http://owncloud.org/ns}"
+NC = "{http://nextcloud.org/ns}"
 PREFIXES = {"{DAV:}": "d", OC: "oc", NC: "nc"}
 _DECLARED = " ".join(f'xmlns:{prefix}="{space[1:-1]}"' for space, prefix in PREFIXES.items())
-OPENING, CLOSING = f"<d:multistatus {_DECLARED}>", "</d:multistatus>"
+OPENING = f"<d:multistatus {_DECLARED}>"
+CLOSING = "</d:multistatus>"
 HEADERS = {
     "Content-Type": "application/xml; charset=utf-8",
     "Content-Security-Policy": "sandbox; default-src 'none'",

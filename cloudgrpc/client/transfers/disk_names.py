@@ -76,7 +76,8 @@ class DiskFolder:
 
     def excuses(self, names: Collection[str], missing: Iterable[str]) -> dict[str, str]:
         """Return which of the drive's `names` may be `missing` here only because of the disk, and why."""
-        counts, excuses = Counter(map(folded, names)), {}
+        counts = Counter(map(folded, names))
+        excuses = {}
         for name in missing:
             if fault := self.fault(name):
                 excuses[name] = fault

@@ -94,8 +94,11 @@ class Reader:
         self, info: pb.FileInfo, relayed: Iterator[memoryview], call: ExitStack, piece_bytes: int
     ) -> Generator[memoryview]:
         """Yield what the gateway's `call` brings until the nodes are known to be the better way, and then use them."""
-        reach, token = self._session.gateway.node_reach, self._session.token
-        at, end, began = info.offset, info.offset + info.length, time.monotonic()
+        reach = self._session.gateway.node_reach
+        token = self._session.token
+        at = info.offset
+        end = info.offset + info.length
+        began = time.monotonic()
         reach.explore(token, wait=False)
         for piece in relayed:
             yield piece
@@ -195,7 +198,8 @@ class FileDownload:
                         lambda: self._resume(stack), AWAY_OR_SLOW, lambda: self._present_bytes
                     )
                 except (ContentDiffers, Missing) as error:
-                    resumed_bytes, self._resumed_bytes = self._resumed_bytes, 0
+                    resumed_bytes = self._resumed_bytes
+                    self._resumed_bytes = 0
                     self._start_over()
                     if not resumed_bytes or isinstance(error, Missing):
                         raise
@@ -219,9 +223,8 @@ class FileDownload:
     def _open_part(self, stack: ExitStack, path: Path, info: pb.FileInfo) -> PartialFile:
         self._attributes = attributes_for(path, info)
         is_private = self._attributes.mode is not None
-        part = self._part = stack.enter_context(
-            part_of(path, self._reader.file_id, info.version, is_private=is_private)
-        )
+        part = stack.enter_context(part_of(path, self._reader.file_id, info.version, is_private=is_private))
+        self._part = part
         if part.unread > info.file_size:
             part.start_over()
         self._resumed_bytes = part.unread

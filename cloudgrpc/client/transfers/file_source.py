@@ -39,10 +39,12 @@ if TYPE_CHECKING:
 
 LONG_BYTES = 8 << 20  # larger uploads can be resumed; smaller ones are quickly sent again
 APPEND_S = 0.1  # an append changes a file's time first, and its size a moment later
-FIRST_PIECE_BYTES, MIN_PIECE_BYTES = 256 << 10, 64 << 10
+FIRST_PIECE_BYTES = 256 << 10
+MIN_PIECE_BYTES = 64 << 10
 # If a message takes less than QUICK_S to send, the next one is larger. If it takes more than SLOW_S, the next one is
 # smaller.
-QUICK_S, SLOW_S = 0.1, 1.0
+QUICK_S = 0.1
+SLOW_S = 1.0
 
 
 class Source:
@@ -117,7 +119,8 @@ class Source:
 
     def whole_checksum(self, on_read: OnProgress = lambda _: None) -> str:
         """Read the content once more, apart from the upload, and return its digest. Raises: FileChanged, LocalFile."""
-        digest, buffer = blake3(), memoryview(bytearray(min(CHUNK_BYTES, self.size)))
+        digest = blake3()
+        buffer = memoryview(bytearray(min(CHUNK_BYTES, self.size)))
         for start in range(0, self.size, CHUNK_BYTES):
             piece = buffer[: self.size - start]
             try:

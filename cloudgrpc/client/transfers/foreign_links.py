@@ -34,7 +34,8 @@ def hops(link: RemoteEntry, listed: Mapping[Path, RemoteEntry]) -> int:
 
 def leads_to_download(link: RemoteEntry, listed: Mapping[Path, RemoteEntry], written: set[Path]) -> bool:
     """Return whether all that the link would lead to was just `written`, or equals what the drive has there."""
-    waiting, seen = [_target_of(link)], set()
+    waiting = [_target_of(link)]
+    seen = set()
     while waiting:
         seen.add(path := waiting.pop())
         entry = listed.get(path)

@@ -41,16 +41,20 @@ class ListCache:
         self._has_listed = True
         found = [one for page in self._places.pages(folder, with_stamps=True) for one in page]
         if stamp:  # an older gateway has none
-            files, folders = [one.file for one in found if one.file], [one.folder for one in found if one.folder]
+            files = [one.file for one in found if one.file]
+            folders = [one.folder for one in found if one.folder]
             page = pb.ListFilesResponse(files=files, folders=folders)
-            self._used[stamp] = self._known[stamp] = page.SerializeToString()
+            self._used[stamp] = page.SerializeToString()
+            self._known[stamp] = self._used[stamp]
         return found
 
     def is_outdated(self) -> bool:
         """Return whether the folder changed while it was listed, and take its new stamp. Raises: Missing."""
         if not self._has_listed:
             return False
-        before, self._folder, self._has_listed = self._folder.stamp, self._ask(), False
+        before = self._folder.stamp
+        self._folder = self._ask()
+        self._has_listed = False
         return self._folder.stamp != before
 
     def save(self) -> None:

@@ -165,7 +165,8 @@ def _batches(items: Iterable[Item], max_bytes: int) -> Iterator[list[Item]]:
     for item in items:
         if len(batch) == BATCH_FILES or (batch and size + item.size > max_bytes):
             yield batch
-            batch, size = [], 0
+            batch = []
+            size = 0
         batch.append(item)
         size += item.size
     if batch:

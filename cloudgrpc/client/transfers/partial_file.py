@@ -88,7 +88,8 @@ class PartialFile:
         """Delete the whole content. Raises: OSError."""
         os.ftruncate(self.handle, 0)
         os.lseek(self.handle, 0, os.SEEK_SET)
-        self.size = self.unread = 0
+        self.size = 0
+        self.unread = 0
         self._digest = blake3()
 
     def become(self, target: Path, attributes: Attributes = NO_ATTRIBUTES, *, flush: bool = True) -> None:

@@ -30,7 +30,8 @@ class RateLimit:
         with self._lock:
             now = time.monotonic()
             start = now if self._free_at is None else max(self._free_at, now - CATCH_UP_S)
-            until = self._free_at = start + count / self.bytes_s
+            until = start + count / self.bytes_s
+            self._free_at = until
         self._pause(max(0.0, until - now))
 
     def wait_in_turns(self, count: int) -> None:

@@ -192,7 +192,8 @@ class ResumableUpload:
 
     def _put(self, first: int, count: int) -> None:
         chunk_bytes = self._status.chunk_bytes
-        start, end = first * chunk_bytes, min((first + count) * chunk_bytes, self._source.size)
+        start = first * chunk_bytes
+        end = min((first + count) * chunk_bytes, self._source.size)
         # Hash the skipped part before the stream begins. Between two messages it would look like silence.
         self._source.hash_until(start, self._count_kept)
         header = pb.PutChunksHeader(
@@ -248,7 +249,8 @@ class ResumableUpload:
 
 def gaps(status: pb.UploadStatus) -> Iterator[tuple[int, int]]:
     """Yield the gaps in what is stored: the first missing chunk of each, and the number of missing chunks."""
-    at, end = 0, chunk_count(status.file_size, status.chunk_bytes)
+    at = 0
+    end = chunk_count(status.file_size, status.chunk_bytes)
     for span in status.stored:
         if span.first > at:
             yield at, span.first - at

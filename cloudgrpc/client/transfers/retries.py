@@ -116,21 +116,28 @@ class Calls:
         Raises: the last of these errors, and others at once; Stopped.
         """
         faults += (TooManyCalls, Overloaded)
-        seen, attempts, waited_s = progress(), 0, 0.0
+        seen = progress()
+        attempts = 0
+        waited_s = 0.0
         while True:
             try:
                 return once()
             except CloudError as error:
                 if progress() > seen:
-                    seen, attempts, waited_s = progress(), 0, 0.0
-                outages, is_repeated = self._outages, isinstance(error, faults)
+                    seen = progress()
+                    attempts = 0
+                    waited_s = 0.0
+                outages = self._outages
+                is_repeated = isinstance(error, faults)
                 if outages and isinstance(error, Overloaded):
                     if pause_s := outages.wait_out_overload(error.seconds, waited_s, self._is_stopped):
-                        attempts, waited_s = 0, waited_s + pause_s
+                        attempts = 0
+                        waited_s = waited_s + pause_s
                     is_repeated = bool(pause_s)
                 elif outages and outages.is_waiting and isinstance(error, LINE_FAULTS) and may_repeat(error):
                     if outage_s := outages.wait(waited_s, self._is_stopped):
-                        attempts, waited_s = 0, waited_s + outage_s
+                        attempts = 0
+                        waited_s = waited_s + outage_s
                     # The line may have returned a moment ago, so even a gateway that answers gets a second attempt.
                     is_repeated |= not attempts
                 if not is_repeated or attempts == len(RETRY_PAUSES_S):

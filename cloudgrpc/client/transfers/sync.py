@@ -50,11 +50,15 @@ if TYPE_CHECKING:
 class Up:
     """A sync from this computer to the drive."""
 
-    verb, doing, done = "upload", "Uploading", "Uploaded"
+    verb = "upload"
+    doing = "Uploading"
+    done = "Uploaded"
 
     def __init__(self, session: Session, transfers: Transfers, local: LocalSide, drive: DriveSide) -> None:
-        self.source = self.local = local
-        self.target = self.drive = drive
+        self.source = local
+        self.local = local
+        self.target = drive
+        self.drive = drive
         self._session = session
         self._transfers = transfers
 
@@ -65,7 +69,8 @@ class Up:
     def apply(self, steps: Sequence[Step], meter: Meter) -> tuple[Outcome, Counter[Action]]:
         """Run all steps but deletions. Return the outcome, and how many files were copied, moved and updated."""
         made = self.bring(_items_of(steps, Action.MAKE), meter)
-        reuse, reused = Reuse(self._session, self._transfers, self.local, self.drive), Counter[Action]()
+        reuse = Reuse(self._session, self._transfers, self.local, self.drive)
+        reused = Counter[Action]()
         for action in (Action.COPY, Action.MOVE, Action.UPDATE):
             if any(isinstance(failure, HOPELESS) for failure in made.failures):
                 return made, reused
@@ -74,7 +79,8 @@ class Up:
             made.failures += done.failures
         files = [*_items_of(steps, Action.SEND), *reuse.to_send]
         sent = self.bring([item for item in files if self.local.files[item.key].folder.folder_id is not None], meter)
-        sent.folders, sent.failures = made.folders, made.failures + sent.failures
+        sent.folders = made.folders
+        sent.failures = made.failures + sent.failures
         return sent, reused
 
     def update_folders(self) -> None:
@@ -107,7 +113,8 @@ class Up:
 
     def _set_target(self, top: LocalFolder) -> None:
         """Give the top folder the name and path of its target in the drive, which may differ from those here."""
-        top.name, top.drive_path = self.drive.name, self.drive.path
+        top.name = self.drive.name
+        top.drive_path = self.drive.path
         if self.drive.parent is not None:
             top.parent = LocalFolder(top.path.parent, "", None, "", self.drive.parent.entry_id)
 
@@ -115,11 +122,16 @@ class Up:
 class Down:
     """A sync from the drive to this computer."""
 
-    verb, doing, done, deleted = "download", "Downloading", "Downloaded", "deleted"
+    verb = "download"
+    doing = "Downloading"
+    done = "Downloaded"
+    deleted = "deleted"
 
     def __init__(self, transfers: Transfers, drive: DriveSide, local: LocalSide) -> None:
-        self.source = self.drive = drive
-        self.target = self.local = local
+        self.source = drive
+        self.drive = drive
+        self.target = local
+        self.local = local
         self._transfers = transfers
 
     def apply(self, steps: Sequence[Step], meter: Meter) -> tuple[Outcome, Counter[Action]]:

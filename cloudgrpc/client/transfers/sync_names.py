@@ -30,7 +30,8 @@ def fitting(steps: Sequence[Step], local: LocalSide) -> list[Step]:
     for key, items in new.items():
         if unfit and is_within(key, unfit):
             continue
-        folder, present = DiskFolder(local.path_of(items[0].names[:-1])), here.get(key, [])
+        folder = DiskFolder(local.path_of(items[0].names[:-1]))
+        present = here.get(key, [])
         staying = [item.names[-1] for item in present if item.key not in going]
         faults = folder.faults([item.names[-1] for item in items], staying)
         unfit |= {item.key: faults[item.names[-1]] for item in items if item.names[-1] in faults}

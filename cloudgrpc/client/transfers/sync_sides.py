@@ -111,7 +111,8 @@ class LocalSide:
             if item.kind is Kind.FOLDER:
                 path.rmdir()
                 return
-            state, known = path.lstat(), self.files[item.key]
+            state = path.lstat()
+            known = self.files[item.key]
             if (state.st_size, state.st_mtime_ns) != (known.size, known.modified_ns):
                 raise LocalFile(path=path, reason="changed during the sync and was left alone")
             path.unlink()
@@ -164,7 +165,8 @@ class DriveSide:
             self.parent, self.name = places.new(word)
             self.path = f"{self.parent.path.rstrip('/')}/{self.name}"
         else:
-            self.path, self.name = top.path, top.name
+            self.path = top.path
+            self.name = top.name
             self._list(places, top, excludes)
         self.listed = self._tree.index().listed  # by their paths within the folder
         self.items = list(self._items())  # each folder before its contents; empty if the folder does not exist

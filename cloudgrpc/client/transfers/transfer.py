@@ -134,7 +134,8 @@ class Transfers:
         """
         with self._packing:
             packed = [self._pack(*file) for file in files]
-        free_bytes, parcels = rpc.BATCH_BYTES, list[Parcel]()
+        free_bytes = rpc.BATCH_BYTES
+        parcels = list[Parcel]()
         for parcel in packed:
             if isinstance(parcel, Parcel) and parcel.size <= free_bytes:
                 free_bytes -= parcel.size

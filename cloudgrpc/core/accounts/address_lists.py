@@ -40,7 +40,8 @@ def parse(text: str, field: str) -> AddressList:
     visible = "".join(letter for letter in text if unicodedata.category(letter) != "Cf")  # phones add direction marks
     for typed, plain in _PLAIN.items():
         visible = visible.replace(typed, plain)
-    emails, unclear = dict[str, None](), dict[str, None]()
+    emails = dict[str, None]()
+    unclear = dict[str, None]()
     is_numbered = len(_NUMBERED.findall(visible)) > 1
     for line in visible.splitlines():
         if is_numbered and _NUMBERED.match(line):

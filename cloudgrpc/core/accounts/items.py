@@ -56,7 +56,9 @@ class Items:
 
 
 NO_ITEMS = Items()
-NEW_FOLDER, NEW_FILE, NEW_VERSION = Items(entries=1), Items(entries=1, versions=1), Items(versions=1)
+NEW_FOLDER = Items(entries=1)
+NEW_FILE = Items(entries=1, versions=1)
+NEW_VERSION = Items(versions=1)
 NEW_UPLOAD = Items(uploads=1)
 
 

@@ -76,7 +76,8 @@ class MailBudget:
 
     def limits(self, rank: Rank) -> list[tuple[range, int]]:
         """Return the limits on a mail of this rank: the ranks that each one counts, and their most in 24 hours."""
-        reserve, end = self.per_day - self.for_anybody, max(Rank) + 1
+        reserve = self.per_day - self.for_anybody
+        end = max(Rank) + 1
         limits = [(range(min(Rank), end), self.per_day - reserve * _LEFT_PERCENT[rank] // 100)]
         own = {
             Rank.OLD: self.per_day // 4,  # or accounts that a stranger has let age would hold up receipts

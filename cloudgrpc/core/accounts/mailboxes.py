@@ -11,7 +11,8 @@ IGNORING_DOTS = {"gmail.com", "proton.me"}  # these providers say so; elsewhere 
 def mailbox(email: str) -> str:
     """Return one name for all spellings that reach the same person, such as those with a +tag."""
     name, _, domain = email.lower().rpartition("@")
-    name, domain = name.partition("+")[0], SAME_DOMAINS.get(domain, domain)
+    name = name.partition("+")[0]
+    domain = SAME_DOMAINS.get(domain, domain)
     return f"{name.replace('.', '') if domain in IGNORING_DOTS else name}@{domain}"
 
 

@@ -45,7 +45,10 @@ class Worded(Notice):
 class Shared(Notice):
     """`name`: "" if the owner may not put words into a mail."""
 
-    code, words, page, rank = "shared", "{owner}[: {name}]", "/shared", Rank.NEWS
+    code = "shared"
+    words = "{owner}[: {name}]"
+    page = "/shared"
+    rank = Rank.NEWS
     french = "{owner}[ : {name}]"
     subject = "Shared with you", "Partagé avec vous"
     closing = (
@@ -57,7 +60,10 @@ class Shared(Notice):
 
 
 class ShareEnded(Notice):
-    code, words, page, rank = "share_ended", "{owner}: {name}, until {until_at:day}", "/shared", Rank.NEWS
+    code = "share_ended"
+    words = "{owner}: {name}, until {until_at:day}"
+    page = "/shared"
+    rank = Rank.NEWS
     french = "{owner} : {name}, jusqu'au {until_at:day}"
     subject = "A share has ended", "Un partage a pris fin"
     closing = (
@@ -73,7 +79,9 @@ class ShareEnded(Notice):
 
 
 class Received(Notice):
-    code, words, page = "received", "{path} ({bytes:size})", "/shared?by=me"
+    code = "received"
+    words = "{path} ({bytes:size})"
+    page = "/shared?by=me"
     rank = Rank.NEWS
     subject = "Files have arrived", "Des fichiers sont arrivés"
     closing = (
@@ -85,7 +93,9 @@ class Received(Notice):
 
 
 class LinksPaused(Notice):
-    code, words, page = "links_paused", "{bytes:size} sent today; paused until {until_at:minute}", "/shared?by=me"
+    code = "links_paused"
+    words = "{bytes:size} sent today; paused until {until_at:minute}"
+    page = "/shared?by=me"
     french = "{bytes:size} envoyés aujourd'hui ; en pause jusqu'au {until_at:minute}"
     subject = "Your links have used their daily allowance", "Vos liens ont atteint leur limite du jour"
     closing = (
@@ -97,7 +107,10 @@ class LinksPaused(Notice):
 
 
 class TakenDown(Notice):
-    code, words, french, page = "taken_down", "{name}: {reason}", "{name} : {reason}", "/shared?by=me"
+    code = "taken_down"
+    words = "{name}: {reason}"
+    french = "{name} : {reason}"
+    page = "/shared?by=me"
     subject = "An operator has taken down one of your links", "Un responsable a retiré un de vos liens"
     closing = (
         "You keep the files, but no link can give them. If this is a mistake, contact the operator.",
@@ -108,13 +121,18 @@ class TakenDown(Notice):
 
 
 class LinksSuspended(Notice):
-    code, words, page, closing = "links_suspended", "{reason}", "/shared?by=me", TakenDown.closing
+    code = "links_suspended"
+    words = "{reason}"
+    page = "/shared?by=me"
+    closing = TakenDown.closing
     subject = "An operator has suspended your links", "Un responsable a suspendu vos liens"
     reason: str
 
 
 class LinksBack(Notice):
-    code, words, page = "links_back", "{name}[{name:unless}All links]", "/shared?by=me"
+    code = "links_back"
+    words = "{name}[{name:unless}All links]"
+    page = "/shared?by=me"
     french = "{name}[{name:unless}Tous les liens]"
     subject = "An operator has lifted a block on your links", "Un responsable a levé un blocage de vos liens"
     closing = "The addresses stay the same.", "Les adresses restent les mêmes."
@@ -122,7 +140,8 @@ class LinksBack(Notice):
 
 
 class ManyDeleted(Notice):
-    code, words = "mass_deletion", "{device}: {count} files and folders ({bytes:size})"
+    code = "mass_deletion"
+    words = "{device}: {count} files and folders ({bytes:size})"
     french = "{device} : {count} fichiers et dossiers ({bytes:size})"
     follows_account = False
     subject = "A device deleted many files", "Un appareil a supprimé beaucoup de fichiers"
@@ -136,7 +155,9 @@ class ManyDeleted(Notice):
 
 
 class NearlyFull(Notice):
-    code, page, is_costly = "nearly_full", "/storage", True
+    code = "nearly_full"
+    page = "/storage"
+    is_costly = True
     words = (
         "{used_bytes:size} of {quota_bytes:size} used.[ To add: {needed_bytes:size}.]"
         "[ Trash and older versions: {past_bytes:size}.][ {device} could not save {name}]"
@@ -172,11 +193,14 @@ class DeviceRefused(NearlyFull):
 
 
 class DeviceRefusedForPast(NearlyFullOfPast):
-    code, subject = "device_refused_for_past", DeviceRefused.subject
+    code = "device_refused_for_past"
+    subject = DeviceRefused.subject
 
 
 class FileRefused(Notice):
-    code, words, page = "file_refused", "{device}: {name}", "/account"
+    code = "file_refused"
+    words = "{device}: {name}"
+    page = "/account"
     french = "{device} : {name}"
     subject = "A file was not saved", "Un fichier n'a pas été sauvegardé"
     closing = (
@@ -188,7 +212,9 @@ class FileRefused(Notice):
 
 
 class DeviceAdded(Notice):
-    code, words, page = "device_added", "{device}, {added_at:minute}", "/account"
+    code = "device_added"
+    words = "{device}, {added_at:minute}"
+    page = "/account"
     follows_account = False
     subject = "A new device can use your files", "Un nouvel appareil a accès à vos fichiers"
     closing = (
@@ -200,7 +226,9 @@ class DeviceAdded(Notice):
 
 
 class PasskeyAdded(Notice):
-    code, words, page = "passkey_added", "{added_at:minute}", "/account"
+    code = "passkey_added"
+    words = "{added_at:minute}"
+    page = "/account"
     follows_account = False
     subject = "A passkey was added to your account", "Une passkey a été ajoutée à votre compte"
     closing = (
@@ -211,7 +239,9 @@ class PasskeyAdded(Notice):
 
 
 class PhoneSilent(Notice):
-    code, words, page = "phone_silent", "{device}: last photo on {last_at:day}", "/account"
+    code = "phone_silent"
+    words = "{device}: last photo on {last_at:day}"
+    page = "/account"
     french = "{device} : dernière photo le {last_at:day}"
     subject = "Your phone has stopped backing up", "Votre téléphone ne sauvegarde plus"
     closing = (
@@ -226,7 +256,8 @@ class PhoneSilent(Notice):
 
 
 class ManyOverwritten(Notice):
-    code, words = "mass_overwriting", "{device}: {count} files"
+    code = "mass_overwriting"
+    words = "{device}: {count} files"
     french = "{device} : {count} fichiers"
     follows_account = False
     subject = "A device overwrote many files", "Un appareil a écrasé beaucoup de fichiers"
@@ -245,7 +276,9 @@ class ManyOverwritten(Notice):
 
 
 class Receipt(Notice):
-    code, page, give_up_days = "receipt", "/storage", 30
+    code = "receipt"
+    page = "/storage"
+    give_up_days = 30
     words = (
         "[No. {number}][{number:unless}Test] · {paid_at:minute} · {tier_name}, {bytes:size}"
         " · [from {from_at:minute} to {until_at:minute}][{until_at:unless}for ever] · {amount_xaf:xaf}[ · {seller}]"
@@ -267,8 +300,12 @@ class Receipt(Notice):
 
 
 class PlanEnding(Notice):
-    code, words, page = "plan_ending", "{bytes:size} until {until_at:minute}", "/buy?renew=1"
-    french, is_costly, give_up_days = "{bytes:size} jusqu'au {until_at:minute}", True, 7
+    code = "plan_ending"
+    words = "{bytes:size} until {until_at:minute}"
+    page = "/buy?renew=1"
+    french = "{bytes:size} jusqu'au {until_at:minute}"
+    is_costly = True
+    give_up_days = 7
     subject = "Your storage ends soon", "Votre espace expire bientôt"
     closing = (
         "Renew it now, and the time is added to the end.",
@@ -279,7 +316,8 @@ class PlanEnding(Notice):
 
 
 class PlanEnded(PlanEnding):
-    code, words = "plan_ended", "{bytes:size} ended on {until_at:minute}"
+    code = "plan_ended"
+    words = "{bytes:size} ended on {until_at:minute}"
     french = "Votre offre de {bytes:size} a pris fin le {until_at:minute}"
     subject = "Your storage has run out", "Votre espace a expiré"
     closing = (
@@ -292,7 +330,9 @@ class PlanEnded(PlanEnding):
 
 
 class OverQuota(Notice):
-    code, page, is_costly = "over_quota", "/storage", True
+    code = "over_quota"
+    page = "/storage"
+    is_costly = True
     words = "{bytes:size} will be deleted from {due_at:day}.[ To add: {needed_bytes:size}.]"
     french = "Suppression de {bytes:size} dès le {due_at:day}.[ Il manque {needed_bytes:size}.]"
     subject = "Files will be deleted", "Des fichiers seront supprimés"
@@ -313,14 +353,18 @@ class OverQuota(Notice):
 
 
 class Idle(Notice):
-    code, words, french = "idle", "On {due_at:day}", "Le {due_at:day}"
+    code = "idle"
+    words = "On {due_at:day}"
+    french = "Le {due_at:day}"
     subject = "Your empty account will be closed", "Votre compte vide sera fermé"
     closing = "Sign in before that day to keep it.", "Connectez-vous avant cette date pour le garder."
     due_at: int
 
 
 class Invited(Notice):
-    code, words, follows_account = "invited", "{title}", False
+    code = "invited"
+    words = "{title}"
+    follows_account = False
     subject = "Your invitation", "Votre invitation"
     closing = (
         "You are invited to keep your files on this drive. Create your account with this e-mail address.",
@@ -330,7 +374,9 @@ class Invited(Notice):
 
 
 class Created(Notice):
-    code, words, follows_account = "created", "{email}", False
+    code = "created"
+    words = "{email}"
+    follows_account = False
     rank = Rank.NEWS
     subject = "Your account is ready", "Votre compte est prêt"
     closing = "Sign in with this e-mail address.", "Connectez-vous avec cette adresse e-mail."
@@ -338,7 +384,9 @@ class Created(Notice):
 
 
 class Moved(Notice):
-    code, words, follows_account = "moved", "{before} -> {email}", False
+    code = "moved"
+    words = "{before} -> {email}"
+    follows_account = False
     subject = "Your account has a new address", "Votre compte a une nouvelle adresse"
     closing = (
         "Sign in with the new address. If you did not ask for this, tell the operator at once.",
@@ -349,16 +397,22 @@ class Moved(Notice):
 
 
 class Removed(Notice):
-    code, words, follows_account = "removed", "{email}", False
+    code = "removed"
+    words = "{email}"
+    follows_account = False
     subject = "Your account was removed", "Votre compte a été supprimé"
     closing = "An operator deleted the account and its files.", "Un responsable a supprimé le compte et ses fichiers."
     email: str
 
 
 class Announced(Notice):
-    code, words, page = "announced", "{text_en}[{text_en:unless}{text_fr}]", "/notices"
+    code = "announced"
+    words = "{text_en}[{text_en:unless}{text_fr}]"
+    page = "/notices"
     french = "{text_fr}[{text_fr:unless}{text_en}]"
-    rank, give_up_days = Rank.NEWS, 60  # the budget may need weeks for all customers
+    # the budget may need weeks for all customers
+    rank = Rank.NEWS
+    give_up_days = 60
     subject = "A message to all customers", "Un message à tous les clients"
     closing = "This comes from the operator of your drive.", "Ce message vient du responsable de votre espace."
     text_en: str
@@ -366,7 +420,9 @@ class Announced(Notice):
 
 
 NOTICES = Notice.entries()
-OVER_QUOTA, IDLE = OverQuota.code, Idle.code  # also the kinds of countdowns
+# also the kinds of countdowns
+OVER_QUOTA = OverQuota.code
+IDLE = Idle.code
 ABOUT_SHARES = frozenset({Shared.code, ShareEnded.code})  # their reader can stop the mails
 
 
@@ -376,7 +432,9 @@ def stored(kind: str, facts: str, line: str = "") -> Notice:
 
 def write_mail(kind: str, notices: Sequence[Notice], locale: Locale, page: str, mail_token: str) -> tuple[str, str]:
     """Return the subject and the text of a mail. `page`: the address of the drive's page, "" if there is none."""
-    notice, subjects, texts = NOTICES[kind], [], []
+    notice = NOTICES[kind]
+    subjects = []
+    texts = []
     for one in locale.versions():
         more = [f"… +{len(notices) - MAX_LINES}"] if len(notices) > MAX_LINES else []
         listed = "\n".join(f"  {line}" for line in [*(each.line(one) for each in notices[:MAX_LINES]), *more])

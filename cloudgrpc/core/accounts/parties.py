@@ -21,7 +21,9 @@ GUESSERS = 25  # parties that must guess at full speed to lock their address out
 REQUESTERS = 50  # the same for sign-in codes, which honest people often leave unused
 MIN_PER_HOUR = 60  # for a party, however low the limit of its address is
 MIN_MAILS_PER_DAY = 100  # for an address, however small the mail budget is
-FIRST_MAILS, UNUSED_BEFORE_RECEIPTS = 2, 3  # a day, for a network, while only the reserve is left
+# a day, for a network, while only the reserve is left
+FIRST_MAILS = 2
+UNUSED_BEFORE_RECEIPTS = 3
 MIN_DIVIDED = 10  # half of a lower limit would stop honest people
 
 

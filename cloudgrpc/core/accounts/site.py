@@ -18,10 +18,15 @@ if TYPE_CHECKING:
 
     from cloudgrpc.config import Config
 
-RULES = OPEN, INVITATION, DOMAIN, CLOSED = ("open", "invitation", "domain", "closed")
+OPEN = "open"
+INVITATION = "invitation"
+DOMAIN = "domain"
+CLOSED = "closed"
+RULES = (OPEN, INVITATION, DOMAIN, CLOSED)
 SELLER = ("seller_name", "seller_address", "seller_tax_id")
 CONTACT = ("contact_email", "contact_phone", "contact_whatsapp")
-OWN_TERMS, TERMS_LETTERS = ("terms_en", "terms_fr"), 20_000
+OWN_TERMS = ("terms_en", "terms_fr")
+TERMS_LETTERS = 20_000
 LOGO_PATH = "/logo"
 LOGO_BYTES = 128 << 10
 MAX_TIERS = 50

@@ -69,8 +69,10 @@ def of(site: SiteSettings, config: Config) -> Terms:
     """Return the terms in force. An operator's text in one language also stands for the other."""
     if not site.has_terms:
         return Terms()
-    facts, own = _facts(site, config), site.terms_en or site.terms_fr
-    english, french = own or facts.fill(ENGLISH), site.terms_fr or own or facts.fill(FRENCH)
+    facts = _facts(site, config)
+    own = site.terms_en or site.terms_fr
+    english = own or facts.fill(ENGLISH)
+    french = site.terms_fr or own or facts.fill(FRENCH)
     return Terms(hashlib.sha256(f"{english}\0{french}".encode()).hexdigest()[:12], english, french)
 
 

@@ -41,7 +41,8 @@ def parse(url: str, flag: str = "--to") -> DatabaseAddress:
         raise _wrong(flag, f"sslmode must be one of {', '.join(SSLMODES)}")
     if parts.fragment:
         raise _wrong(flag, "contains #, which must be written as %23")
-    host, name = more.get("host") or parts.hostname or "", unquote(parts.path.removeprefix("/"))
+    host = more.get("host") or parts.hostname or ""
+    name = unquote(parts.path.removeprefix("/"))
     if not host:
         raise _wrong(flag, "names no host; for a Unix socket add ?host=/its/folder")
     if not name or "/" in name:

@@ -25,7 +25,10 @@ from cloudgrpc.core.encryption.sealing import Seal
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
-BACKUPS, JOURNALS, MARKS = "fffffffffffe", "fffffffffffd", "fffffffffffc"  # the prefixes of IDs
+# the prefixes of IDs
+BACKUPS = "fffffffffffe"
+JOURNALS = "fffffffffffd"
+MARKS = "fffffffffffc"
 KEPT_OF_EACH = 3
 STRIDES = (1, 8, 64)  # hourly backups then reach back hours, a day, and a week
 

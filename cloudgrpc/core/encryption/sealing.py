@@ -91,7 +91,8 @@ class Seal:
             if len(buffers) == 1:
                 self._chunks.decrypt_into(nonce, data, bound, buffers[0])
                 return
-            sealed, tag = memoryview(data)[:-TAG_BYTES], bytes(data[-TAG_BYTES:])
+            sealed = memoryview(data)[:-TAG_BYTES]
+            tag = bytes(data[-TAG_BYTES:])
             if len(tag) < TAG_BYTES:
                 raise ChunkCorrupt(chunk_id=chunk_id)
             decryptor = Cipher(algorithms.AES(self._key), modes.GCM(nonce)).decryptor()

@@ -66,7 +66,8 @@ def mark(entry_id: str) -> str:
 def seen_from(folder_id: str, stored: str) -> Seen | None:
     """Return a stored change as it looks inside a folder, or None if it happened outside. See `mark` for the ID."""
     action, way, *earlier = stored.removesuffix("/").split("//")
-    path, before = _below(folder_id, way), _below(folder_id, "".join(earlier))
+    path = _below(folder_id, way)
+    before = _below(folder_id, "".join(earlier))
     if path and before:
         is_in_place = path.rpartition("/")[0] == before.rpartition("/")[0]
         return Seen("renamed" if is_in_place else "moved", path, before) if path != before else None

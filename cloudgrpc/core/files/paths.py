@@ -84,7 +84,9 @@ def numbered(name: str, number: int) -> str:
     """Return the name with a number before its extension, shortened if it would be too long."""
     stem, dot, ending = name.rpartition(".")
     if not stem or len(ending) > ENDING_LETTERS:
-        stem, dot, ending = name, "", ""
+        stem = name
+        dot = ""
+        ending = ""
     tail = f" ({number}){dot}{ending}"
     while stem and _fault(stem + tail):
         stem = stem[:-1]

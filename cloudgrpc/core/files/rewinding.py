@@ -66,11 +66,15 @@ class Planner:
         earlier |= {key: replace(one, parent_id=None) for key, one in earlier.items() if one.created_at >= moment}
         self._now = _Tree(present, {})
         self._then = _Tree(earlier | {folder_id: present[folder_id]}, {folder_id: self._now.way(folder_id)})
-        self._former, self._root_id, self._folder_id = former, root_id, folder_id
+        self._former = former
+        self._root_id = root_id
+        self._folder_id = folder_id
 
     def steps(self) -> list[Step]:
         """Return the steps in the order in which they can be taken. A name may be taken until a later step frees it."""
-        files, steps, folders = list[Step](), list[Step](), list[Step]()
+        files = list[Step]()
+        steps = list[Step]()
+        folders = list[Step]()
         for key in sorted(self._then.states.keys() - {self._folder_id}, key=lambda one: len(self._then.way(one))):
             if self._was_live(key):
                 steps += self._returning(key) if key in self._former and self._is_rewound(key) else ()
@@ -86,7 +90,8 @@ class Planner:
         return [*files, *steps, *folders]
 
     def _returning(self, key: str) -> Iterator[Step]:
-        old, path = self._then.states[key], self._then.path(key)
+        old = self._then.states[key]
+        path = self._then.path(key)
         is_folder = old.version_id is None
         if not self._is_kept(key):
             yield Step("lost", path, is_folder, key)

@@ -16,15 +16,24 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-UNIX, WINDOWS = 3, 0  # the system that made an entry
-FIRST_S, LAST_S = 315_532_800, 4_354_819_198  # the years 1980 to 2107, which the usual date can hold
+# the system that made an entry
+UNIX = 3
+WINDOWS = 0
+# the years 1980 to 2107, which the usual date can hold
+FIRST_S = 315_532_800
+LAST_S = 4_354_819_198
 UTC_RANGE_S = range(-(1 << 31), 1 << 32)  # the usual date tells readers whether the number has a sign
 BLOCK_BYTES = 0xFFFF
 
-_MAX_16, _MAX_32 = 0xFFFF, 0xFFFF_FFFF  # each also means: see the field of zip64
-_STORED, _DEFLATED = 0, 8
-_HAS_DESCRIPTOR, _IS_UTF8 = 0x8, 0x800
-_VERSION, _VERSION_64 = 20, 45
+# each also means: see the field of zip64
+_MAX_16 = 0xFFFF
+_MAX_32 = 0xFFFF_FFFF
+_STORED = 0
+_DEFLATED = 8
+_HAS_DESCRIPTOR = 0x8
+_IS_UTF8 = 0x800
+_VERSION = 20
+_VERSION_64 = 45
 _FACTS = struct.Struct("<HHHIIIIHH")  # version, flags, method, date, CRC, both lengths, those of name and extra fields
 _PLACE = struct.Struct("<HHHII")  # length of the comment, disk, internal and external attributes, offset
 _BLOCK = struct.Struct("<BHH")  # whether it is the last, its length, and the complement of that
@@ -64,7 +73,10 @@ class ZipWriter:
 
     def __init__(self, utc_offset_s: int) -> None:
         self._utc_offset_s = utc_offset_s
-        self._offset = self._count = self._added_bytes = self._listed_bytes = 0
+        self._offset = 0
+        self._count = 0
+        self._added_bytes = 0
+        self._listed_bytes = 0
         # The list of contents waits compressed, because each entry repeats its folder's path of up to 4 KiB.
         self._packer = zlib.compressobj(memLevel=4)
         self._directory: list[bytes] = []
@@ -110,7 +122,9 @@ class ZipWriter:
             while piece := unpacker.decompress(packed, piece_bytes):
                 yield piece
                 packed = unpacker.unconsumed_tail  # noqa: PLW2901 - the rest of it
-        count, length, start = self._count, self._listed_bytes, self._offset
+        count = self._count
+        length = self._listed_bytes
+        start = self._offset
         if count >= _MAX_16 or max(length, start) >= _MAX_32:
             rest = _END_64.size - 12
             yield _END_64.pack(b"PK\x06\x06", rest, _VERSION_64, _VERSION_64, 0, 0, count, count, length, start)
@@ -130,9 +144,11 @@ class ZipWriter:
         return b"PK\x03\x04" + b"".join(self._described(record, length, length, []))
 
     def _list(self, record: _Record) -> None:
-        lengths, wide = (record.stored_bytes, record.size_bytes), []
+        lengths = (record.stored_bytes, record.size_bytes)
+        wide = []
         if record.is_long or record.offset >= _MAX_32:  # unzip misreads a lone offset after certain lengths
-            lengths, wide = (_MAX_32, _MAX_32), [record.size_bytes, record.stored_bytes, record.offset]
+            lengths = (_MAX_32, _MAX_32)
+            wide = [record.size_bytes, record.stored_bytes, record.offset]
         facts, names = self._described(record, *lengths, wide)
         place = _PLACE.pack(0, 0, 0, record.entry.attributes, _MAX_32 if wide else record.offset)
         listed = b"PK\x01\x02" + bytes([_VERSION_64, record.entry.system]) + facts + place + names
@@ -143,12 +159,14 @@ class ZipWriter:
 
     def _described(self, record: _Record, stored_bytes: int, size_bytes: int, wide: list[int]) -> tuple[bytes, bytes]:
         """Return what both headers of an entry have: the fixed fields, and the name with the extra fields."""
-        name, seconds = record.entry.path.encode(), record.entry.modified_s
+        name = record.entry.path.encode()
+        seconds = record.entry.modified_s
         extra = struct.pack(f"<HH{len(wide)}Q", 1, 8 * len(wide), *wide) if wide else b""
         if seconds in UTC_RANGE_S:
             extra += _UTC.pack(0x5455, _UTC.size - 4, 1, seconds % (1 << 32))
         flags, method = (_IS_UTF8 | _HAS_DESCRIPTOR, _DEFLATED) if record.is_streamed else (_IS_UTF8, _STORED)
-        version, date = _VERSION_64 if wide else _VERSION, _usual_date(seconds + self._utc_offset_s)
+        version = _VERSION_64 if wide else _VERSION
+        date = _usual_date(seconds + self._utc_offset_s)
         facts = _FACTS.pack(version, flags, method, date, record.crc, stored_bytes, size_bytes, len(name), len(extra))
         return facts, name + extra
 

@@ -60,7 +60,8 @@ def observe(state: AlertState, concerns: Collection[Concern], now: int) -> Alert
     }
     is_deaf = any(isinstance(concern, DatabaseFails) for concern in concerns)  # no heartbeat can be recorded
     for concern in concerns:
-        key, advice = f"{concern.kind} {concern.node_id}", concern.fill(concern.extra_hint)
+        key = f"{concern.kind} {concern.node_id}"
+        advice = concern.fill(concern.extra_hint)
         if is_deaf and key not in alerts and (concern.node_id or concern.kind in CONSEQUENCES):
             continue
         known = state.alerts.get(key, Alert("", "", now))

@@ -114,7 +114,8 @@ def warnings(facts: Facts) -> Iterator[Concern]:
     if facts.is_key_unsaved:
         yield concerns.KeyUnsaved()
     yield from map(concerns.of_ending, facts.endings)
-    used, capacity = facts.used_bytes, sum(node.capacity_bytes for node in facts.nodes)
+    used = facts.used_bytes
+    capacity = sum(node.capacity_bytes for node in facts.nodes)
     if capacity and used / capacity > NEARLY:
         yield concerns.PoolFull(share=percent(used, capacity), deleted_bytes=facts.disk.deleted_bytes)
     if facts.promised_bytes > facts.promisable_bytes * NEARLY:

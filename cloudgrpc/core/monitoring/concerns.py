@@ -34,121 +34,149 @@ class Concern(Entry):
 
 
 class DataLost(Concern):
-    code, words = "lost", "Data is lost: {count:chunks} without any good copy."
-    gravity, hint = "critical", "List the files with: cloudgrpc admin check"
+    code = "lost"
+    words = "Data is lost: {count:chunks} without any good copy."
+    gravity = "critical"
+    hint = "List the files with: cloudgrpc admin check"
     count: int
 
 
 class Unreadable(Concern):
-    code, words = "unreadable", "Some files cannot be read: {count:chunks} with all copies on offline nodes."
+    code = "unreadable"
+    words = "Some files cannot be read: {count:chunks} with all copies on offline nodes."
     gravity = "critical"
     count: int
 
 
 class NoWrites(Concern):
-    code, words = "no_writes", "Nothing can be stored: only {takers} of the {quorum} required nodes accept new chunks."
-    gravity, extra_hint = "critical", "Bring the nodes back, or add one."
+    code = "no_writes"
+    words = "Nothing can be stored: only {takers} of the {quorum} required nodes accept new chunks."
+    gravity = "critical"
+    extra_hint = "Bring the nodes back, or add one."
     takers: int
     quorum: int
 
 
 class DatabaseEmpty(Concern):
-    code, words = "database_empty", BackupAwaited.words
-    gravity, hint = "critical", BackupAwaited.hint
+    code = "database_empty"
+    words = BackupAwaited.words
+    gravity = "critical"
+    hint = BackupAwaited.hint
 
 
 class Restored(Concern):
-    code, words = "restored", "Restored from a backup on {restored_at:minute}, read-only."
+    code = "restored"
+    words = "Restored from a backup on {restored_at:minute}, read-only."
     hint = "Open it with: cloudgrpc admin reconcile"
     restored_at: int
 
 
 class Moving(Concern):
-    code, words = "moving", "The drive is read-only here, because it moves to another server."
+    code = "moving"
+    words = "The drive is read-only here, because it moves to another server."
     hint = "When it is open there, shut this one down. To call it off: cloudgrpc move --cancel"
 
 
 class Replaced(Concern):
-    code, words, hint, gravity = "replaced", DriveReplaced.words, DriveReplaced.hint, "critical"
+    code = "replaced"
+    words = DriveReplaced.words
+    hint = DriveReplaced.hint
+    gravity = "critical"
 
 
 class NodeOnFormerName(Concern):
-    code, words = "former_name", "{node_id} may still call the drive by a former name."
+    code = "former_name"
+    words = "{node_id} may still call the drive by a former name."
     hint = "Before that name lapses, upgrade the node, or correct its [node] gateways."
 
 
 class NodeOffline(Concern):
-    code, words, gravity = "offline", "{node_id} is offline.", "critical"
+    code = "offline"
+    words = "{node_id} is offline."
+    gravity = "critical"
     extra_hint = "Check its power and its line.[ If it is lost for good: cloudgrpc admin node remove --lost {lost_id}]"
     lost_id: str = ""  # only after a day, while others are online: it may serve a server that has replaced this one
 
 
 class NodeUnreachable(Concern):
-    code, words = "unreachable", "{node_id} sends heartbeats, but no gateway can read from it."
-    gravity, hint = "critical", "Check its port, line and disk."
+    code = "unreachable"
+    words = "{node_id} sends heartbeats, but no gateway can read from it."
+    gravity = "critical"
+    hint = "Check its port, line and disk."
 
 
 class NodeCutOff(Concern):
-    code, words = "cut_off", "This gateway cannot read from {node_id}."
+    code = "cut_off"
+    words = "This gateway cannot read from {node_id}."
     hint = "Its copies count while another gateway can."
 
 
 class NodeDistrusted(Concern):
-    code, words = "distrusted", "{node_id} could not return chunks that it should have, so its copies do not count."
+    code = "distrusted"
+    words = "{node_id} could not return chunks that it should have, so its copies do not count."
     gravity = "critical"
     extra_hint = "Check its disk and its keeper. Then drain it, or: cloudgrpc admin node trust {node_id}"
 
 
 class NodeUnproven(Concern):
-    code, words = "unproven", "No chunk could be read back from {node_id} for days."
+    code = "unproven"
+    words = "No chunk could be read back from {node_id} for days."
     extra_hint = "Check its [node] upkeep_hours, repair_mib_s and scrub_mib_s."
 
 
 class NodeRefusing(Concern):
-    code, words = "refusing", "{node_id} takes no new chunks[: {problem}]."
+    code = "refusing"
+    words = "{node_id} takes no new chunks[: {problem}]."
     extra_hint = "Check its disk, then look at: cloudgrpc admin --nodes"
     problem: NodeProblem | None
 
 
 class NodeUnwell(Concern):
-    code, words = "unwell", "{node_id} is unhealthy: {problem}."
+    code = "unwell"
+    words = "{node_id} is unhealthy: {problem}."
     extra_hint = "Check its disk and its line, then look at: cloudgrpc admin --nodes"
     problem: NodeProblem
 
 
 class NodeFull(Concern):
-    code, words = "node_full", "{node_id} is {percent}% full."
+    code = "node_full"
+    words = "{node_id} is {percent}% full."
     extra_hint = "Add a node, or give this one more capacity."
     percent: int
 
 
 class Strays(Concern):
-    code, words = "strays", "{node_id} has too many files that are not in the database, so nothing is deleted there."
+    code = "strays"
+    words = "{node_id} has too many files that are not in the database, so nothing is deleted there."
     extra_hint = "Check that the gateway uses the right database: cloudgrpc admin check"
 
 
 class FewNodes(Concern):
-    code, words = "few_nodes", "Too few nodes: each chunk keeps only {copies} of the {promised} promised copies."
+    code = "few_nodes"
+    words = "Too few nodes: each chunk keeps only {copies} of the {promised} promised copies."
     hint = "Add a node, or lower [cluster] replication_factor."
     copies: int
     promised: int
 
 
 class FewZones(Concern):
-    code, words = "few_zones", "Too few machines or zones: {zones} for {copies} copies of each chunk."
+    code = "few_zones"
+    words = "Too few machines or zones: {zones} for {copies} copies of each chunk."
     hint = "Add a node on another machine."
     zones: int
     copies: int
 
 
 class CopiesTogether(Concern):
-    code, words = "together", "{count:chunks} with several copies on one machine or in one zone."
+    code = "together"
+    words = "{count:chunks} with several copies on one machine or in one zone."
     extra_hint = "Repair moves them apart when a node elsewhere is online and has space."
     count: int
 
 
 class CopiesMissing(Concern):
-    code, words = "missing", "{count:chunks} with too few copies: {copies} copies ({size_bytes:size}) must be created."
+    code = "missing"
+    words = "{count:chunks} with too few copies: {copies} copies ({size_bytes:size}) must be created."
     extra_hint = "Repair makes them when enough nodes are online. Watch it with: cloudgrpc admin --status"
     count: int
     copies: int
@@ -156,45 +184,54 @@ class CopiesMissing(Concern):
 
 
 class ClockUnconfirmed(Concern):
-    code, words = "clock", "The time is unconfirmed, so nothing expired is deleted: {finding}."
+    code = "clock"
+    words = "The time is unconfirmed, so nothing expired is deleted: {finding}."
     hint = f"Correct it, or run: {CONFIRM}"
     finding: str
 
 
 class GatewayClockOff(Concern):
-    code, words = "gateway_clock", "This gateway's clock is {offset} the database's."
+    code = "gateway_clock"
+    words = "This gateway's clock is {offset} the database's."
     offset: str
 
 
 class DiskLow(Concern):
-    code, words = "disk_low", "The server's own disk has only {free_bytes:size} free. When it is full, the drive stops."
-    gravity, hint = "critical", "Free space on the disk of {folder}, or enlarge it."
+    code = "disk_low"
+    words = "The server's own disk has only {free_bytes:size} free. When it is full, the drive stops."
+    gravity = "critical"
+    hint = "Free space on the disk of {folder}, or enlarge it."
     extra_hint = "Old logs and packages go with: journalctl --vacuum-size=100M; apt-get clean"
     free_bytes: int
     folder: str
 
 
 class DatabaseFails(Concern):
-    code, words = "database_fails", "The database fails, so nobody can sign in or store a file."
-    gravity, hint = "critical", "{error} Check it with: cloudgrpc doctor"
+    code = "database_fails"
+    words = "The database fails, so nobody can sign in or store a file."
+    gravity = "critical"
+    hint = "{error} Check it with: cloudgrpc doctor"
     error: str
 
 
 class DatabaseExposed(Concern):
-    code, words = "database_exposed", "The connection to PostgreSQL uses {protection}."
+    code = "database_exposed"
+    words = "The connection to PostgreSQL uses {protection}."
     hint = 'Set [database] sslmode = "verify-full".'
     protection: str
 
 
 class MailBudgetNear(Concern):
-    code, words = "mail_near", "The mail budget runs short: {sent} of {per_day} mails left the drive in 24 hours."
+    code = "mail_near"
+    words = "The mail budget runs short: {sent} of {per_day} mails left the drive in 24 hours."
     hint = "Raise [limits] codes_per_day if your mail service allows more."
     sent: int
     per_day: int
 
 
 class MailBudgetLow(MailBudgetNear):
-    code, hint = "mail_budget.low", "See [limits] codes_per_day."
+    code = "mail_budget.low"
+    hint = "See [limits] codes_per_day."
     words = "{sent} of {per_day} mails were sent in 24 hours, so only existing accounts get more."
 
 
@@ -209,81 +246,99 @@ class MailBudgetReserve(MailBudgetLow):
 
 
 class MailBudgetEmpty(MailBudgetLow):
-    code, words = "mail_budget.empty", "{sent} of {per_day} mails were sent in 24 hours, so nobody gets a code."
+    code = "mail_budget.empty"
+    words = "{sent} of {per_day} mails were sent in 24 hours, so nobody gets a code."
 
 
 class MailWaiting(Concern):
-    code, words = "mail_waiting", "The oldest unsent mail has waited for {hours} h. Notices that wait: {count}."
+    code = "mail_waiting"
+    words = "The oldest unsent mail has waited for {hours} h. Notices that wait: {count}."
     hint = MailBudgetLow.hint
     count: int
     hours: int
 
 
 class SmsWaiting(Concern):
-    code, words = "sms_waiting", "The oldest unsent SMS has waited for {hours} h."
+    code = "sms_waiting"
+    words = "The oldest unsent SMS has waited for {hours} h."
     hint = "See [sms] per_day, and the gateway's log."
     hours: int
 
 
 class MailFails(Concern):
-    code, words = "mail", "Mail fails, so nobody can sign in."
-    gravity, hint = "critical", "{error}. Check it with: cloudgrpc doctor"
+    code = "mail"
+    words = "Mail fails, so nobody can sign in."
+    gravity = "critical"
+    hint = "{error}. Check it with: cloudgrpc doctor"
     error: str
 
 
 class CampayFails(Concern):
-    code, words = "campay", "Campay fails, so nobody can buy."
+    code = "campay"
+    words = "Campay fails, so nobody can buy."
     hint = "{error} Check it with: cloudgrpc doctor"
     error: str
 
 
 class ProxyDown(Concern):
-    code, words = "proxy_down", "Nobody can open the drive, because its proxy does not run."
-    gravity, hint = "critical", "Start it, as with: systemctl restart caddy"
+    code = "proxy_down"
+    words = "Nobody can open the drive, because its proxy does not run."
+    gravity = "critical"
+    hint = "Start it, as with: systemctl restart caddy"
 
 
 class ProxyUntrusted(Concern):
-    code, words = "proxy.untrusted", "Browsers do not trust {host}: {error}."
-    gravity, hint = "critical", "Look at the proxy's log, and check that port 80 is open."
+    code = "proxy.untrusted"
+    words = "Browsers do not trust {host}: {error}."
+    gravity = "critical"
+    hint = "Look at the proxy's log, and check that port 80 is open."
     host: str
     error: str
 
 
 class ProxyEnding(Concern):
-    code, words = "proxy.ending", "The certificate of {host} ends on {ends_at:minute}."
+    code = "proxy.ending"
+    words = "The certificate of {host} ends on {ends_at:minute}."
     hint = ProxyUntrusted.hint
     host: str
     ends_at: int
 
 
 class BackupFailed(Concern):
-    code, words = "backup.failed", "The backup failed:"
+    code = "backup.failed"
+    words = "The backup failed:"
     hint = "{error} Try again with: cloudgrpc admin backups --now"
     error: str
 
 
 class MoneyUnsaved(BackupFailed):
-    code, words = "backup.money", "The latest payments and vouchers are not on the nodes:"
+    code = "backup.money"
+    words = "The latest payments and vouchers are not on the nodes:"
 
 
 class BackupForged(Concern):
-    code, words = "backup.forged", "{node_id} has files that pose as backups, but that no key opens."
+    code = "backup.forged"
+    words = "{node_id} has files that pose as backups, but that no key opens."
     hint = "They are ignored. Check who can reach that machine, or replace the node."
     node_id: str
 
 
 class BackupMissing(Concern):
-    code, words = "backup.missing", "The backup on the nodes is missing."
+    code = "backup.missing"
+    words = "The backup on the nodes is missing."
     hint = "Make one with: cloudgrpc admin backups --now"
 
 
 class BackupOld(BackupMissing):
-    code, words = "backup.old", "The backup on the nodes is from {made_at:minute}."
+    code = "backup.old"
+    words = "The backup on the nodes is from {made_at:minute}."
     made_at: int
 
 
 class KeyUnsaved(Concern):
-    code, words, hint = "key_unsaved", "If the master key is lost, so is every file:", SAVE_SECRETS
+    code = "key_unsaved"
+    words = "If the master key is lost, so is every file:"
+    hint = SAVE_SECRETS
     extra_hint = "(Run it on the server. Then move that file, or the recovery.kit of the set-up, off the server.)"
 
 
@@ -313,7 +368,8 @@ class AuthorityEnding(CertificateEnding):
 
 
 class PoolFull(Concern):
-    code, words = "pool_full", "The pool is {share} full:"
+    code = "pool_full"
+    words = "The pool is {share} full:"
     hint = "add a node[, or free {deleted_bytes:size} of deleted files with: cloudgrpc admin reclaim]"
     share: str
     deleted_bytes: int
@@ -328,17 +384,22 @@ class PoolPromised(Concern):
 
 
 class PaymentsWaiting(Concern):
-    code, words, hint = "payments", "{count:wait} for an operator:", "cloudgrpc admin --payments --attention"
+    code = "payments"
+    words = "{count:wait} for an operator:"
+    hint = "cloudgrpc admin --payments --attention"
     count: int
 
 
 class LinksReported(Concern):
-    code, words, hint = "reports", "Reported links wait for an operator: {count}.", "See: cloudgrpc admin reports"
+    code = "reports"
+    words = "Reported links wait for an operator: {count}."
+    hint = "See: cloudgrpc admin reports"
     count: int
 
 
 class GatewayOverloaded(Concern):
-    code, words = "overloaded", "The gateway has more work than it can do, and asks calls to come back later."
+    code = "overloaded"
+    words = "The gateway has more work than it can do, and asks calls to come back later."
     hint = "Give it a faster server, or run several gateways with PostgreSQL."
 
 

@@ -16,7 +16,8 @@ ADDRESS = re.compile(r"([A-Za-z0-9.:\[\]-]{1,255}:[0-9]{1,5})?\Z")
 MAX_REASON_LENGTH = 300  # characters in a node's reason for being read-only, which tables show in one line
 HOST = re.compile(r"[A-Za-z0-9.:\[\]-]{1,255}\Z")
 # The ways to a node: the gateway connects to its address, or uses connections that the node has opened.
-INBOUND, TUNNEL = "inbound", "tunnel"
+INBOUND = "inbound"
+TUNNEL = "tunnel"
 
 
 @dataclass(frozen=True)

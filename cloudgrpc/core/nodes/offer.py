@@ -6,7 +6,8 @@ import hashlib
 import shlex
 from dataclasses import dataclass
 
-PATH, SCRIPT = "/program/", "box.sh"
+PATH = "/program/"
+SCRIPT = "box.sh"
 
 
 @dataclass(frozen=True)

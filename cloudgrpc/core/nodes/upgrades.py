@@ -12,10 +12,22 @@ from typing import Protocol
 from cloudgrpc import __version__
 
 # In both reports and records. BY_HAND: the node is too old, or `setup` does not manage it.
-BY_HAND, REFUSED, ALLOWED, FAILED = "", "refused", "allowed", "failed"
-READY, TRYING = "ready", "trying"  # only in reports
-RUNNING = FETCHING, WAITING, SWITCHING = "fetching", "waiting", "switching"  # only in records
-FETCH, SWITCH, KEEP = "fetch", "switch", "keep"  # the steps of orders
+BY_HAND = ""
+REFUSED = "refused"
+ALLOWED = "allowed"
+FAILED = "failed"
+# only in reports
+READY = "ready"
+TRYING = "trying"
+# only in records
+FETCHING = "fetching"
+WAITING = "waiting"
+SWITCHING = "switching"
+RUNNING = (FETCHING, WAITING, SWITCHING)
+# the steps of orders
+FETCH = "fetch"
+SWITCH = "switch"
+KEEP = "keep"
 TRIAL_SILENCES = 20  # a trial may take this many times [cluster] offline_after_s
 
 

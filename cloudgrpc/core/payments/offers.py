@@ -13,7 +13,8 @@ if TYPE_CHECKING:
 
 VOUCHER = "voucher"  # the mode and the provider of a redeemed voucher
 REAL_MODES = ("production", VOUCHER)
-MAX_QUANTITY, MAX_PRICE_XAF = 100, 100_000_000
+MAX_QUANTITY = 100
+MAX_PRICE_XAF = 100_000_000
 
 
 @dataclass(frozen=True)
@@ -37,7 +38,8 @@ class Offer:
 
 
 def offer_of(tier: Tier, quantity: int, amount_xaf: int) -> Offer:
-    storage_bytes, price_xaf = (tier.storage_mb << 20) * quantity, tier.price_xaf * quantity
+    storage_bytes = (tier.storage_mb << 20) * quantity
+    price_xaf = tier.price_xaf * quantity
     return Offer(tier.tier_id, tier.name, tier.description, storage_bytes, price_xaf, amount_xaf, tier.days, quantity)
 
 

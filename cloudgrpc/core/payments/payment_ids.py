@@ -13,7 +13,9 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from cloudgrpc.core.payments.offers import Offer
 
-RANDOM, BUYER = 14, 24  # where these parts end
+# where these parts end
+RANDOM = 14
+BUYER = 24
 
 
 def written(random_digits: str, cluster_id: str, email: str, offer: Offer) -> str:

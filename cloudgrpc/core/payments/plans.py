@@ -49,7 +49,9 @@ def periods(purchases: Iterable[Purchase]) -> list[Period]:
     """Return the periods in their order, also those that are over. They never overlap."""
     found: list[Period] = []
     for new in sorted(purchases, key=lambda one: (one.granted_at, one.payment_id)):
-        at, kept, rests = new.granted_at, [], []
+        at = new.granted_at
+        kept = []
+        rests = []
         for period in found:
             if period.until_at <= at or period.storage_bytes >= new.storage_bytes:
                 kept.append(period)

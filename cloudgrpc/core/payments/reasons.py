@@ -22,57 +22,76 @@ class NoMoney(Failure):
 class Declined(Failure):
     code = "declined"
 class Unconfirmed(Failure):
-    code, words = "unconfirmed", "[{reason}][{reason:unless}Campay reports that it was not confirmed]"
+    code = "unconfirmed"
+    words = "[{reason}][{reason:unless}Campay reports that it was not confirmed]"
 class Failed(Failure):
     code = "failed"
 class Closed(Failure):
     code = "closed"  # by an operator, so money may have moved
 class NeverSent(Failure):
-    code, words = "never_sent", "it was never sent to Campay"
+    code = "never_sent"
+    words = "it was never sent to Campay"
 class Unreached(Failure):
-    code, words = "unreached", "The request to Campay failed: {reason}"
+    code = "unreached"
+    words = "The request to Campay failed: {reason}"
 class Throttled(Failure):
-    code, words = "throttled", "Campay accepts no further payment request right now: {reason}"
+    code = "throttled"
+    words = "Campay accepts no further payment request right now: {reason}"
 class BadPhone(Failure):
-    code, words = "bad_phone", "phone_number: {reason}"
+    code = "bad_phone"
+    words = "phone_number: {reason}"
 class BadAmount(Failure):
-    code, words = "bad_amount", "Campay rejected the amount: {reason}"
+    code = "bad_amount"
+    words = "Campay rejected the amount: {reason}"
 class Refused(Failure):
-    code, words = "refused", "The payment was refused: {reason}"
+    code = "refused"
+    words = "The payment was refused: {reason}"
 
 class AccountGone(Attention):
-    code, words = "account_gone", "the money arrived, but the account no longer exists: refund it"
+    code = "account_gone"
+    words = "the money arrived, but the account no longer exists: refund it"
 class BuyerUnknown(Attention):
     code = "buyer_unknown"
     words = "it is newer than the restored backup, and its account or tier is unknown: ask Campay again, or refund it"
 class Overdue(Attention):
-    code, words = "overdue", "Campay has reported no result for 72 hours"
+    code = "overdue"
+    words = "Campay has reported no result for 72 hours"
 class UnknownThere(Attention):
-    code, words = "unknown", "Campay does not know this transaction"
+    code = "unknown"
+    words = "Campay does not know this transaction"
 class OtherMode(Attention):
-    code, words = "other_mode", "it was started in {mode} mode, which this gateway no longer checks"
+    code = "other_mode"
+    words = "it was started in {mode} mode, which this gateway no longer checks"
     mode: str
 class ReferenceInUse(Attention):
-    code, words = "reference_in_use", "Campay answered with {reference}, another payment's"
+    code = "reference_in_use"
+    words = "Campay answered with {reference}, another payment's"
     reference: str
 class Mismatch(Attention):
-    code, words = "mismatch", "Campay's record does not match: {difference}"
+    code = "mismatch"
+    words = "Campay's record does not match: {difference}"
     difference: Attention
 class OtherReference(Attention):
-    code, words = "other_reference", "it has another reference"
+    code = "other_reference"
+    words = "it has another reference"
 class OtherPayment(Attention):
-    code, words = "other_payment", "it is about another payment"
+    code = "other_payment"
+    words = "it is about another payment"
 class OtherCurrency(Attention):
-    code, words = "other_currency", "it is in '{currency}', not in XAF"
+    code = "other_currency"
+    words = "it is in '{currency}', not in XAF"
     currency: str
 class OtherStatus(Attention):
-    code, words = "other_status", "its status is '{status}'"
+    code = "other_status"
+    words = "its status is '{status}'"
     status: str
 class BrokenAmount(Attention):
-    code, words = "broken_amount", "it is about no whole amount, not about {expected_xaf} XAF"
+    code = "broken_amount"
+    words = "it is about no whole amount, not about {expected_xaf} XAF"
     expected_xaf: int
 class OtherAmount(BrokenAmount):
-    code, words = "other_amount", "it is about {found_xaf} XAF, not about {expected_xaf} XAF"
+    code = "other_amount"
+    words = "it is about {found_xaf} XAF, not about {expected_xaf} XAF"
     found_xaf: int
 # fmt: on
 

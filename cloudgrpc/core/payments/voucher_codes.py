@@ -6,7 +6,8 @@ import hashlib
 import unicodedata
 
 LETTERS = "0123456789ABCDEFGHJKMNPQRSTVWXYZ"
-LENGTH, GROUP = 16, 4
+LENGTH = 16
+GROUP = 4
 ID_LENGTH = 12  # of the digest; operators name a voucher by it
 _MISREAD = str.maketrans("OIL", "011")
 

@@ -29,7 +29,8 @@ TABLE_BYTES = 1 << 20
 _JPEG_MARKER = re.compile(rb"\xff[^\x00\xd0-\xd7\xff]")  # within compressed data
 _JPEG_KEPT = (b"\xe0JFIF\0", b"\xe2ICC_PROFILE\0", b"\xeeAdobe")  # of the segments for applications
 _JPEG_IMAGE = frozenset({*range(0xC0, 0xD0), *range(0xDA, 0xE0)})
-_START_OF_SCAN, _END_OF_IMAGE = 0xDA, 0xD9
+_START_OF_SCAN = 0xDA
+_END_OF_IMAGE = 0xD9
 _PNG_KEPT = b"IHDR PLTE IDAT IEND tRNS gAMA cHRM sRGB iCCP cICP sBIT bKGD pHYs acTL fcTL fdAT".split()
 _WEBP_KEPT = (b"VP8 ", b"VP8L", b"VP8X", b"ALPH", b"ANIM", b"ANMF", b"ICCP")
 _BOXES_KEPT = {
@@ -41,7 +42,9 @@ _BOXES_KEPT = {
 # Other formats that can hold a position: TIFF and most raw formats, Matroska, AVI, JPEG XL, old QuickTime.
 _OTHERS = re.compile(rb"II[*RU]|MM\0[*+]|FUJIFILM|\x1aE\xdf\xa3|RIFF....AVI |....(?:JXL |moov|mdat|wide)", re.DOTALL)
 _EXIF = b"Exif\0\0"
-_ORIENTATION, _EXIF_DIRECTORY, _TAKEN = 0x0112, 0x8769, 0x9003
+_ORIENTATION = 0x0112
+_EXIF_DIRECTORY = 0x8769
+_TAKEN = 0x9003
 
 
 class Uncleanable(Exception):
@@ -66,9 +69,11 @@ class Cleaning:
 
     def apply(self, offset: int, data: bytes | memoryview) -> bytes | memoryview:
         """Return the copy's bytes for those of the file that begin at `offset`."""
-        end, changed = offset + len(data), None
+        end = offset + len(data)
+        changed = None
         for blank in self.blanks:
-            start, stop = max(blank.start, offset), min(blank.stop, end)
+            start = max(blank.start, offset)
+            stop = min(blank.stop, end)
             if start < stop:
                 changed = changed or bytearray(data)
                 head = blank.head[start - blank.start : stop - blank.start]
@@ -78,7 +83,8 @@ class Cleaning:
 
 async def clean(name: str, mime_type: str, size_bytes: int, read: ReadAt) -> Cleaning:
     """Return how to copy a file without its position. One that is no picture or video stays. Raises: Uncleanable."""
-    file, head = _File(read, Cleaning(size_bytes)), await read(0, 16)
+    file = _File(read, Cleaning(size_bytes))
+    head = await read(0, 16)
     try:
         if head.startswith(b"\xff\xd8\xff"):
             await _jpeg(file)
@@ -162,7 +168,8 @@ def _plain_exif(tiff: bytes) -> bytes:
         (count,) = struct.unpack_from(f"{order}H", tiff, at)
         return dict(struct.iter_unpack(f"{order}H6x4s", tiff[at + 2 : at + 2 + 12 * min(count, MAX_TAGS)]))
 
-    orientation, taken = 1, b""
+    orientation = 1
+    taken = b""
     try:
         first = values(tiff[4:8])
         (orientation,) = struct.unpack(f"{order}H2x", first.get(_ORIENTATION, struct.pack(f"{order}H2x", 1)))
@@ -170,7 +177,8 @@ def _plain_exif(tiff: bytes) -> bytes:
         taken = tiff[at : at + 19]
     except (struct.error, KeyError):
         pass  # what was read until then is kept
-    entries, rest = [struct.pack(">HHIH2x", _ORIENTATION, 3, 1, orientation)], b""
+    entries = [struct.pack(">HHIH2x", _ORIENTATION, 3, 1, orientation)]
+    rest = b""
     if re.fullmatch(rb"[0-9: ]{19}", taken):
         entries.append(struct.pack(">HHII", _EXIF_DIRECTORY, 4, 1, 38))  # the offsets of what follows
         rest = struct.pack(">HHHII4x20s", 1, _TAKEN, 2, 20, 56, taken)
@@ -179,7 +187,8 @@ def _plain_exif(tiff: bytes) -> bytes:
 
 
 async def _png(file: _File) -> None:
-    at, kind = 8, b""
+    at = 8
+    kind = b""
     while kind != b"IEND" and at < file.copy.size_bytes:
         length, kind = struct.unpack(">I4s", await file.read(at, 8))
         stop = at + 8 + length
@@ -268,7 +277,8 @@ async def _heif(file: _File, start: int, end: int) -> None:
     kinds = {int.from_bytes(short or long): kind for short, long, kind in found}
     if re.search(rb"infe[\0\1]", listed):
         raise Uncleanable
-    table, at = await _content(file, start, end, b"iloc"), 6
+    table = await _content(file, start, end, b"iloc")
+    at = 6
 
     def number(length: int) -> int:
         nonlocal at
@@ -278,15 +288,18 @@ async def _heif(file: _File, start: int, end: int) -> None:
             raise Uncleanable
         return int.from_bytes(table[at - length : at])
 
-    version, (offset_bytes, length_bytes), (base_bytes, index_bytes) = table[0], *(divmod(n, 16) for n in table[4:6])
+    version = table[0]
+    (offset_bytes, length_bytes), (base_bytes, index_bytes) = (divmod(n, 16) for n in table[4:6])
     id_bytes = 4 if version > 1 else 2
     for _ in range(number(id_bytes)):
-        kind, is_indirect = kinds.get(number(id_bytes)), number(2 if version else 0) + number(2)
+        kind = kinds.get(number(id_bytes))
+        is_indirect = number(2 if version else 0) + number(2)
         base = number(base_bytes)
         head = bytes(4) + b"MM\0*\0\0\0\x08" if kind == b"Exif" else b""  # a directory without entries
         for _ in range(number(2)):
             number(index_bytes if version else 0)
-            offset, length = base + number(offset_bytes), number(length_bytes)
+            offset = base + number(offset_bytes)
+            length = number(length_bytes)
             if kind and (is_indirect or not length):
                 raise Uncleanable
             if kind:

@@ -7,7 +7,10 @@ from contextlib import suppress
 
 from cloudgrpc.core.photos.position import MAX_TAGS
 
-WIDTH, HEIGHT, ORIENTATION, SUBDIRECTORIES = 0x100, 0x101, 0x112, 0x14A
+WIDTH = 0x100
+HEIGHT = 0x101
+ORIENTATION = 0x112
+SUBDIRECTORIES = 0x14A
 
 
 def raw_size(head: bytes) -> tuple[int, int]:
@@ -15,7 +18,9 @@ def raw_size(head: bytes) -> tuple[int, int]:
 
     It takes the larger of the first picture and the first one below that, and turns it only for orientation 6 and 8.
     """
-    order, sizes, orientation = "<" if head.startswith(b"II") else ">", [(0, 0)], 1
+    order = "<" if head.startswith(b"II") else ">"
+    sizes = [(0, 0)]
+    orientation = 1
 
     def directory(at: int) -> dict[int, int]:
         """Return the first number of each tag. Where there are several, the entry has their offset."""

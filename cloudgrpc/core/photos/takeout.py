@@ -36,7 +36,8 @@ def start_of(name: str) -> str:
 
 def fit(side_name: str, name: str, *, is_motion: bool = False) -> int:
     """Return how well a side file's name fits a photo's: 0 is not at all, and more is better."""
-    side, photo = _SIDE.fullmatch(side_name), _PHOTO.fullmatch(_unedited(name))
+    side = _SIDE.fullmatch(side_name)
+    photo = _PHOTO.fullmatch(_unedited(name))
     if not side or not photo:
         return 0
     stem, number, ending = photo.groups("")
@@ -60,7 +61,8 @@ def taken_at(content: bytes) -> int | None:
 
 def _unedited(name: str) -> str:
     """Return a name without the word for an edited copy, which is cut in long names."""
-    word, is_cut = _LAST_WORD.search(name), len(name.encode()) > CUT_BYTES
+    word = _LAST_WORD.search(name)
+    is_cut = len(name.encode()) > CUT_BYTES
     if word and any(one.startswith(word[1]) if is_cut else one == word[1] for one in _EDITED):
         return name[: word.start()] + name[word.end() :]
     return name

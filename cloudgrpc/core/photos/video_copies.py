@@ -8,12 +8,17 @@ State = Literal["ready", "waiting", "none"]
 
 MIME_TYPE = "video/mp4"
 # A copy is chunks of its version, as previews are. They lie from this position upwards, and before END_POSITION.
-FIRST_POSITION, END_POSITION = -1000, -500
+FIRST_POSITION = -1000
+END_POSITION = -500
 PIXELS = 960 * 540
-VIDEO_BITS_S, SOUND_BITS_S = 900_000, 64_000  # at most, which leaves room on a line of 1.6 Mbit/s
+# at most, which leaves room on a line of 1.6 Mbit/s
+VIDEO_BITS_S = 900_000
+SOUND_BITS_S = 64_000
 MAX_DURATION_MS = 15 * 60_000  # a player first loads the index, which has 280 kB for this length
 SHARE_OF_QUOTA = 0.2  # that an account's copies may take on the nodes; they do not count as used
-SHORT_MS, SHORT_BYTES = 60_000, 128 << 20  # such videos never wait for long ones
+# such videos never wait for long ones
+SHORT_MS = 60_000
+SHORT_BYTES = 128 << 20
 
 
 def max_bytes(duration_ms: int) -> int:

@@ -14,7 +14,8 @@ if TYPE_CHECKING:
 MIN_PART = 0.25
 # After counting a range, the audit pauses 20 times as long as that took, so that a slow disk is not kept busy.
 REST_PARTS = 20
-FIRST_SETBACK_S, LONGEST_SETBACK_S = 30.0, 3600.0
+FIRST_SETBACK_S = 30.0
+LONGEST_SETBACK_S = 3600.0
 
 
 @dataclass(frozen=True)

@@ -20,7 +20,8 @@ BATCH_BYTES = 64 << 20
 FULL_PROOFS = 288  # with so many a node has earned its full share; a day at the default rate
 NEW_RATE = 12  # until then it gives this many times as many proofs
 # One failure may be a bad sector. A node that lacks a tenth of its chunks fails again within 50 proofs in 99.5 %.
-OWED_AFTER_FAILURE, OWED_AFTER_DISTRUST = 50, 100
+OWED_AFTER_FAILURE = 50
+OWED_AFTER_DISTRUST = 100
 
 
 @dataclass(frozen=True)

@@ -69,7 +69,8 @@ def redundancy(tallies: Mapping[str, Tally], members: Mapping[str, Member], want
     for holders, tally in tallies.items():
         there = [members[node_id] for node_id in holders.split(",") if node_id in members]
         sound = [one.zone for one in there if one.is_online and one.is_trusted]
-        content, lacking = tally.chunks - tally.previews, max(0, wanted - len(sound))
+        content = tally.chunks - tally.previews
+        lacking = max(0, wanted - len(sound))
         if not there:
             found.lost += content
             continue

@@ -17,7 +17,8 @@ def requested_range(header: str, size: int) -> range | None:
     found = ONE_RANGE.match(header)
     if found is None or not size:
         return None
-    first, last = found[1], found[2]
+    first = found[1]
+    last = found[2]
     if first and last and int(last) < int(first):
         return None
     if first:

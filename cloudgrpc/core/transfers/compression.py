@@ -16,7 +16,9 @@ if TYPE_CHECKING:
 LEVEL = 1  # level 3 saved at most 1.5 points more
 MIN_BYTES = 4 << 10  # a shorter chunk takes one block of a disk anyway
 MAX_SHARE = 0.9  # of its length, that a compressed chunk may have
-SAMPLES, SAMPLE_BYTES = 4, 16 << 10  # several places, because photos begin with text and documents hold photos
+# several places, because photos begin with text and documents hold photos
+SAMPLES = 4
+SAMPLE_BYTES = 16 << 10
 WINDOW_LOG = 22  # 4 MiB, so that no frame asks for more memory than a chunk has
 
 

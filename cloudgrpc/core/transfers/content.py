@@ -36,7 +36,9 @@ class Content:
 
     def copy(self) -> Content:
         other = Content(self._checksums.copy() if self._checksums else None)
-        other.position, other._bytes, other._ids = self.position, self._bytes.copy(), self._ids.copy()
+        other.position = self.position
+        other._bytes = self._bytes.copy()
+        other._ids = self._ids.copy()
         return other
 
     @property

@@ -110,9 +110,12 @@ def is_complete(parts: Sequence[Part], size_bytes: int | None) -> bool:
 def arrange(parts: Sequence[Part], chunk_ids: dict[int, str]) -> list[Arranged]:
     """Return the chunks of the file that consists of these parts. `chunk_ids`: by slot."""
     chunks: list[Arranged] = []
-    offset, holder_id = 0, None  # the chunk that has exactly the bytes from the last boundary up to `offset`
+    # the chunk that has exactly the bytes from the last boundary up to `offset`
+    offset = 0
+    holder_id = None
     for cut, position, lead_id in _own_bytes(parts):
-        before_id, start = holder_id if offset % CHUNK_BYTES else "", cut.start
+        before_id = holder_id if offset % CHUNK_BYTES else ""
+        start = cut.start
         while start < cut.stop:
             own = Cut(cut.slot, start, min(cut.stop, start + CHUNK_BYTES - offset % CHUNK_BYTES))
             holder_id = chunk_ids[cut.slot] if own == cut and lead_id == before_id else None
@@ -120,7 +123,8 @@ def arrange(parts: Sequence[Part], chunk_ids: dict[int, str]) -> list[Arranged]:
             cuts = chunks.pop().cuts if offset % CHUNK_BYTES else []
             cuts.append(own)
             chunks.append(Arranged(cuts, cut.slot if is_ready else None))
-            offset, start = offset + own.stop - own.start, own.stop
+            offset = offset + own.stop - own.start
+            start = own.stop
     return chunks
 
 

@@ -14,7 +14,8 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-READ, WRITE = "GET", "PUT"
+READ = "GET"
+WRITE = "PUT"
 TICKET_MS = 120_000
 REQUEST_MS = 600_000  # a request that a ticket opened may take this long: a chunk at 56 kbit/s
 ONWARD_S = 2.0  # a node passes a chunk on for at most this long, while the client waits

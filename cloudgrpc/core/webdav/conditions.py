@@ -85,7 +85,8 @@ def etag_of(digest: str) -> str:
 def parse_if(header: str, own: Names, names_of: Callable[[str], Names | None]) -> tuple[Clause, ...]:
     """Return the clauses of an If header. `names_of` reads an address. Raises: InvalidField."""
     names: Names | None = own
-    clauses, position = list[Clause](), 0
+    clauses = list[Clause]()
+    position = 0
     while position < len(header):
         found = _CLAUSE.match(header, position)
         if found is None or len(clauses) == MAX_CLAUSES:

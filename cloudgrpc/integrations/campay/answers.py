@@ -190,7 +190,8 @@ def _moment(text: str) -> int:
 
 def _fee_cents(body: dict[str, Any]) -> int | None:
     """Return the amount less `app_amount`, which is what reaches the balance."""
-    amount_xaf, net = whole_xaf(body.get("amount")), DECIMAL.fullmatch(str(body.get("app_amount")))
+    amount_xaf = whole_xaf(body.get("amount"))
+    net = DECIMAL.fullmatch(str(body.get("app_amount")))
     fee = amount_xaf * 100 - round(Decimal(net[0]) * 100) if amount_xaf is not None and net else -1
     return fee if fee >= 0 else None
 

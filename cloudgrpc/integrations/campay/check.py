@@ -33,7 +33,8 @@ def meet(settings: Settings) -> Met:
 
     This blocks for up to `timeout_s`. Raises: SettingsWrong, as `Campay`.
     """
-    http, fault = Http(settings), ""
+    http = Http(settings)
+    fault = ""
     try:
         Token(http, settings.username, settings.password).get()
     except Unanswered as error:

@@ -141,7 +141,8 @@ class Campay:
 
     async def _history(self, since: datetime, until: datetime) -> list[dict[str, Any]]:
         # Campay does not document its time zone, or whether the last day is included. So one more day is requested.
-        first, last = since.astimezone(UTC).date(), until.astimezone(UTC).date() + timedelta(days=1)
+        first = since.astimezone(UTC).date()
+        last = until.astimezone(UTC).date() + timedelta(days=1)
         days = {"start_date": first.isoformat(), "end_date": last.isoformat()}
         answer = await self._query("POST", "/history/", days)
         return _readable(answers.history_in(self._body_of(answer)))
@@ -256,7 +257,8 @@ class Token:
             try:
                 self.now, self._until = self._renew()
             except Unanswered as error:
-                self._failure, self._failed_at = f"no token: {error}", time.monotonic()
+                self._failure = f"no token: {error}"
+                self._failed_at = time.monotonic()
                 raise Unanswered(self._failure, was_sent=False) from None
             return self.now
 

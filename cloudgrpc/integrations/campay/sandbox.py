@@ -187,7 +187,8 @@ class Sandbox:
 
     async def _collect(self, request: Request) -> Response:
         fields = await _fields(request)
-        phone, amount = str(fields.get("from", "")), whole_xaf(fields.get("amount"))
+        phone = str(fields.get("from", ""))
+        amount = whole_xaf(fields.get("amount"))
         operator = _operator(phone)
         if operator is None:
             return self._refused("ER101", "Invalid phone number. It must begin with 237")

@@ -7,7 +7,9 @@ from enum import StrEnum
 
 MTN_NUMBERS = "2376700000"  # how the test numbers begin; two digits follow
 ORANGE_NUMBERS = "2376900000"
-SUCCESSFUL, FAILED, PENDING = "SUCCESSFUL", "FAILED", "PENDING"
+SUCCESSFUL = "SUCCESSFUL"
+FAILED = "FAILED"
+PENDING = "PENDING"
 
 
 class Reply(StrEnum):
@@ -83,14 +85,16 @@ PLAYS: dict[int, Scenario] = {
 
 def play_of(phone: str) -> Scenario:
     """Return the scenario for a phone number of 237 and nine digits."""
-    head, tail = phone[:-2], phone[-2:]
+    head = phone[:-2]
+    tail = phone[-2:]
     return PLAYS.get(int(tail), ANY_OTHER) if head in (MTN_NUMBERS, ORANGE_NUMBERS) else ANY_OTHER
 
 
 def table() -> list[str]:
     """Return lines that show people the test numbers and their scenarios."""
     numbers = sorted(PLAYS)
-    first_of_all, last_at_once = numbers[0], max(number for number in numbers if PLAYS[number] is AT_ONCE)
+    first_of_all = numbers[0]
+    last_at_once = max(number for number in numbers if PLAYS[number] is AT_ONCE)
     rows = [(f"{first_of_all:02}-{last_at_once:02}", AT_ONCE.words)]
     rows += [(f"{number:02}", PLAYS[number].words) for number in numbers if PLAYS[number] is not AT_ONCE]
     return [

@@ -63,7 +63,8 @@ def create(user: str, terms: KeyTerms, digest: str, limits: Limits, **cause: Any
 
     Raises: UserUnknown, NoServiceAccount, InvalidField, AccessKeyTaken, TooManyAccessKeys, TooDeep, PathTooLong.
     """
-    account_id, is_by_operator = users.find(user).account_id, bool(cause.get("operator"))
+    account_id = users.find(user).account_id
+    is_by_operator = bool(cause.get("operator"))
     tree.lock([account_id])
     account = users.find(account_id)
     if is_by_operator and account.last_login_at is not None:  # an admin key must not open a person's files
@@ -165,7 +166,8 @@ def _is_lapsed() -> Any:
 
 
 def _folder_id(account: Account, terms: KeyTerms, limits: Limits) -> str:
-    owner, folder_id = users.Owner(account.account_id, account.email, account.root_id), ""
+    owner = users.Owner(account.account_id, account.email, account.root_id)
+    folder_id = ""
     for name in terms.folder:
         child = tree.live_child(folder_id or account.root_id, name)
         if child is None and terms.is_read_only:

@@ -52,7 +52,8 @@ def rename(user: str, full_name: str, email: str, operator: str, visitor: Visito
     Raises: UserUnknown, EmailTaken.
     """
     overcommit.take_turn()
-    account, cause = _locked(user), _cause(operator, visitor)
+    account = _locked(user)
+    cause = _cause(operator, visitor)
     if full_name not in {"", account.full_name}:
         Account.update(full_name=full_name).where(Account.account_id == account.account_id).execute()
         events.record(kinds.RenamedByOperator(email=account.email), account_id=account.account_id, **cause)

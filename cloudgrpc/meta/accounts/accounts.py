@@ -155,8 +155,12 @@ def remember_code(
         raise TooManyCodes(seconds=in_seconds(wait))
     grant = spend() if spend else Grant.MAIL
     if grant is Grant.NO_MAIL:
-        digest, seed, link_digest = "unsent", "", ""  # only a guess could match, and no limit on mails counts these
-    moment, subject = now(), parties.subject(email, visitor)
+        # only a guess could match, and no limit on mails counts these
+        digest = "unsent"
+        seed = ""
+        link_digest = ""
+    moment = now()
+    subject = parties.subject(email, visitor)
     sent = _sent_code(subject)
     valid = sent if sent and sent.is_valid(moment) else None
     if valid and valid.seed:
@@ -214,13 +218,16 @@ def judge_code(
     wait = rate_limits.take(rules)
     if wait:
         raise TooManyTries(seconds=in_seconds(wait))
-    moment, subject = now(), parties.subject(email, visitor)
+    moment = now()
+    subject = parties.subject(email, visitor)
     sent = _sent_code(subject)
     verdict = otp.check_code(sent, digest, moment)
     if subject != email and (sent is None or verdict is Verdict.WRONG):  # it may have been requested elsewhere
         other = _sent_code(email)
         if sent is None or otp.check_code(other, digest, moment) is Verdict.OK:
-            subject, sent, verdict = email, other, otp.check_code(other, digest, moment)
+            subject = email
+            sent = other
+            verdict = otp.check_code(other, digest, moment)
     if sent and verdict is Verdict.WRONG:
         OtpChallenge.update(attempts=OtpChallenge.attempts + 1).where(OtpChallenge.email == subject).execute()
         left = otp.MAX_ATTEMPTS - sent.attempts - 1
@@ -299,7 +306,9 @@ def enroll(
 def create(email: str, full_name: str, quota_bytes: int, account_id: str = "") -> Account:
     """Create an account with its root folder, and use up its invitation."""
     invitations.discard(email)
-    moment, account_id, root_id = now(), account_id or new_id(), new_id()
+    moment = now()
+    account_id = account_id or new_id()
+    root_id = new_id()
     account: Account = Account.create(
         account_id=account_id,
         email=email,

@@ -30,8 +30,13 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.files.tree import Person
     from cloudgrpc.meta.transfers.committing import OpenUpload
 
-MAX_MISSING, NAME_LETTERS, MAX_BYTES = 2000, 255, 1 << 40  # of one account, of one name, of one file
-SILENT_US, USUAL_PHOTOS = 14 * DAY_US, 10  # a phone that has stored fewer was not backing up
+# of one account, of one name, of one file
+MAX_MISSING = 2000
+NAME_LETTERS = 255
+MAX_BYTES = 1 << 40
+# a phone that has stored fewer was not backing up
+SILENT_US = 14 * DAY_US
+USUAL_PHOTOS = 10
 GIVEN_UP_US = 30 * DAY_US  # a device that is used this long without a new try no longer has the file
 # The refusals that waiting does not end.
 _OF_STORAGE = (errors.QuotaExceeded, errors.TooManyEntries, errors.TooManyVersions)
@@ -94,7 +99,8 @@ def note_refused(person: Person, name: str, error: errors.CloudError) -> None:
     its = MissingFile.select().where(MissingFile.key == key.key_id)
     earlier = its.where(MissingFile.name == name).first()
     notice: kinds.Notice = kinds.FileRefused(device=key.name, name=name)
-    size_bytes, quota_bytes = 0, None
+    size_bytes = 0
+    quota_bytes = None
     if isinstance(error, _OF_STORAGE) and not error.owner:
         size_bytes = min(MAX_BYTES, _size_of(error))
         added_bytes = size_bytes - (earlier.size_bytes if earlier else 0)

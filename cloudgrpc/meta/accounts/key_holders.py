@@ -48,7 +48,8 @@ def find_by_id(key_id: str) -> Caller:
 def touch(digest: str, visitor: Visitor) -> None:
     """Record that the key was used now. At a device's first use, its key stops expiring and its owner is told."""
     use = {"last_used_at": now(), "peer": visitor.host, "client": visitor.client}
-    is_it, is_new = AccessKey.digest == digest, AccessKey.is_for_device & AccessKey.until_at.is_null(False)
+    is_it = AccessKey.digest == digest
+    is_new = AccessKey.is_for_device & AccessKey.until_at.is_null(False)
     if not AccessKey.update(**use).where(is_it, ~is_new).execute() and (key := _by_digest(digest)):
         tree.lock([key.account_id])  # before the key's row, as when a key is ended
         if AccessKey.update(until_at=None, **use).where(is_it, is_new).execute():

@@ -64,10 +64,13 @@ def seniority(email: str) -> Seniority | None:
 
 def take(budget: MailBudget, mail_id: str, email: str, visitor: Visitor) -> Grant:
     """Count the mail with a code. Raises: MailBudgetSpent, which tells no stranger who has an account."""
-    sent, earned, is_known = _lock(), seniority(email), visitor.has_verified(email)
+    sent = _lock()
+    earned = seniority(email)
+    is_known = visitor.has_verified(email)
     ranks = (Rank.OWN_DEVICE,) if is_known and earned is mail_order.PAYING else earned.codes if earned else ()
     ranks_left = [one for one in ranks if not budget.reached(one, sent)]
-    unused, closed_us = parties.unused_mails(email, visitor, budget.for_anybody), _wait_us(budget, Rank.NEWCOMER, sent)
+    unused = parties.unused_mails(email, visitor, budget.for_anybody)
+    closed_us = _wait_us(budget, Rank.NEWCOMER, sent)
     may_be_first = closed_us and not (is_known and ranks_left) and not budget.reached(Rank.FIRST, sent)
     is_first = may_be_first and not rate_limits.take([parties.first_mails(visitor)])
     if is_first or not (wait_us := closed_us or _take_of_address(unused, visitor, sent)):

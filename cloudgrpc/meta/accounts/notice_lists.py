@@ -26,7 +26,8 @@ if TYPE_CHECKING:
 
 KEPT_OF_KIND = 10  # so that no kind pushes another out
 SMS_OF_ACCOUNT = 2  # a day
-SMS_RETRY_US, SMS_GIVE_UP_US = DAY_US // 12, 2 * DAY_US
+SMS_RETRY_US = DAY_US // 12
+SMS_GIVE_UP_US = 2 * DAY_US
 
 
 @dataclass(frozen=True)
@@ -67,7 +68,8 @@ def add_for_all(accounts: Any, notice: notices.Notice) -> None:
     row = {"account": Account.account_id, "number": _new_number(), "created_at": now(), "is_read": False}
     row |= {"kind": notice.code, "facts": notice.coded()["facts"]}
     ListedNotice.insert_from(accounts.select(*row.values()), list(row)).execute()
-    is_of_kind, at = ListedNotice.kind == notice.code, ListedNotice.created_at
+    is_of_kind = ListedNotice.kind == notice.code
+    at = ListedNotice.created_at
     kept = ListedNotice.select(at).where(is_of_kind).distinct().order_by(at.desc()).limit(KEPT_OF_KIND)
     ListedNotice.delete().where(is_of_kind, at.not_in(kept)).execute()
 
@@ -113,7 +115,8 @@ def take_sms(limit: int, default_zone: tzinfo) -> Sms | None:
     if (due := _due_sms(now())) is None:
         return None
     account = Account.get_by_id(due.account_id)
-    phone, own = paid_phone(due.account_id), [per_day(f"sms to {due.account_id}", SMS_OF_ACCOUNT)]
+    phone = paid_phone(due.account_id)
+    own = [per_day(f"sms to {due.account_id}", SMS_OF_ACCOUNT)]
     if due.is_read or not (phone and account.wants_sms) or due.created_at < now() - SMS_GIVE_UP_US:
         set_sms_due(due.account_id, due.number, None)
         return None

@@ -93,7 +93,8 @@ def take(every_us: int, budget: MailBudget | None, default_zone: tzinfo) -> Dige
         owner = Account.select(Account.account_id).where(Account.email == email)
         Countdown.delete().where(Countdown.account.in_(owner), Countdown.kind == kind).execute()
         return None
-    mail_id, pace = new_id(), [RateLimit(f"notice {kind} {email}", every_us, 1)]
+    mail_id = new_id()
+    pace = [RateLimit(f"notice {kind} {email}", every_us, 1)]
     if wait_us := rate_limits.wait(pace):
         _postpone(email, kind, now() + min(wait_us, DAY_US))
         return None

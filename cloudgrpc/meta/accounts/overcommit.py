@@ -45,7 +45,8 @@ def check(needed: int, policy: OvercommitPolicy, refusal: type[PoolPromised | So
     Raises: an error of the type `refusal`, which contains the sizes.
     """
     take_turn()
-    limit, promised = limit_bytes(policy), promised_bytes()
+    limit = limit_bytes(policy)
+    promised = promised_bytes()
     if promised + needed > limit:
         raise refusal(needed=Size(size_bytes=needed), promised=Size(size_bytes=promised), limit=Size(size_bytes=limit))
 
@@ -59,7 +60,8 @@ def check_sale(account_id: str, quota_bytes: int, policy: OvercommitPolicy) -> N
     is_dormant = is_free(policy.new_account_bytes) & ((Account.used_bytes == 0) | is_idle(now() - IDLE_US))
     unused = Account.select(fn.SUM(Account.quota_bytes - Account.used_bytes))
     unused = unused.where(is_dormant, Account.quota_bytes > Account.used_bytes, Account.account_id != account_id)
-    limit, promised = limit_bytes(policy), promised_bytes()
+    limit = limit_bytes(policy)
+    promised = promised_bytes()
     buyer = Account.get_by_id(account_id)
     needed = quota_bytes - max(buyer.quota_bytes, buyer.used_bytes)
     if promised + needed > limit and (promised := promised - int(unused.scalar() or 0)) + needed > limit:

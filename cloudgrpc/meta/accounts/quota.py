@@ -111,7 +111,8 @@ def end_purged_credits(owner_id: str) -> None:
 def reserve(claims: Sequence[Claim]) -> list[Claim | CloudError]:
     """Reserve quota for each claim that still fits, in order. Return it as it was granted, or the error."""
     before = {owner_id: balance_of(owner_id) for owner_id in {claim.owner_id for claim in claims}}
-    after, outcomes = dict(before), list[Claim | CloudError]()
+    after = dict(before)
+    outcomes = list[Claim | CloudError]()
     for claim in claims:
         balance = after[claim.owner_id]
         if balance.may_reserve(claim.size_bytes, claim.credit_bytes):
@@ -256,11 +257,14 @@ def _shortage(owner_id: str, balance: Balance, waiting_bytes: int, waiting_name:
 
 def _error(claim: Claim, needed: Size | str, left_bytes: int, balance: Balance) -> QuotaExceeded:
     """Tell others whose storage is full, but not what fills it. A link's visitors get LinkFull in its place."""
-    left, quota = Size(size_bytes=max(0, left_bytes)), Size(size_bytes=balance.quota_bytes)
-    name, owner_id = claim.name, claim.owner_id
+    left = Size(size_bytes=max(0, left_bytes))
+    quota = Size(size_bytes=balance.quota_bytes)
+    name = claim.name
+    owner_id = claim.owner_id
     if not claim.is_by_owner:
         return QuotaExceeded(name=name, needed=needed, left=left, quota=quota, owner=Account.get_by_id(owner_id).email)
-    held, ended_at = past.measure(owner_id), Plan.select(Plan.ended_at).where(Plan.account == owner_id).scalar()
+    held = past.measure(owner_id)
+    ended_at = Plan.select(Plan.ended_at).where(Plan.account == owner_id).scalar()
     trash_bytes = held.trash_bytes + held.held_trash_bytes
     enough_bytes = _shortage(owner_id, balance, claim.size_bytes, name).needed_bytes
     return QuotaExceeded(

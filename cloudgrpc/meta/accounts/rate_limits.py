@@ -22,7 +22,8 @@ def take(rules: Sequence[RateLimit]) -> int:
 
     Return the microseconds to wait, or 0 if the call is allowed and was counted.
     """
-    dues, wait = {}, 0
+    dues = {}
+    wait = 0
     for rule in sorted(rules, key=lambda rule: rule.name):  # always in the same order, to avoid deadlocks
         lock(rule.name)
         last_due_at = _due_at(rule.name)

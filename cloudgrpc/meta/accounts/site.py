@@ -41,7 +41,8 @@ def change(configured: SiteSettings, values: Mapping[str, Any], reset: Sequence[
     Raises: InvalidField.
     """
     overcommit.take_turn()  # enrolling takes it too, so nobody joins by the old rule afterwards
-    before, picture = overrides(), values.get("logo", b"")
+    before = overrides()
+    picture = values.get("logo", b"")
     after = {name: value for name, value in before.items() if name not in reset} | dict(values)
     if "logo" in values:
         after["logo"] = logo_digest(picture)

@@ -69,7 +69,8 @@ def page(search: str, after: Place | None, limit: int) -> tuple[list[User], Plac
 
     `search` is text that the e-mail address or the name must contain, whatever its case and accents.
     """
-    wanted, found = fold(search), list[Account]()
+    wanted = fold(search)
+    found = list[Account]()
     while len(found) <= limit:
         # Compare in Python, because SQLite and PostgreSQL ignore upper and lower case in different ways.
         batch = list(_newest_accounts(after).limit(USERS_AT_ONCE if wanted else limit + 1))
@@ -121,7 +122,9 @@ def _newest_accounts(after: Place | None) -> Any:
 
 def _users(accounts: Sequence[Account]) -> list[User]:
     ids = [account.account_id for account in accounts]
-    session_counts, file_counts, deleted_counts = dict[str, int](), dict[str, int](), dict[str, int]()
+    session_counts = dict[str, int]()
+    file_counts = dict[str, int]()
+    deleted_counts = dict[str, int]()
     moment = now()
     for batch in tree.batches(ids):
         mine = Session.account.in_(batch) & (Session.expires_at > moment)

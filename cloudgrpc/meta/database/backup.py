@@ -109,7 +109,8 @@ def write_rows(file: BinaryIO, program: str, queries: dict[type[Table], Any]) ->
     lift_timeouts()
     file.seek(0)  # after a lost connection, this function is called again with the same file
     file.truncate()
-    packer, counts = Packer(), dict[str, int]()
+    packer = Packer()
+    counts = dict[str, int]()
     header = Header(
         cloudgrpc_backup=FORMAT,
         program=program,
@@ -120,7 +121,8 @@ def write_rows(file: BinaryIO, program: str, queries: dict[type[Table], Any]) ->
     )
     file.write(packer.pack([header]))
     for table, query in queries.items():
-        name, columns = name_of(table), columns_of(table)
+        name = name_of(table)
+        columns = columns_of(table)
         counts[name] = 0
         file.write(packer.pack([Heading(table=name, columns=columns)]))
         for batch in _rows(table, query):

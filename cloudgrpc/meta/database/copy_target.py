@@ -30,7 +30,10 @@ if TYPE_CHECKING:
 BATCH = 10_000  # how many rows are in memory at once
 WIDE_BATCH = 200  # of thumbnails and pages of tails, which have up to 44 kB
 TURN_WAIT = "15s"  # how long to wait for the lock, which the connection of a killed command may still hold
-SOURCE, TABLE, LATER = "source", "table", "later"  # the kinds of rows in `database_copy`
+# the kinds of rows in `database_copy`
+SOURCE = "source"
+TABLE = "table"
+LATER = "later"
 # All tables and views in the database, except those of PostgreSQL itself and of extensions.
 EVERYTHING = """
     SELECT c.relname FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace

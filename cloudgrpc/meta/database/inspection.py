@@ -108,7 +108,8 @@ def sqlite_steps(path: Path) -> list[str]:
 def look_at_sqlite(path: Path, timeout_s: float) -> SqliteLook:
     """Check a SQLite database for at most `timeout_s` seconds. Raises: DatabaseUnavailable."""
     with _sqlite(path) as connection:
-        steps, until = _sqlite_steps(connection), time.monotonic() + timeout_s
+        steps = _sqlite_steps(connection)
+        until = time.monotonic() + timeout_s
         connection.set_progress_handler(lambda: time.monotonic() > until, PROGRESS_STEPS)
         try:
             faults = [str(fault) for (fault,) in connection.execute("PRAGMA quick_check(5)") if fault != "ok"]

@@ -62,7 +62,8 @@ def write(file: BinaryIO, program: str) -> backup.Made:
 
 def read(file: BinaryIO) -> Records:
     """Read a file whose digest the caller has checked. This needs no database. Raises: BackupUnreadable."""
-    tables, cluster_id = {backup.name_of(table): table for table in KEYS}, ""
+    tables = {backup.name_of(table): table for table in KEYS}
+    cluster_id = ""
     found: dict[type[Table], dict[str, Row]] = {table: {} for table in KEYS}
     for part in restoring.parts_of(file):
         if isinstance(part, Header):
@@ -109,7 +110,8 @@ def _is_later(theirs: Row, ours: Row | None) -> bool:
 
 
 def _put_payment(theirs: Row, ours: Row | None, records: Records) -> None:
-    payment_id, account_id = theirs["payment_id"], _buyer_id(theirs["account_id"], records)
+    payment_id = theirs["payment_id"]
+    account_id = _buyer_id(theirs["account_id"], records)
     row = theirs | {"account_id": account_id, "reference": theirs["reference"] or (ours and ours["reference"])}
     if row["state"] in OPEN:
         # It may have been sent to Campay since. Only one may be open, and a cancelled one is still credited.

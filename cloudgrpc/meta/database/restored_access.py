@@ -178,7 +178,8 @@ def _correct(table: Any, name: str, later: Later) -> int:
     key, *columns = (getattr(table, column) for column in TERMS[name])
     ended = 0
     for row in list(table.select(key, *columns).dicts()):
-        is_it, terms = key == row[key.name], later.rows[name].get(row[key.name])
+        is_it = key == row[key.name]
+        terms = later.rows[name].get(row[key.name])
         if terms is None:
             ended += table.delete().where(is_it).execute()
             continue
@@ -221,7 +222,8 @@ def _from_backup(selection: Selection, *, is_suspended: bool | None = None) -> d
     owner_id = selection.user and users.find(selection.user).account_id
     found: dict[str, tuple[Any, Any]] = {}
     if selection.with_accounts:
-        works, waits = Account.disabled_at.is_null(), Account.disabled_reason == SUSPENDED
+        works = Account.disabled_at.is_null()
+        waits = Account.disabled_reason == SUSPENDED
         state = {False: works, True: waits, None: works | waits}[is_suspended]
         which = (Account.created_at <= made_at) & users.IS_NOT_REMOVED & state
         found["account"] = Account, which & (Account.account_id == owner_id) if owner_id else which

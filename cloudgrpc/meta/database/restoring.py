@@ -110,7 +110,8 @@ def _lock_tables() -> None:
 
 
 def _insert_all(file: BinaryIO, *, is_move: bool) -> tuple[Header, dict[str, int]]:
-    header, counts = None, {name_of(table): 0 for table in KEPT}
+    header = None
+    counts = {name_of(table): 0 for table in KEPT}
     for part in parts_of(file):
         if isinstance(part, Header):
             header = part
@@ -151,7 +152,8 @@ def check_schema(header: Header) -> None:
 
 def _put(part: TableRows, tables: list[type[Table]]) -> None:
     known = {name_of(table): table for table in tables}
-    table, columns = known.get(part.heading.table), part.heading.columns
+    table = known.get(part.heading.table)
+    columns = part.heading.columns
     if table is None or not columns or not set(columns) <= set(columns_of(table)) or len({*columns}) < len(columns):
         raise BackupUnreadable(reason=f"its table {part.heading.table[:40]!r} is unknown to this version")
     into = f"{name_of(table)} ({', '.join(columns)})"
@@ -161,7 +163,8 @@ def _put(part: TableRows, tables: list[type[Table]]) -> None:
 
 def _insert(into: str, lines: list[list[Any]], *, keeps_existing: bool) -> None:
     """Insert rows. `into` is a table with its columns. `keeps_existing` skips rows that exist already."""
-    cursor, on_conflict = DATABASE.obj.cursor(), " ON CONFLICT DO NOTHING" if keeps_existing else ""
+    cursor = DATABASE.obj.cursor()
+    on_conflict = " ON CONFLICT DO NOTHING" if keeps_existing else ""
     if not is_postgres():
         placeholders = ", ".join("?" * len(lines[0]))
         cursor.executemany(f"INSERT INTO {into} VALUES ({placeholders}){on_conflict}", lines)  # noqa: S608 - our own tables

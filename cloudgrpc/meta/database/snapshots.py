@@ -85,7 +85,8 @@ def add_keys(keys: dict[str, list[dict[str, Any]]]) -> None:
     with DATABASE.obj.atomic():
         accounts = {account_id for (account_id,) in DATABASE.execute_sql("SELECT account_id FROM account").fetchall()}
         for name in set(keys) & set(resetting.existing_tables()):
-            table, columns = _table(name), _columns(name)
+            table = _table(name)
+            columns = _columns(name)
             for row in (row for row in keys[name] if row["account_id"] in accounts):
                 table.insert(**{column: row[column] for column in columns}).execute()
 

@@ -63,7 +63,8 @@ def rewrap(account_ids: Sequence[str]) -> tuple[int, int]:
     missing.
     """
     ring = sealing.keyring()
-    done = stuck = 0
+    done = 0
+    stuck = 0
     for account_id in account_ids:
         old = sealing.stored_key(account_id)
         if not old or master_id(old) == ring.current:

@@ -157,7 +157,8 @@ def give_key(version_id: str) -> int:
             continue
         if one.owner_id not in keys:
             keys[one.owner_id] = _owners_key(one.owner_id, one.owners_key, is_owned=one.is_owned)
-        wrapped, digest = keys[one.owner_id].wrap(data_key), Seal(data_key).close_digest(one.digest)
+        wrapped = keys[one.owner_id].wrap(data_key)
+        digest = Seal(data_key).close_digest(one.digest)
         given += _give_key(one.version_id, wrapped_key=wrapped, digest=digest)
         drop_thumbnail(one.version_id)  # it is not encrypted
     return given
@@ -190,7 +191,8 @@ def chunks(after: str, limit: int) -> Page:
     query = _plain_chunks().select(Chunk.chunk_id, Chunk.length, Chunk.checksum).where(Chunk.chunk_id > after)
     found = rows(query.order_by(Chunk.chunk_id).limit(limit))
     ids = [chunk_id for chunk_id, *_ in found]
-    keys, holders = _keys(ids), _holders(ids)
+    keys = _keys(ids)
+    holders = _holders(ids)
     return Page(
         [
             Plain(chunk_id, length, checksum, keys[chunk_id][0], holders.get(chunk_id, ()), keys[chunk_id][1])

@@ -36,9 +36,11 @@ class _Binding:
 
     @property
     def keyring(self) -> Keyring:
-        keys, made = self._source(), self._made
+        keys = self._source()
+        made = self._made
         if made is None or made[0] is not keys:
-            made = self._made = (keys, Keyring(keys.keys, keys.current))
+            made = (keys, Keyring(keys.keys, keys.current))
+            self._made = made
             self.known |= made[1].ids
         return made[1]
 

@@ -79,10 +79,12 @@ def _elsewhere(before: int, limit: int, account_id: str) -> Any:
 def _view(person: Person, row: _Row) -> Happening:
     event_id, at, kind, code, message, packed, account_id, actor_id = row
     details = json.loads(packed)
-    by_email, seen = details.pop("by", person.email), details.pop("seen", message)
+    by_email = details.pop("by", person.email)
+    seen = details.pop("seen", message)
     seen_facts = details.pop("seen_facts", {})
     if account_id != person.account_id:
-        message, details = seen, details | seen_facts
+        message = seen
+        details = details | seen_facts
     details.pop("for_operators", None)
     if not code:
         code, facts = old_sentences.event(kind, message)

@@ -23,7 +23,8 @@ def set_attributes(person: Person, entry_id: str, wanted: Attributes, expected_v
     after = wanted.over(before)
     if after == before:
         return
-    row.modified_ns, row.mode = after.modified_ns, after.mode
+    row.modified_ns = after.modified_ns
+    row.mode = after.mode
     if after.mode != before.mode and not (isinstance(row, Version) and row.link_target):
         row.is_foreign = not entry.is_own
     row.save(only=row.dirty_fields)

@@ -45,7 +45,8 @@ def _page(
     )
     if first.last:
         return BriefPage(first.folders, [], first.last)
-    remaining, key = limit - len(first.folders), after[1] if after and after[0] == "file" else ""
+    remaining = limit - len(first.folders)
+    key = after[1] if after and after[0] == "file" else ""
     found = _files(is_natural)(folder_id or person.root_id, key, remaining + 1)
     if len(found) <= remaining:
         return BriefPage(first.folders, found, None)

@@ -151,9 +151,11 @@ def purge(person: Person, entry_id: str, conditions: Removal = ANY) -> int:
     tree.lock([person.account_id])
     if tree.trashed_top(person, entry_id) is None:
         live = tree.reach(person, entry_id, conditions.what).check_own().check_movable("file_id")
-        path, change = live.owner_path, Change("deleted", live.way)
+        path = live.owner_path
+        change = Change("deleted", live.way)
     else:
-        path, change = tree.visible_path(entry_id), None
+        path = tree.visible_path(entry_id)
+        change = None
     check_removal(Entry.get_by_id(entry_id), conditions)
     former_states.note(person, entry_id)
     (size,) = take_out(person.account_id, [entry_id]).values()
@@ -198,11 +200,13 @@ def discard(owner_id: str, version_ids: Sequence[str]) -> int:
         modified_at=moment,
         purged_at=moment,
     )
-    count = size = 0
+    count = 0
+    size = 0
     for batch in tree.batches(version_ids):
         chosen = Version.version_id.in_(batch)
         counted = rows(Version.select(Version.size_bytes).where(chosen & ~Version.is_extra))
-        count, size = count + len(counted), size + sum(size_bytes for (size_bytes,) in counted)
+        count = count + len(counted)
+        size = size + sum(size_bytes for (size_bytes,) in counted)
         Version.update(entry=purged_entry.entry_id, is_extra=False).where(chosen).execute()
     quota.release(owner_id, size)
     quota.count(owner_id, items.Items(versions=-count))

@@ -68,7 +68,8 @@ class _Rewrapping:
     """
 
     def __init__(self, from_id: str, to_id: str) -> None:
-        self._from_id, self._to_id = from_id, to_id
+        self._from_id = from_id
+        self._to_id = to_id
 
     def key(self, wrapped_key: str) -> str:
         if self._from_id == self._to_id or not wrapped_key:
@@ -162,7 +163,8 @@ def _replace(person: Person, source: Reached, existing: Child, target: Reached, 
 
 def _add_version(person: Person, source: Reached, file: Child | Reached, target: Reached, keep: int) -> tuple[int, int]:
     """Give a file another's content, and return the version's number and size. `target`: the file or its folder."""
-    version, owner_id = Version.get_by_id(source.version_id), target.owner_id
+    version = Version.get_by_id(source.version_id)
+    owner_id = target.owner_id
     freed = versions.freed_by_next(owner_id, file.entry_id, person, keep)
     quota.add(owner_id, items.NEW_VERSION, pushes_out=freed > 0, actor_id=person.account_id)
     is_overdrawn = quota.charge(person, owner_id, file.name, version.size_bytes, freed, file_id=file.entry_id)
@@ -248,7 +250,8 @@ def _twins(source_id: str, top_id: str, descendants: Sequence[_Descendant], rewr
 
 def _make_top(source: Reached, target: Reached, name: str) -> str:
     """Create the row of the copied file, or of the top folder, still without contents. Return its ID."""
-    moment, original = now(), Entry.get_by_id(source.entry_id)
+    moment = now()
+    original = Entry.get_by_id(source.entry_id)
     entry = Entry.create(
         entry_id=new_id(),
         account=target.owner_id,

@@ -213,7 +213,8 @@ def unsealed(row: Listed, person: Person, *, is_top: bool = False) -> File:
 
 def describe(entry: Reached, person: Person | None = None) -> File | Folder:
     """Return an entry as a list does, but without counts and whether it is shared."""
-    row, is_top = _newest(entry.entry_id)[0], entry.is_top
+    row = _newest(entry.entry_id)[0]
+    is_top = entry.is_top
     if entry.is_folder:
         return _folder(row, {}, set(), person, is_top=is_top)
     return _file_to_list(row, set(), person, is_top=is_top)
@@ -236,7 +237,9 @@ def resolve(person: Person, folder_id: str, names: Iterable[str], *, loosely: bo
     Raises: Missing, with the path up to the first name that was not found. InvalidField if several entries fit.
     """
     reached = tree.reach(person, folder_id, "Folder")
-    entry_id, kind, walked = reached.entry_id, reached.kind, ""
+    entry_id = reached.entry_id
+    kind = reached.kind
+    walked = ""
     for name in names:
         walked += f"/{name}"
         found = tree.live_child(entry_id, name) if kind == "folder" else None
@@ -244,7 +247,8 @@ def resolve(person: Person, folder_id: str, names: Iterable[str], *, loosely: bo
             found = _lookalike(entry_id, name)
         if found is None:
             raise Missing(what=walked)
-        entry_id, kind = found.entry_id, found.kind
+        entry_id = found.entry_id
+        kind = found.kind
     return locate(tree.reach(person, entry_id) if walked else reached, person)
 
 
@@ -282,7 +286,8 @@ def page(
         found += sorted(rows_of_kind, key=lambda row: (row[order], row["entry_id"]))
         if len(found) > limit:
             break
-    more, found = len(found) > limit, found[:limit]
+    more = len(found) > limit
+    found = found[:limit]
     return Page(
         *views(found, person, is_own=folder.is_own),
         last=(found[-1]["kind"], found[-1][order], found[-1]["entry_id"]) if more else None,
@@ -305,7 +310,8 @@ def views(found: Sequence[Listed], person: Person | None, *, is_own: bool) -> tu
     `is_own` says that the person owns them. Only the owner may see whether they are shared.
     """
     folder_ids = [row["entry_id"] for row in found if row["kind"] == "folder"]
-    counts, shared = _child_counts(folder_ids), _shared_ids([row["entry_id"] for row in found]) if is_own else set()
+    counts = _child_counts(folder_ids)
+    shared = _shared_ids([row["entry_id"] for row in found]) if is_own else set()
     _mark_favourites(found, person)
     return (
         [_folder(row, counts, shared, person) for row in found if row["kind"] == "folder"],
@@ -348,11 +354,15 @@ def usage(person: Person) -> Usage:
     """Return the use of the account's storage. This reads the trash, or for the key of one folder all that is in it."""
     prefer_indexes()
     if tree.is_confined(person):
-        everything, trash, reserved_bytes = totals.within([person.root_id]), totals.Totals(), 0
+        everything = totals.within([person.root_id])
+        trash = totals.Totals()
+        reserved_bytes = 0
     else:
-        everything, trash = totals.kept(person.account_id), totals.of_trash(person.account_id)
+        everything = totals.kept(person.account_id)
+        trash = totals.of_trash(person.account_id)
         reserved_bytes = Account.get_by_id(person.account_id).reserved_bytes
-    live, live_bytes = everything.counts - trash.counts, _live_bytes(person.root_id)
+    live = everything.counts - trash.counts
+    live_bytes = _live_bytes(person.root_id)
     return Usage(
         by_type={name: everything.sizes[totals.TYPE, name] for name in everything.names(totals.TYPE)},
         total_files=live[totals.ENTRY, "file"],
@@ -437,7 +447,8 @@ def _lookalike(folder_id: str, name: str) -> tree.Child | None:
 
 def locate(reached: Reached, person: Person) -> LocatedEntry:
     """Return an entry with all its details."""
-    row, shared = _newest(reached.entry_id)[0], _own_shared(reached)
+    row = _newest(reached.entry_id)[0]
+    shared = _own_shared(reached)
     _mark_favourites([row], person)
     if reached.is_folder:
         if reached.path == "/":

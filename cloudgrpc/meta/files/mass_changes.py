@@ -26,11 +26,13 @@ if TYPE_CHECKING:
 QUIET_US = 30_000_000  # changes are counted after such a pause, so that the mail has their full number
 PATIENCE_US = 600_000_000  # or after this time without a pause
 WINDOW_US = 3_600_000_000  # earlier changes by the key count, too, if they are this close
-MIN_ENTRIES, ALWAYS_ENTRIES, PART = 10, 1000, 4  # between these two, it takes a quarter of the entries or bytes
-HELD_ENTRIES, BURST_US = (
-    3,
-    120_000_000,
-)  # fewer in this time are ordinary work, for which a full drive makes room
+# between these two, it takes a quarter of the entries or bytes
+MIN_ENTRIES = 10
+ALWAYS_ENTRIES = 1000
+PART = 4
+# fewer in this time are ordinary work, for which a full drive makes room
+HELD_ENTRIES = 3
+BURST_US = 120_000_000
 HOLD_US = 7 * DAY_US  # unless the owner answers
 
 
@@ -51,7 +53,8 @@ def note(person: Person, owner_id: str, *, is_folder: bool) -> None:
     """
     if person.key is None or tree.keeps_no_past(person, owner_id):
         return
-    device, key_id = person.key.name if person.account_id == owner_id else person.email, person.key.key_id
+    device = person.key.name if person.account_id == owner_id else person.email
+    key_id = person.key.key_id
     moment = now()
     _note(account_id=owner_id, key_id=key_id, device=device, moment=moment, due=moment + QUIET_US)
     if (counts_from_at := _unheld(owner_id, key_id)) is not None:
@@ -73,7 +76,8 @@ def check(account_id: str, key_id: str) -> None:
     if row.began_at is not None and (row.since_at is None or row.since_at < now() - DAY_US):
         recent, _, is_large = _count(row, max(row.counts_from_at, row.began_at - WINDOW_US))
         if is_large:
-            row.since_at, row.held_at = recent.since_at, min(recent.since_at, row.held_at or recent.since_at)
+            row.since_at = recent.since_at
+            row.held_at = min(recent.since_at, row.held_at or recent.since_at)
             notices.add(Account.get_by_id(account_id).email, _notice(recent))
     if row.since_at is None:
         _close(account_id, key_id, row.counts_from_at)
@@ -150,7 +154,8 @@ def _count(row: DeletingKey, since_at: int) -> tuple[MassChange, int, bool]:
     overwritten, gone, overwritten_bytes = (int(one or 0) for one in _overwritten(*which)[0])
     change = MassChange(row.key_id, row.device, _first_at(*which) or since_at, int(count), int(size or 0), overwritten)
     refused = _refused(*which) if overwritten >= HELD_ENTRIES else 0
-    count, account = change.entry_count + overwritten + refused, Account.get_by_id(row.account_id)
+    count = change.entry_count + overwritten + refused
+    account = Account.get_by_id(row.account_id)
     if count < MIN_ENTRIES or not account.root_id:
         return change, count, False
     before_bytes = change.size_bytes + Entry.get_by_id(account.root_id).total_bytes

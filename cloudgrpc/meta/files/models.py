@@ -117,7 +117,9 @@ IS_CONTENT = Extent.position >= 0  # an extent that cannot be made again, unlike
 
 
 # A guest's consent. All give access, but only accepted shares reach devices, and blocked ones are listed nowhere.
-ACCEPTED, WAITING, BLOCKED = "accepted", "waiting", "blocked"
+ACCEPTED = "accepted"
+WAITING = "waiting"
+BLOCKED = "blocked"
 
 
 class Share(Table):

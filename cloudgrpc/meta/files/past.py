@@ -124,7 +124,8 @@ def _trash(owner_id: str) -> Iterator[Item]:
     query = Entry.select(Entry.trashed_at, Entry.entry_id).order_by(Entry.trashed_at, Entry.entry_id)
     query = query.where(_is_free_trash(owner_id))
     # The pages begin small, because each entry may be a large folder that must be added up.
-    rest, count = query, 1
+    rest = query
+    count = 1
     while page := rows(rest.limit(count)):
         sizes = tree.bytes_below(Entry.entry_id.in_([entry_id for _, entry_id in page]))
         yield from (Item(trashed_at, entry_id, "", sizes.get(entry_id, 0)) for trashed_at, entry_id in page)
@@ -134,13 +135,15 @@ def _trash(owner_id: str) -> Iterator[Item]:
 
 def _versions(owner_id: str) -> Iterator[Item]:
     root_id = Account.get_by_id(owner_id).root_id
-    start, count = 0, FIRST_VERSIONS
+    start = 0
+    count = FIRST_VERSIONS
     while True:
         found = _oldest_versions(owner_id, limit=start + count)[start:]
         yield from (item for item in (Item(*row) for row in found) if tree.is_within(root_id, item.entry_id))
         if len(found) < count:
             return
-        start, count = start + count, 8 * count
+        start = start + count
+        count = 8 * count
 
 
 def _is_older() -> Any:

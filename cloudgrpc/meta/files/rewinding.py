@@ -54,8 +54,10 @@ def job_for(person: Person, folder_id: str, moment: int | None) -> Job:
     if moment is None:
         if last is None:
             raise Missing(what="A rewind to undo")
-        folder_id, moment = last.folder_id, last.began_at
-    folder_id, began_at = tree.reach_folder(person, folder_id).check_own().entry_id, now()
+        folder_id = last.folder_id
+        moment = last.began_at
+    folder_id = tree.reach_folder(person, folder_id).check_own().entry_id
+    began_at = now()
     if last and last.worked_at and (last.folder_id, last.target_at) == (folder_id, moment):
         began_at = last.began_at
     if not began_at - REWIND_DAYS * DAY_US <= moment <= began_at:
@@ -88,7 +90,8 @@ def plan(job: Job) -> list[Step]:
 def take(job: Job, steps: Sequence[Step], limits: Limits) -> int:
     """Take some steps, unless a later rewind has begun. Return how many of them changed something."""
     tree.lock([job.account_id])
-    start, last_at = now(), last_began_at(job)
+    start = now()
+    last_at = last_began_at(job)
     if job.began_at < last_at <= start:
         return 0
     if last_at != job.began_at:
@@ -97,7 +100,8 @@ def take(job: Job, steps: Sequence[Step], limits: Limits) -> int:
         for name, moment in (("rewind", job.target_at), ("undo", job.began_at)):
             holds.add(job.account_id, name, moment, start + DAY_US)
     _save(job.account_id, job.folder_id, job.target_at, job.began_at, start)
-    changed, taken = _changed_among([step.entry_id for step in steps], job.began_at), 0
+    changed = _changed_among([step.entry_id for step in steps], job.began_at)
+    taken = 0
     for step in steps:
         with suppress(Missing, NotInTrash, FolderCycle, TooDeep, PathTooLong):  # all are raised before any change
             taken += step.entry_id not in changed and _take(job, step, limits)

@@ -69,7 +69,8 @@ def settle(person: Person, owner_id: str, file_id: str, how: Writing) -> tuple[s
         vacated_names.forget(file_id)  # see `webdav.shared_files`
     if rules.is_plain_version(_sizes(file_id)):
         return file_id, versions.newest_number(file_id)
-    file, filled_at = Entry.get_by_id(file_id), how.began_at or now()
+    file = Entry.get_by_id(file_id)
+    filled_at = how.began_at or now()
     newest, *older = _newest(file_id)
     if older and scratch_files.is_placeholder(file_id, older[0].version_id):
         filled_at = older[0].created_at
@@ -247,9 +248,12 @@ def _absorb(person: Person, file: Entry, new: Entry) -> None:
     """Make the only version of `new` the newest of `file`, unless it is a placeholder, and delete `new`."""
     if not scratch_files.is_placeholder(new.entry_id, new.version_id):
         former_states.note_loss(person, file.account_id, file.entry_id)
-        earlier, version = Version.get_by_id(file.version_id), Version.get_by_id(new.version_id)
-        version.entry_id, version.number = file.entry_id, earlier.number + 1
-        version.created_at, version.made_by = now(), person.email
+        earlier = Version.get_by_id(file.version_id)
+        version = Version.get_by_id(new.version_id)
+        version.entry_id = file.entry_id
+        version.number = earlier.number + 1
+        version.created_at = now()
+        version.made_by = person.email
         versions.inherit_mode(version, earlier)
         if version.mime_type == UNKNOWN_TYPE:
             version.mime_type = earlier.mime_type
@@ -268,7 +272,8 @@ def _drop_repeated(person: Person, owner_id: str, file_id: str) -> None:
             earlier.modified_ns = found[0].modified_ns
             earlier.creation_s = found[0].creation_s or earlier.creation_s
             if found[0].mode not in {None, earlier.mode}:
-                earlier.mode, earlier.is_foreign = found[0].mode, found[0].is_foreign
+                earlier.mode = found[0].mode
+                earlier.is_foreign = found[0].is_foreign
             if count > 1:
                 earlier.number = found[0].number  # others may have seen the truncation's
             changes.discard(owner_id, [one.version_id for one in found[:count]])

@@ -115,7 +115,9 @@ def name_older_shares() -> None:
     That version numbered only the shares that it listed, in the order of their creation.
     """
     query = _with_owners(Entry.name, Share.until_at, Account.root_id).switch(Share).join(Entry).where(Share.name == "")
-    unnamed, ancestry, moment = rows(query), Ancestry(), now()
+    unnamed = rows(query)
+    ancestry = Ancestry()
+    moment = now()
     ancestry.learn(row[3] for row in unnamed)
 
     def is_hidden(row: tuple[Any, ...]) -> bool:

@@ -52,7 +52,8 @@ def origin(person: Person, folder_id: str) -> Origin | None:
             top = Entry.get_or_none(Entry.entry_id == way[0][0], deleted_by(person)) if way else None
             if top is None:
                 break
-            folder_id, names = top.trashed_from_id or "", (*(name for _, name in way), *names)
+            folder_id = top.trashed_from_id or ""
+            names = (*(name for _, name in way), *names)
         else:
             return Origin(folder, names) if folder.permission == "write" else None
     return None

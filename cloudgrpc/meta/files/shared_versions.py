@@ -24,7 +24,8 @@ def first_number(person: Person, file: Reached) -> int:
     """Return the lowest number of a version that the person may see."""
     if file.is_own:
         return 0
-    ids, moment = file.owner_ids, now()
+    ids = file.owner_ids
+    moment = now()
     entered = dict(_entered(ids))
     starts = (
         max([given_at, *(entered.get(one, 0) for one in ids[ids.index(entry_id) + 1 :])])

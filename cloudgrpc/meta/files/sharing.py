@@ -190,7 +190,8 @@ def answer(person: Person, owner_email: str, verb: str) -> None:
     Declining ends the waiting shares, and blocking ends all. The owner is not told about a block.
     """
     tree.lock(one for (one,) in rows(Account.select(Account.account_id).where(Account.email == owner_email)))
-    theirs, before = contacts.shares_from(person.email, owner_email), contacts.consent(person.email, owner_email)
+    theirs = contacts.shares_from(person.email, owner_email)
+    before = contacts.consent(person.email, owner_email)
     waiting = theirs & (Share.consent == WAITING)
     # Accepting again succeeds, because a client may have lost the first reply.
     is_repeated = (verb, before) == ("accept", ACCEPTED)
@@ -260,8 +261,10 @@ def mine(person: Person, entry_id: str, after: Place | None, limit: int) -> tupl
     views = []
     for row in found[:limit]:
         names = ancestry.names_below(row.entry_id, person.root_id)
-        path, terms = "" if names is None else f"/{'/'.join(names)}", Terms(row.permission, row.until_at)
-        is_folder, is_suspended = row.kind == "folder", bool(row.is_suspended)
+        path = "" if names is None else f"/{'/'.join(names)}"
+        terms = Terms(row.permission, row.until_at)
+        is_folder = row.kind == "folder"
+        is_suspended = bool(row.is_suspended)
         views.append(Mine(row.share_id, row.entry_id, path, is_folder, row.email, terms, row.created_at, is_suspended))
     count = how_many_fit(len(view.path.encode()) for view in views)
     return [view for view in views[:count] if not ancestry.is_purged(view.entry_id)], _next_place(found, limit, count)

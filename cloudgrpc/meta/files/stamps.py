@@ -99,7 +99,8 @@ def _newest_waiting(email: str) -> Any:
 def _received(which: Any, moment: int) -> Any:
     is_active = (Share.until_at.is_null() | (Share.until_at > moment)) & ~Share.is_suspended
     is_open = Account.closes_at.is_null() & Account.disabled_at.is_null()
-    shared, root = Entry.alias(), Entry.alias()
+    shared = Entry.alias()
+    root = Entry.alias()
     size_bytes = Version.select(Version.size_bytes).where(Version.version_id == shared.version_id)
     return (
         Share.select(

@@ -24,7 +24,9 @@ from cloudgrpc.meta.photos.models import Media
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
-ENTRY, TYPE, MONTH = "entry", "type", "month"
+ENTRY = "entry"
+TYPE = "type"
+MONTH = "month"
 _FIRST_DAY = date(1, 1, 1)  # days count from here, because SQL rounds a negative quotient up
 DAY = (Media.taken_at + (date(1970, 1, 1) - _FIRST_DAY).days * DAY_US) / DAY_US
 
@@ -121,7 +123,8 @@ def _change(account_id: str, by: Totals, sign: int) -> None:
 
 def _grouped(entries: Any, join: str) -> Any:
     """Turn a query for the kinds of entries into one for the `_Group`s of these and their versions."""
-    is_newest, day = (Version.version_id == Entry.version_id).alias("is_newest"), DAY.alias("day")
+    is_newest = (Version.version_id == Entry.version_id).alias("is_newest")
+    day = DAY.alias("day")
     sums = fn.COUNT(Entry.entry_id).alias("count"), fn.SUM(Version.size_bytes).alias("size_bytes")
     return (
         entries.select_extend(is_newest, Version.is_extra, Version.mime_type, day, *sums)

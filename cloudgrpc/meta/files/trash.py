@@ -117,7 +117,8 @@ def page(
             if _origin(person, folder_id):
                 return [], None  # a member restores a folder only as a whole
             raise NotInTrash(name=folder_id)
-        place, at = Value(tree.visible_path(folder_id)), Value(Entry.get_by_id(top_id).trashed_at).cast("BIGINT")
+        place = Value(tree.visible_path(folder_id))
+        at = Value(Entry.get_by_id(top_id).trashed_at).cast("BIGINT")
         sources = [is_own & (Entry.parent == folder_id)]
     query = (
         Entry.select(Entry.entry_id, Entry.name, Entry.kind, place.alias("folder_path"), at.alias("deleted_at"))
@@ -194,7 +195,8 @@ def restore_since(
     tree.lock([person.account_id, *shared_trash.owner_ids(person)])
     listed, last = page(person, after, limit, key_id)
     recent = [one for one in listed if one.trashed_at >= since]
-    restored = displaced = 0
+    restored = 0
+    displaced = 0
     for one in recent:
         with suppress(TooDeep, PathTooLong):  # both are raised before any change
             place = Entry.get_by_id(one.entry_id).trashed_from_id, one.name
@@ -257,11 +259,13 @@ def _position(row: _Row) -> tuple[int, str]:
 
 def _view(row: _Row, person: Person, origin_of: Callable[[str], Origin | None]) -> Trashed | None:
     """Return None for what the person deleted in a folder that they may no longer change."""
-    folder_path, owner_email = row.folder_path, ""
+    folder_path = row.folder_path
+    owner_email = ""
     if row.account_id != person.account_id:
         if (origin := origin_of(row.trashed_from_id or "")) is None:
             return None
-        folder_path, owner_email = origin.seen_path, origin.nearest.owner_email
+        folder_path = origin.seen_path
+        owner_email = origin.nearest.owner_email
     return Trashed(
         entry_id=row.entry_id,
         name=row.name,

@@ -338,7 +338,9 @@ def visible_path(entry_id: str) -> str:
     Only the owner may see this path. Parts that are no longer known are missing, but never the entry's name.
     """
     chain = _reach(entry_id, email="", moment=0)
-    top_id, names, root_id = chain[-1].entry_id, [row.name for row in reversed(chain)], chain[0].root_id
+    top_id = chain[-1].entry_id
+    names = [row.name for row in reversed(chain)]
+    root_id = chain[0].root_id
     if top_id == root_id:
         return "/" + "/".join(names[1:])
     folder: str = Entry.get_by_id(top_id).trashed_path

@@ -71,7 +71,8 @@ def page(person: Person, file_id: str, before: int | None, limit: int) -> tuple[
     Raises: Missing.
     """
     file = tree.reach_file(person, file_id)
-    owners_key, first = sealing.wrapped_of(file.owner_id), shared_versions.first_number(person, file)
+    owners_key = sealing.wrapped_of(file.owner_id)
+    first = shared_versions.first_number(person, file)
     query = Version.select().where(Version.entry == file.entry_id, Version.number >= first)
     if before is not None:
         query = query.where(Version.number < before)
@@ -126,7 +127,8 @@ def make_newest(person: Person, file_id: str, version_id: str) -> bool:
 
     Unlike `restore`, this adds no version and pushes none out. Raises: Missing.
     """
-    file, found = tree.reach_file(person, file_id), _older(file_id, version_id)
+    file = tree.reach_file(person, file_id)
+    found = _older(file_id, version_id)
     if found is None or version_id == file.version_id:
         return False
     number, size_bytes, is_extra = found
@@ -134,7 +136,8 @@ def make_newest(person: Person, file_id: str, version_id: str) -> bool:
         quota.release(file.owner_id, -size_bytes)  # extra versions lie in the free part of the quota
         quota.count(file.owner_id, items.NEW_VERSION)
     former_states.note(person, file_id)
-    added, moment = newest_number(file_id) + 1, now()
+    added = newest_number(file_id) + 1
+    moment = now()
     prepared.update_row(Version.version_id, version_id, number=added, created_at=moment, is_extra=False)
     prepared.update_row(Entry.entry_id, file_id, version_id=version_id, modified_at=moment)
     media.review(version_id)
@@ -170,7 +173,8 @@ def delete_older(person: Person, entry_id: str, file_ids: Sequence[str]) -> Dele
     Raises: Missing, OwnerOnly.
     """
     top = reach_to_change(person, entry_id).check_own().check_writable()
-    count = size = 0
+    count = 0
+    size = 0
     for file_id in file_ids:
         if tree.is_within(top.entry_id, file_id) and (older := _newest_first(top.owner_id, file_id)[1:]):
             count += len(older)
@@ -188,7 +192,8 @@ def add(owner_id: str, file_id: str, like_id: str, made_by: str, wrapped_key: st
     wrapped with the key of the file's owner.
     """
     number = int(Version.select(fn.COALESCE(fn.MAX(Version.number), 0)).where(Version.entry == file_id).scalar()) + 1
-    version_id, moment = new_id(), now()
+    version_id = new_id()
+    moment = now()
     twin = Twin(file_id, like_id, version_id, wrapped_key)
     add_copies([twin], owner_id, made_by, moment, number=number, is_foreign=is_foreign)
     media.review(version_id)  # the original's name may not have been that of a picture
@@ -199,7 +204,8 @@ def add(owner_id: str, file_id: str, like_id: str, made_by: str, wrapped_key: st
 def inherit_mode(version: Version, earlier: Version) -> None:
     """Give a version the mode that it inherits from the one before. The caller saves it."""
     if saves.inherits_mode(version.mode, version.link_target, earlier.link_target):
-        version.mode, version.is_foreign = earlier.mode, earlier.is_foreign
+        version.mode = earlier.mode
+        version.is_foreign = earlier.is_foreign
 
 
 def prune(owner_id: str, file_id: str, path: str, newest: int, keep: int) -> int:
@@ -225,7 +231,8 @@ def prune(owner_id: str, file_id: str, path: str, newest: int, keep: int) -> int
 
 def freed_by_next(owner_id: str, file_id: str, person: Person, keep: int) -> int:
     """Return the bytes that `prune` will free if the person adds a version now."""
-    found, keep = _newest_first(owner_id, file_id), limit_for(person, owner_id, keep)
+    found = _newest_first(owner_id, file_id)
+    keep = limit_for(person, owner_id, keep)
     if len(found) < keep:
         return 0
     added = StoredVersion("", 0, now(), person.account_id == owner_id, is_extra=False)

@@ -54,7 +54,8 @@ def create(person: Person, name: str, entry_ids: Sequence[str]) -> ListedAlbum:
     limit = quota.limit_of(person.account_id, items.ALBUMS)
     if Album.select().where(Album.account == person.account_id).count() >= limit:
         raise TooManyAlbums(most=limit)
-    album_id, others = new_id(), len(set(entry_ids)) - 1
+    album_id = new_id()
+    others = len(set(entry_ids)) - 1
     shown = name or tree.reach(person, entry_ids[0]).name + (f" + {others}" if others else "")
     Album.create(album_id=album_id, account=person.account_id, name=shown, is_selection=not name, created_at=now())
     return change(person, album_id, "", entry_ids, [])
@@ -136,7 +137,8 @@ def drop_unlinked(account_id: str) -> None:
 
 def check_fits(account_id: str, album_id: str, count: int) -> None:
     """Check that an album can take this many more members. Raises: AlbumFull."""
-    members, limit = AlbumMember.select().join(Album), quota.limit_of(account_id, items.ALBUM_MEMBERS)
+    members = AlbumMember.select().join(Album)
+    limit = quota.limit_of(account_id, items.ALBUM_MEMBERS)
     here, in_all = (members.where(one).count() for one in (Album.album_id == album_id, Album.account == account_id))
     if here + count > MAX_MEMBERS or in_all + count > limit:
         raise AlbumFull(most=MAX_MEMBERS, in_all=limit)
@@ -177,7 +179,8 @@ def _members(*columns: Any) -> Any:
 
 def _live_folders(album: Album, folder_ids: Sequence[str | None]) -> dict[str, str]:
     """Return the paths of those folders that are neither in the trash nor deleted. That of the root folder is ""."""
-    ancestry, wanted = Ancestry(), set(filter(None, folder_ids))
+    ancestry = Ancestry()
+    wanted = set(filter(None, folder_ids))
     ancestry.learn(wanted)
     found = {folder_id: ancestry.names_below(folder_id, album.account.root_id) for folder_id in wanted}
     return {one: "".join(f"/{name}" for name in names) for one, names in found.items() if names is not None}
@@ -207,7 +210,8 @@ def _listed(person: Person, albums: Sequence[Album]) -> list[ListedAlbum]:
     query = _members(AlbumMember.album, Entry.parent, *sums, fn.MIN(Case(None, [(HAS_TILE, AlbumMember.number)])))
     query = query.join_from(Entry, Version, JOIN.LEFT_OUTER, on=(Version.version_id == Entry.version_id))
     groups = rows(query.where(AlbumMember.album.in_(album_ids)).group_by(AlbumMember.album, Entry.parent))
-    folders, firsts = _live_folders(albums[0], [group[1] for group in groups]), dict[str, int]()
+    folders = _live_folders(albums[0], [group[1] for group in groups])
+    firsts = dict[str, int]()
     for album_id, parent_id, count, file_count, folder_bytes, file_bytes, first in groups:
         if parent_id in folders:
             found[album_id].file_count += file_count

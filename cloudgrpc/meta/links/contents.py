@@ -49,7 +49,8 @@ def _resolve(guest: Guest, names: Sequence[str]) -> File | Folder:
         return files.resolve(guest, "", names).entry
     if not names:
         album = albums.find(guest, guest.root_id)
-        at, counts = album.created_at, (album.file_count, album.folder_count)
+        at = album.created_at
+        counts = (album.file_count, album.folder_count)
         return Folder(album.album_id, "", album.name, at, at, *counts, size_bytes=album.size_bytes)
     number = names[0]
     is_number = number.isascii() and number.isdigit() and len(number) <= NUMBER_DIGITS

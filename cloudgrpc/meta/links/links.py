@@ -91,7 +91,8 @@ def create(
     Raises: Missing, OwnerOnly, InvalidField, LinkTooLong, TooManyLinks, LinksSuspended, ContentTakenDown, and as
         `albums.create`.
     """
-    entry, album_id = reach_to_change(person, subject.entry_id).check_own(), None
+    entry = reach_to_change(person, subject.entry_id).check_own()
+    album_id = None
     if subject.entry_ids:
         album_id = albums.create(person, "", subject.entry_ids).album_id
     elif subject.album_id:
@@ -256,7 +257,8 @@ def _page(wanted: Any, after: Place | None, limit: int) -> tuple[list[ListedLink
 
 
 def _listed(found: Sequence[Link]) -> list[ListedLink]:
-    ancestry, moment = Ancestry(), now()
+    ancestry = Ancestry()
+    moment = now()
     ancestry.learn(link.entry_id for link in found)
     return [
         _view(link, ancestry.names_below(link.entry_id, link.account.root_id), moment)
@@ -304,7 +306,8 @@ def _recorded(kind: type[kinds.LinkMade], person: Person, link_id: str) -> Liste
 
 
 def _end(link: Link, visitor: Visitor | None = None, operator: str = "") -> None:
-    entry_id, is_invitation = "" if link.album_id else link.entry_id, terms_of(link).is_invitation
+    entry_id = "" if link.album_id else link.entry_id
+    is_invitation = terms_of(link).is_invitation
     ended = kinds.LinkEnded(path=described(link), link_id=link.link_id, entry_id=entry_id, is_invitation=is_invitation)
     events.record(ended, account_id=link.account_id, visitor=visitor, operator=operator)
     link.delete_instance()

@@ -54,7 +54,8 @@ def handle(selected: links.LinkFilter, action: str, reason: str, operator: str) 
     """Do an action of HandleReportRequest, and return the link's ID. Raises: LinkUnknown, InvalidField."""
     link_id = tree.sound(selected.link_id) or Link.select(Link.link_id).where(Link.digest == selected.digest).scalar()
     report = _locked(link_id)
-    owner, link = report.account, Link.get_or_none(Link.link_id == link_id)
+    owner = report.account
+    link = Link.get_or_none(Link.link_id == link_id)
     if action == "review":
         if not (link and report.count and (report.is_open or report.is_taken_down or owner.are_links_suspended)):
             raise InvalidField(field="link", reason="must exist, and have a report that was not dismissed")
@@ -67,7 +68,8 @@ def handle(selected: links.LinkFilter, action: str, reason: str, operator: str) 
     elif action in {"take_down", "restore"}:
         if report.is_taken_down != (action == "take_down"):
             _turn(report, link)
-            down, back = words.TakenDown(name=report.name, reason=reason), words.LinksBack(name=report.name)
+            down = words.TakenDown(name=report.name, reason=reason)
+            back = words.LinksBack(name=report.name)
             notices.add(owner.email, down if report.is_taken_down else back)
     elif action != "dismiss":
         raise InvalidField(field="action", reason="must be review, dismiss, take_down, restore, suspend or resume")
@@ -87,7 +89,8 @@ def follow_links() -> None:
 
 
 def _turn(report: Report, link: Link | None) -> None:
-    is_down = report.is_taken_down = not report.is_taken_down
+    is_down = not report.is_taken_down
+    report.is_taken_down = not report.is_taken_down
     Link.update(is_taken_down=is_down).where(Link.link_id == report.link_id).execute()
     if not is_down:
         TakenDown.delete().where(TakenDown.account == report.account_id, TakenDown.link_id == report.link_id).execute()

@@ -21,7 +21,8 @@ BUSIEST = 10
 
 def count(account_id: str, by_link: Mapping[str, int], allowance_of: Callable[[int], int]) -> bool:
     """Add sent bytes, and tell the owner when they reach the allowance. Return whether it is used twice over."""
-    day, more = now() // DAY_US, sum(by_link.values())
+    day = now() // DAY_US
+    more = sum(by_link.values())
     change = Account.update(link_bytes=Account.link_bytes + more, link_day=day, link_day_bytes=_of_day(day) + more)
     if not change.where(Account.account_id == account_id, users.IS_NOT_REMOVED).execute():
         return False

@@ -150,8 +150,10 @@ def count_download(link_id: str, who: Downloader, portion: Portion, host: str, f
     Return the name under which `count_sent` counts more bytes. Raises: LinkEnded, LinkUsedUp.
     """
     _lock(link_id)
-    link, is_same_day = find_by_id(link_id), has_begun(link_id, who)
-    limit, earlier = link.terms.max_downloads, _earlier(link_id, who)
+    link = find_by_id(link_id)
+    is_same_day = has_begun(link_id, who)
+    limit = link.terms.max_downloads
+    earlier = _earlier(link_id, who)
     if not limit and (is_same_day or portion.start or not _is_worth_counting(link_id, "downloads", host)):
         return who.resumer
     for name, sent in earlier.items():
@@ -174,7 +176,8 @@ def count_sent(link_id: str, name: str, more_bytes: int, size_bytes: int) -> Non
 
 
 def _count_new(link: OpenLink, who: Downloader) -> None:
-    link_id, limit = link.link_id, link.terms.max_downloads
+    link_id = link.link_id
+    limit = link.terms.max_downloads
     if link.is_used_up:
         raise LinkUsedUp(most=limit)
     _forget_downloads(link_id, confirmed_now() - RESUME_US)

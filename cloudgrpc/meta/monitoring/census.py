@@ -43,7 +43,8 @@ class Count:
 
 
 def count(factor: int) -> Count:
-    members, totals = spread.all_members(), tallies.totals()
+    members = spread.all_members()
+    totals = tallies.totals()
     wanted = wanted_copies(factor, sum(one.is_staying for one in members.values()))
     held = redundancy(totals.tallies, members, wanted)
     sums = total(totals.tallies.values())

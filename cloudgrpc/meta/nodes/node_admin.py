@@ -64,7 +64,8 @@ def drain(node_id: str, factor: int, operator: str) -> Draining:
     staying = {one.node_id for one in all_nodes.values() if one.draining_at is None}
     if staying <= {node_id}:
         raise LastNode(node_id=node_id)
-    after, before = wanted_copies(factor, len(staying - {node_id})), wanted_copies(factor, len(staying | {node_id}))
+    after = wanted_copies(factor, len(staying - {node_id}))
+    before = wanted_copies(factor, len(staying | {node_id}))
     if node.draining_at is None:
         Node.update(draining_at=now()).where(Node.node_id == node_id).execute()
         events.record(kinds.NodeDraining(node_id=node_id, copies_wanted=after), operator=operator)
@@ -200,7 +201,8 @@ def _locked_node(node_id: str) -> Any:
 
 
 def _holds_any(node_id: str) -> bool:
-    copies, receipts = Copy.select().where(Copy.node == node_id), Receipt.select().where(Receipt.node_id == node_id)
+    copies = Copy.select().where(Copy.node == node_id)
+    receipts = Receipt.select().where(Receipt.node_id == node_id)
     return copies.exists() or receipts.exists()
 
 

@@ -405,7 +405,8 @@ def _silent(before: int) -> Any:
 
 @prepared.rows(NodeState)
 def _all_nodes(moment: int) -> Any:
-    other, machine = Node.alias(), fn.NULLIF(Node.machine, "")
+    other = Node.alias()
+    machine = fn.NULLIF(Node.machine, "")
     named = other.select(fn.MIN(other.zone)).where(other.machine == machine, other.zone != "")
     zone = fn.COALESCE(fn.NULLIF(Node.zone, ""), named, machine.concat(":machine"), "")  # no zone's name has a ":"
     return Node.select(Node, zone.alias("failure_zone"), Cast(moment, "BIGINT").alias("read_at")).order_by(Node.node_id)

@@ -65,7 +65,8 @@ def advance(account_id: str, kind: str, days: float, free_bytes: int) -> bool:
     elif moment - countdown.stepped_at < wait_us or is_paying:
         pass
     elif countdown.warnings < len(WARNING_DAYS):
-        due_at, over = moment + WARNING_DAYS[countdown.warnings] * DAY_US, account.used_bytes - account.quota_bytes
+        due_at = moment + WARNING_DAYS[countdown.warnings] * DAY_US
+        over = account.used_bytes - account.quota_bytes
         warning = OverQuota(bytes=over, due_at=due_at, needed_bytes=quota.shortage(account_id).needed_bytes)
         notices.add(account.email, Idle(due_at=due_at) if kind == IDLE else warning)
         Countdown.update(warnings=countdown.warnings + 1, stepped_at=moment).where(its).execute()
@@ -99,7 +100,8 @@ def _condition(kind: str, days: float, free_bytes: int) -> Any:
 
 def _delete_excess(account: Account) -> bool:
     """Delete a part of what is over the quota: trash and older versions first, then the files that came last."""
-    account_id, excess_bytes = account.account_id, account.used_bytes - account.quota_bytes
+    account_id = account.account_id
+    excess_bytes = account.used_bytes - account.quota_bytes
     holds.end(account_id)  # or current files would go before older versions
     if items := past.oldest(account_id, excess_bytes)[:FILES_AT_ONCE]:
         freed = sum(changes.discard(account_id, [item.version_id]) for item in items if item.version_id)
@@ -108,7 +110,8 @@ def _delete_excess(account: Account) -> bool:
         live = tree.below(Entry.entry_id == account.root_id)
         files = Entry.select(Entry.entry_id, Version.size_bytes).join(live, on=live.c.entry_id == Entry.entry_id)
         files = files.join_from(Entry, Version, on=Version.version_id == Entry.version_id).where(Version.size_bytes > 0)
-        freed, entry_ids = 0, []
+        freed = 0
+        entry_ids = []
         for entry_id, size_bytes in rows(files.order_by(Version.created_at.desc()).limit(FILES_AT_ONCE).with_cte(live)):
             if excess_bytes > 0:
                 entry_ids.append(entry_id)

@@ -43,7 +43,8 @@ def complete(payment_id: str, account_id: str) -> bool:
     )
     if payment.days:
         period = next(one for one in plans.settle(account_id) if one.purchase.payment_id == payment_id)
-        payment.from_at, payment.until_at = period.from_at, period.until_at
+        payment.from_at = period.from_at
+        payment.until_at = period.until_at
     else:
         plans.add_quota(account_id, payment.storage_bytes)
         if account.quota_bytes + payment.storage_bytes > account.used_bytes:  # it replaces what ran out

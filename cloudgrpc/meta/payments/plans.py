@@ -88,7 +88,8 @@ def settle(account_id: str) -> list[Period]:
         Plan.delete().where(Plan.account == account_id).execute()
         return []
     _create(account_id)
-    plan, periods = of(account_id), timeline(account_id)
+    plan = of(account_id)
+    periods = timeline(account_id)
     at = confirmed_now() or plan.settled_at
     period = plans.current(periods, at)
     storage_bytes = period.storage_bytes if period else 0
@@ -98,14 +99,16 @@ def settle(account_id: str) -> list[Period]:
         _tell_end(account, plan.storage_bytes, plan.until_at)
     elif storage_bytes > plan.storage_bytes:
         plan.ended_at = None
-    plan.storage_bytes, plan.settled_at = storage_bytes, at
+    plan.storage_bytes = storage_bytes
+    plan.settled_at = at
     plan.check_at = now() + DAY_US  # also after the end, which a wrong clock may have brought
     if period:
         moments = plans.reminders_at(period)
         passed = sum(moment <= at for moment in moments)
         if passed > (plan.reminders if abs(plan.until_at - period.until_at) < DAY_US else 0):
             notices.add(account.email, PlanEnding(bytes=storage_bytes, until_at=period.until_at))
-        plan.reminders, plan.until_at = passed, period.until_at
+        plan.reminders = passed
+        plan.until_at = period.until_at
         plan.check_at = min(*moments[passed:], period.until_at, plan.check_at)
     plan.save()
     return periods

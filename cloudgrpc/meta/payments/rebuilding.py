@@ -48,14 +48,16 @@ def add(listed: Listed, mode: str) -> bool:
 def complete(payment_id: str, configured: SiteSettings) -> bool:
     """Credit a confirmed payment to the buyer whom its ID names. Return False if buyer or tier is not found."""
     overcommit.take_turn()
-    payment, cluster_id = Payment.get_by_id(payment_id), Cluster.get().cluster_id
+    payment = Payment.get_by_id(payment_id)
+    cluster_id = Cluster.get().cluster_id
     if payment.account_id or payment.state not in CREDITABLE:
         return crediting.complete(payment_id, payment.account_id)
     people = rows(Account.select(Account.account_id, Account.email).where(Account.root_id != ""))
     buyer = next((one for one in people if payment_ids.names_buyer(payment_id, cluster_id, one[1])), None)
     if buyer is None:
         return False
-    settings, change = site.current(configured), {"email": buyer[1]}
+    settings = site.current(configured)
+    change = {"email": buyer[1]}
     offers = (
         offer_of(tier, quantity, payment.amount_xaf)
         for tier in settings.tiers

@@ -47,7 +47,8 @@ class Report:
 
 def report(mode: str, free_bytes: int) -> Report:
     """`mode`: of the Campay account. Its payments count beside the real ones, so that a trial shows something."""
-    moment, is_free = now(), overcommit.is_free(free_bytes)
+    moment = now()
+    is_free = overcommit.is_free(free_bytes)
     ending = Plan.select(Account.email, Plan.storage_bytes, Plan.until_at).join(Account)
     ending = ending.where(Plan.storage_bytes > 0, Plan.until_at < moment + SOON_US).order_by(Plan.until_at)
     return Report(_months(mode), rows(ending.limit(MAX_ENDING)), *_renewals(moment), _group(is_free), _group(~is_free))

@@ -98,7 +98,8 @@ def redeem(caller: Caller, digest: str, promise: OvercommitPolicy, seller: str) 
 
 def preview(caller: Caller, digest: str) -> Preview:
     """Return what redeeming would do. Raises: VoucherUnknown, VoucherUsed."""
-    voucher, account_id = _usable(caller, digest), caller.account_id
+    voucher = _usable(caller, digest)
+    account_id = caller.account_id
     if voucher.payment_id or not voucher.days:
         return Preview(voucher, [], None)
     at = plans.next_granted_at(account_id)

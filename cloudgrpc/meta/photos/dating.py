@@ -39,11 +39,14 @@ def redate(version_id: str, written: Sequence[str] = ()) -> bool:
     side = dates.local(_side_time(parent_id or "", name_key(name), is_motion=is_motion), stored_at, zone)
     side = before if side is None and dated_by == "side" else side
     if (corrected := _corrected(entry_id)) is not None:
-        taken_at, dated_by = corrected, "owner"
+        taken_at = corrected
+        dated_by = "owner"
     elif side is not None and (own is None or abs(side - own) > dates.ZONES_US):  # else the camera knew the local time
-        taken_at, dated_by = side, "side"
+        taken_at = side
+        dated_by = "side"
     else:
-        taken_at, dated_by = dates.by_name(name, modified_ns, stored_at, zone) if own is None else own, ""
+        taken_at = dates.by_name(name, modified_ns, stored_at, zone) if own is None else own
+        dated_by = ""
     is_dated = bool(dated_by) or own is not None
     prepared.update_row(Media.version, version_id, taken_at=taken_at, is_dated=is_dated, dated_by=dated_by)
     return taken_at != before

@@ -19,8 +19,10 @@ if TYPE_CHECKING:
 STILLS = ("HEIC", "heic", "JPG", "jpg", "JPEG", "jpeg")
 MOTIONS = ("MOV", "mov", "MP4", "mp4")
 NEAR_US = 60_000_000  # phones use the same numbers, and each uses them again
-_Other, _OtherMedia = Entry.alias("other"), Media.alias("other_media")
-_Rival, _RivalMedia = Entry.alias("rival"), Media.alias("rival_media")
+_Other = Entry.alias("other")
+_OtherMedia = Media.alias("other_media")
+_Rival = Entry.alias("rival")
+_RivalMedia = Media.alias("rival_media")
 
 
 def has_still() -> Any:

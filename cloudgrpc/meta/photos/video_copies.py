@@ -89,7 +89,8 @@ def claim(owner_id: str, version_id: str) -> Job | None:
     row = WantedCopy.get_or_none(WantedCopy.version == version_id, _is_due(now()))
     if row is None:
         return None
-    version, media = Version.get_by_id(version_id), Media.get_by_id(version_id)
+    version = Version.get_by_id(version_id)
+    media = Media.get_by_id(version_id)
     if stored(version_id) or not tree.is_kept(version.entry_id):
         row.delete_instance()
     elif row.attempts == MAX_ATTEMPTS or not _evict_for(owner_id, bounds.max_bytes(media.duration_ms)):

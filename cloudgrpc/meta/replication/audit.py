@@ -83,7 +83,8 @@ def overdue() -> Span | None:
 
     It may have newer chunks on that node, which no tally shows.
     """
-    left, asked = _departures(), _repair_asked_at()
+    left = _departures()
+    asked = _repair_asked_at()
     moment = now()  # later moments come from a clock that was ahead
     causes = [at for row in (*left, *asked) for at in row if at and at <= moment]
     row = _oldest(max(causes)) if causes else None
@@ -97,7 +98,8 @@ def recount(span: Span) -> Recount:
     following = _range_from(span.last)
     if following and following[0] == span.last and not cut(Span(span.after, following[1]), RANGE_ROWS):
         span = Span(span.after, following[1])
-    pieces, rest = [], span
+    pieces = []
+    rest = span
     while cut(rest, 2 * RANGE_ROWS) and (last := cut(rest, RANGE_ROWS)):
         pieces.append(Span(rest.after, last))
         rest = Span(last, span.last)

@@ -70,7 +70,8 @@ def accounts(after: str, limit: int = PAGE) -> Page:
         query.where((Account.account_id > after) & (Account.root_id != "")).order_by(Account.account_id).limit(limit)
     )
     ids = [account_id for account_id, *_ in page]
-    used, reserved = _used(ids), _reserved(ids)
+    used = _used(ids)
+    reserved = _reserved(ids)
     detached = _detached(ids)
     faults = _miscounted(ids)
     for account_id, email, its_used, its_reserved, root_id in page:
@@ -258,7 +259,8 @@ def _read_range(is_meant: Callable[..., Any], last: str) -> IdRange:
 
 def _wrong_sizes(folder_ids: Sequence[str]) -> list[tuple[str, str]]:
     """Compare the size of each folder with the sum of its members. If all agree, each equals a full count."""
-    member, faults = Entry.alias(), []
+    member = Entry.alias()
+    faults = []
     total = fn.COALESCE(fn.SUM(fn.COALESCE(Version.size_bytes, member.total_bytes)), 0)
     held = member.select(total).join(Version, JOIN.LEFT_OUTER, on=(Version.version_id == member.version_id))
     query = Entry.select(Entry.entry_id, Entry.total_bytes, held.where(member.parent == Entry.entry_id))
@@ -289,7 +291,8 @@ def _used(account_ids: Sequence[str]) -> dict[str, int]:
 
 
 def _miscounted(account_ids: Sequence[str]) -> list[Fault]:
-    counted, faults = item_counts.of_drives(account_ids), []
+    counted = item_counts.of_drives(account_ids)
+    faults = []
     for account in Account.select().where(Account.account_id.in_(account_ids)):
         held = counted.get(account.account_id, NO_ITEMS)
         stated = Items(account.entry_count, account.version_count, account.property_bytes)
@@ -328,7 +331,8 @@ def _detached(account_ids: Sequence[str]) -> dict[str, str]:
 
 def _of_kept(faults: Sequence[tuple[str, str]]) -> list[Fault]:
     """Convert entry IDs with messages. Skip permanently deleted entries, which the sweep takes apart in steps."""
-    purged, gone = below(Entry.purged_at.is_null(False)), set[str]()
+    purged = below(Entry.purged_at.is_null(False))
+    gone = set[str]()
     for ids in batches([entry_id for entry_id, _ in faults]):
         gone.update(one for (one,) in rows(entries_of(purged, Entry.entry_id).where(Entry.entry_id.in_(ids))))
     return [Fault(_owner_and_path(entry_id), message) for entry_id, message in faults if entry_id not in gone]

@@ -100,7 +100,8 @@ def report_made(orders: Sequence[CopyOrder]) -> None:
     """Record one event for each node that got copies in a batch."""
     for node_id in sorted({order.target for order in orders}):
         its = [order for order in orders if order.target == node_id]
-        kind, size = kinds.CopiesMade if its[1:] else kinds.CopyMade, sum(order.length for order in its)
+        kind = kinds.CopiesMade if its[1:] else kinds.CopyMade
+        size = sum(order.length for order in its)
         events.record(kind(node_id=node_id, chunk_id=its[0].chunk_id, copies=len(its), bytes=size))
 
 

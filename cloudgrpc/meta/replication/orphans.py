@@ -169,8 +169,10 @@ def differences(node_id: str, listed: Sequence[str], span: tuple[str, str], list
     """
     if not _is_known(node_id):
         raise NodeUnknown(node_id=node_id)
-    on_node, page = set(listed), (node_id, span[0], span[1] or END)
-    copies, strays = set(_copies_in(*page)), dict(_strays_in(*page))
+    on_node = set(listed)
+    page = (node_id, span[0], span[1] or END)
+    copies = set(_copies_in(*page))
+    strays = dict(_strays_in(*page))
     # Read the copies again after the chunks of uploads. A chunk whose upload is committed meanwhile is then in at least
     # one of the results.
     unrecorded = on_node - copies
@@ -195,7 +197,8 @@ def compare_page(node_id: str, listed: Sequence[str], span: tuple[str, str], lis
     as a bad copy, unless the node must delete it. Bad copies are tried before any data counts as lost, and repair
     replaces them.
     """
-    found, moment = differences(node_id, listed, span, listed_at, wanted), now()
+    found = differences(node_id, listed, span, listed_at, wanted)
+    moment = now()
     for batch in _batches(found.rescued):
         Copy.insert_many(
             [{"chunk": one, "node": node_id, "state": "bad", "created_at": moment} for one in batch]

@@ -86,10 +86,8 @@ def excess(account_id: str, allowed_bytes: int, holds: Holds, limit: int) -> Exc
     This reads all its unused chunks, so it must not run in a transaction that others wait for.
     """
     saved = Backup.select(SQL("1")).where(refers_to_chunk(holds.backup_us) & Backup.made_at.is_null(False))
-    its, weight = (
-        _unused_of(account_id),
-        Case(None, [(Chunk.length < UNUSED_CHUNK_BYTES, UNUSED_CHUNK_BYTES)], Chunk.length),
-    )
+    its = _unused_of(account_id)
+    weight = Case(None, [(Chunk.length < UNUSED_CHUNK_BYTES, UNUSED_CHUNK_BYTES)], Chunk.length)
     counted_bytes = Chunk.select(fn.SUM(weight)).where(its & _has_file(True) & ~fn.EXISTS(saved)).scalar()
     excess_bytes = int(counted_bytes or 0) - allowed_bytes
     if excess_bytes <= 0:

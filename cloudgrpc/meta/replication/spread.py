@@ -147,7 +147,8 @@ def all_members(delay_us: int = 0, takers: Collection[str] | None = None) -> dic
 
 
 def _member(node: NodeState, offline_after: int, takers: Collection[str] | None) -> Member:
-    is_staying, is_trusted = node.draining_at is None, node.distrusted_at is None
+    is_staying = node.draining_at is None
+    is_trusted = node.distrusted_at is None
     return Member(
         node_id=node.node_id,
         zone=zone_key(node.node_id, node.failure_zone),
@@ -165,7 +166,8 @@ def _member(node: NodeState, offline_after: int, takers: Collection[str] | None)
 def _search(wanted: Iterable[tuple[Sequence[Group], int]]) -> Iterator[tuple[tallies.Span, list[Held]]]:
     """Yield the chunks of the groups, range by range."""
     for groups, longest in wanted:
-        keys, seen = {group.key for group in groups}, set()
+        keys = {group.key for group in groups}
+        seen = set()
         for found in (span for group in groups for span in tallies.spans_with(group.key, longest)):
             if found in seen:
                 continue

@@ -152,7 +152,8 @@ def without_compiling() -> None:
 def _live(folder_ids: Iterable[str | None]) -> set[str]:
     """Return the folders among and above these that are neither deleted nor below a deleted one."""
     children: defaultdict[str | None, list[str]] = defaultdict(list)
-    seen, todo = set[str](), {one for one in folder_ids if one}
+    seen = set[str]()
+    todo = {one for one in folder_ids if one}
     while todo:
         seen |= todo
         read = _parents(sorted(todo))

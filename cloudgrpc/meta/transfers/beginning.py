@@ -141,7 +141,8 @@ def credited_id(target: Target, granted: quota.Claim) -> str | None:
 def _begin_round(
     wanted: Sequence[PlannedUpload], targets: Targets, lease_us: int, limits: Limits
 ) -> dict[str, Answer | Opened | CloudError]:
-    earlier_of, key_of = look_back([one.request for one in wanted]), cache(sealing.wrapped_of)
+    earlier_of = look_back([one.request for one in wanted])
+    key_of = cache(sealing.wrapped_of)
     outcomes: dict[str, Answer | Opened | CloudError] = {}
     admitted = []
     for one in wanted:
@@ -164,7 +165,8 @@ def _begin_round(
     }
     outcomes |= refused
     admitted = [one for one in admitted if one.upload.upload_id not in refused]
-    granted, moment = quota.reserve([one.claim for one in admitted]), now()
+    granted = quota.reserve([one.claim for one in admitted])
+    moment = now()
     with inserted_together(queries.new_upload, queries.plan):
         for its, claim in zip(admitted, granted, strict=True):
             opened = claim if isinstance(claim, CloudError) else _open(its, claim, moment, lease_us)
@@ -181,7 +183,8 @@ def _admit(
 ) -> _Admitted | Answer:
     """Apply every rule but the quota to one upload. What this writes stays even if the upload is refused."""
     request = upload.request
-    earlier, name = earlier_of(request), request.name
+    earlier = earlier_of(request)
+    name = request.name
     if earlier is not None:
         if answer := earlier.answer():
             return answer
@@ -201,7 +204,8 @@ def _admit(
 
 
 def _open(admitted: _Admitted, claim: quota.Claim, moment: int, lease_us: int) -> Opened:
-    upload, request = admitted.upload, admitted.upload.request
+    upload = admitted.upload
+    request = admitted.upload.request
     queries.new_upload(
         upload_id=upload.upload_id,
         account=claim.owner_id,

@@ -196,7 +196,8 @@ def _with_sender(upload: OpenUpload | None, holder_of: Callable[[str], Person]) 
     check_enabled(upload.disabled_at, upload.disabled_reason)
     if upload.key_id:
         holder = holder_of(upload.key_id)
-        upload.root_id, upload.key = holder.root_id, holder.key
+        upload.root_id = holder.root_id
+        upload.key = holder.key
     return upload
 
 
@@ -209,7 +210,8 @@ def _chunks_of(sent: Sequence[Sent]) -> dict[str, list[Stored] | None]:
     named = {row.node_id for row in recorded if row.node_id}
     named.update(node_id for one in sent for chunk in one.stored for node_id in chunk.node_ids)
     found = _nodes(sorted(named))
-    nodes, counting = {node_id for node_id, _, _ in found}, {node_id for node_id, counts, _ in found if counts}
+    nodes = {node_id for node_id, _, _ in found}
+    counting = {node_id for node_id, counts, _ in found if counts}
     expected = max((copies or 0 for _, _, copies in found), default=0)
     by_upload = defaultdict[str, dict[int, list[_ChunkRow]]](dict)
     for row in recorded:
@@ -223,11 +225,13 @@ def _chunks_of(sent: Sequence[Sent]) -> dict[str, list[Stored] | None]:
 def _in_order(
     recorded: Mapping[int, Sequence[_ChunkRow]], stored: Sequence[Stored], nodes: set[str]
 ) -> list[Stored] | None:
-    last, chunks = {chunk.chunk_id: chunk for chunk in stored}, []
+    last = {chunk.chunk_id: chunk for chunk in stored}
+    chunks = []
     for position in range(len(recorded)):
         if position not in recorded:
             return None
-        row, receipts = recorded[position][0], tuple(row.node_id or "" for row in recorded[position])
+        row = recorded[position][0]
+        receipts = tuple(replica.node_id or "" for replica in recorded[position])
         chunk = last.pop(row.chunk_id, None) or Stored(
             row.chunk_id, row.length or 0, row.checksum, receipts, row.saved_bytes
         )
@@ -280,7 +284,8 @@ def _count(checked: Sequence[_Checked]) -> dict[str, CloudError]:
         quota.Addition(one.upload.owner_id, one.target.items, bool(one.upload.credited_id), one.upload.account_id)
         for one in checked
     ]
-    added, refused = dict.fromkeys((one.owner_id for one in additions), NO_ITEMS), {}
+    added = dict.fromkeys((one.owner_id for one in additions), NO_ITEMS)
+    refused = {}
     for one, addition, refusal in zip(checked, additions, quota.admit(additions), strict=True):
         if refusal:
             refused[one.upload.upload_id] = refusal
@@ -292,7 +297,8 @@ def _count(checked: Sequence[_Checked]) -> dict[str, CloudError]:
 
 
 def _write(checked: Sequence[_Checked], keep: int) -> dict[str, Answer]:
-    moment, sizes = now(), Counter[str]()
+    moment = now()
+    sizes = Counter[str]()
     tables = queries.new_file, new_versions.add_uploaded, queries.new_chunk, queries.new_copy, queries.new_extent
     with inserted_together(*tables, media.insert, media.insert_side_file):
         added = {one.upload.upload_id: _add_version(one, moment) for one in checked}
@@ -323,7 +329,9 @@ def _add_version(checked: _Checked, moment: int) -> tuple[str, int]:
 
     The inserts are held back, so no query here may rely on them.
     """
-    upload, target, version_id = checked.upload, checked.target, new_id()
+    upload = checked.upload
+    target = checked.target
+    version_id = new_id()
     mode, is_foreign = _mode(upload, target)
     entry_id, number = _make_newest(upload, target, version_id, moment)
     new_versions.add_uploaded(
@@ -365,7 +373,10 @@ def _settle(checked: _Checked, file_id: str, number: int, has_vacated: Callable[
 
 
 def _report(checked: _Checked, answer: Answer) -> None:
-    upload, target, entry_id, number = checked.upload, checked.target, answer.file_id, answer.version
+    upload = checked.upload
+    target = checked.target
+    entry_id = answer.file_id
+    number = answer.version
     queries.committed(upload.upload_id, entry_id, answer.chunks_stored, checked.stored_digest, version=number)
     if not upload.link_id:
         uploaded = kinds.Uploaded(path=target.owner_path, file_id=entry_id, version=number, bytes=upload.size_bytes)
@@ -374,7 +385,8 @@ def _report(checked: _Checked, answer: Answer) -> None:
 
 def _conclude(checked: _Checked, answer: Answer, keep: int) -> None:
     """Do what follows from a new version, whose rows are written and charged."""
-    upload, path = checked.upload, checked.target.owner_path
+    upload = checked.upload
+    path = checked.target.owner_path
     if upload.link_id:
         change = checked.target.change(answer.file_id, answer.version)
         drops.record(upload.link_id, answer.file_id, path, upload.size_bytes, change)
@@ -409,7 +421,8 @@ def _make_newest(upload: OpenUpload, target: Target, version_id: str, moment: in
 
 def _add_chunks(chunks: Sequence[Stored], moment: int, *, is_sealed: bool) -> None:
     for chunk in chunks:
-        chunk_id, length = chunk.chunk_id, chunk.length - chunk.saved_bytes + (TAG_BYTES if is_sealed else 0)
+        chunk_id = chunk.chunk_id
+        length = chunk.length - chunk.saved_bytes + (TAG_BYTES if is_sealed else 0)
         queries.new_chunk(chunk_id, length, chunk.checksum, chunk.saved_bytes, moment, is_sealed=is_sealed)
         for node_id in chunk.node_ids:
             queries.new_copy(chunk_id, node_id, moment)

@@ -127,7 +127,8 @@ def set_aside(upload_id: str, refused_part_bytes: int, lease_us: int) -> None:
 
     Raises: UploadEnded.
     """
-    row, parts = _lock(upload_id), _all_parts(upload_id)
+    row = _lock(upload_id)
+    parts = _all_parts(upload_id)
     refused_bytes = max(row.refused_bytes, rules.held_bytes(_parts(upload_id)) + refused_part_bytes)
     _drop(upload_id, parts)
     quota.unreserve(row.account_id, row.size_bytes)
@@ -158,7 +159,8 @@ def lay_out(upload: Multipart, parts: Sequence[Part], quorum: int) -> Layout:
     Raises: UploadEnded, UploadBusy if one of the parts has been replaced.
     """
     row = _lock(upload.upload_id)
-    present, stored = _all_parts(row.upload_id), _pieces(upload, range(unused.LAST_POSITION))
+    present = _all_parts(row.upload_id)
+    stored = _pieces(upload, range(unused.LAST_POSITION))
     if not set(parts) <= set(present):
         raise UploadBusy
     pieces = {slot: piece for part in parts for slot, piece in _of_part(part, stored).items()}
@@ -194,7 +196,8 @@ def finish(
     """
     owner_id = tree.reach(request.person, request.parent_id).owner_id
     tree.lock([owner_id, unused.owner_of(upload.upload_id).account_id])
-    row, layout = _lock(upload.upload_id), lay_out(upload, parts, quorum)
+    row = _lock(upload.upload_id)
+    layout = lay_out(upload, parts, quorum)
     chunks = [piece for piece in layout.ready if piece]
     if len(chunks) < len(layout.ready) or not content.is_of(piece.chunk_id for piece in chunks):
         raise UploadBusy

@@ -154,7 +154,8 @@ def record(person: Person, sent: Sequence[Sent]) -> None:
     holders = Holders(person)
     keying = _Keying(holders.owners_key)
     rows = [_version(file_id=tree.sound(one.file_id), number=one.version) for one in sent]
-    kept, known = holders.by_id([row[0] for row in rows if row]), []
+    kept = holders.by_id([row[0] for row in rows if row])
+    known = []
     for one, row in zip(sent, rows, strict=True):
         if holder := row and kept.get(row[0]):
             file = one.file

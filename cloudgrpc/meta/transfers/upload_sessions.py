@@ -291,7 +291,8 @@ def _load(query: Callable[[str, str, str], UploadRow | None], person: Person, up
 
 
 def _session(row: UploadRow, quorum: int) -> Session:
-    answer, count = row.answer(), chunk_count(row.size_bytes)
+    answer = row.answer()
+    count = chunk_count(row.size_bytes)
     whole = [(0, count, row.size_bytes)] if count else []
     spans = whole if answer else _spans(row.upload_id, quorum)
     return Session(

@@ -60,7 +60,8 @@ def append(person: Person, upload_id: str, offset: int, data: bytes, *, quorum: 
         raise UploadMoved(offset=before.offset, sent=offset)
     if _other_tails(upload_id) >= MAX_TAILS:
         raise TooManySlow
-    seal, start = before.session.seal, offset - offset % PAGE_BYTES
+    seal = before.session.seal
+    start = offset - offset % PAGE_BYTES
     data = read(before.session, start, offset) + data
     is_kept = _is_between(upload_id, offset - offset % CHUNK_BYTES, start)
     UploadTail.delete().where(UploadTail.upload == upload_id, ~is_kept).execute()

@@ -110,7 +110,9 @@ class Targets:
         """Find the file that an upload creates or replaces. Raises: Missing, ReadOnlyShare, NameTaken (by a folder)."""
         reached = self.reach(person, parent_id).check_writable()
         if not reached.is_folder:
-            owner_path, seen_path, above = reached.owner_path, reached.seen_path, reached.way[:-1]
+            owner_path = reached.owner_path
+            seen_path = reached.seen_path
+            above = reached.way[:-1]
             return Target(None, reached.entry_id, reached.name, reached.owner_id, owner_path, seen_path, above)
         place = reached.entry_id, name_key(name)
         if place not in self._children:
@@ -118,7 +120,8 @@ class Targets:
         existing = self._children[place]
         if existing is not None and existing.kind == "folder":
             raise NameTaken(name=name)
-        owner_path, seen_path = inside(reached.owner_path, name), inside(reached.seen_path, name)
+        owner_path = inside(reached.owner_path, name)
+        seen_path = inside(reached.seen_path, name)
         existing_id = existing.entry_id if existing else None
         return Target(reached, existing_id, name, reached.owner_id, owner_path, seen_path, reached.way)
 
@@ -154,8 +157,10 @@ def rounds(uploads: Sequence[Addressed]) -> Iterator[tuple[slice, Targets]]:
     """
     start = 0
     while start < len(uploads):
-        targets, end = Targets(), start
-        places, request_ids = set[tuple[str, str]](), set[str]()
+        targets = Targets()
+        end = start
+        places = set[tuple[str, str]]()
+        request_ids = set[str]()
         for upload in uploads[start:]:
             place = targets.place_of(upload)
             if end > start and (upload.link_id or uploads[start].link_id):

@@ -35,7 +35,8 @@ def near(place: Place, *, below: bool = True) -> list[Lock]:
 
 def add(place: Place, holder_id: str, terms: LockTerms) -> Lock:
     """Lock a path. Raises: PathLocked, TooManyLocks."""
-    lock, others = Lock(f"opaquelocktoken:{uuid.uuid4()}", holder_id, place.lock_path, terms), near(place)
+    lock = Lock(f"opaquelocktoken:{uuid.uuid4()}", holder_id, place.lock_path, terms)
+    others = near(place)
     if any(map(lock.conflicts_with, others)):
         raise PathLocked(path=place.path)
     if sum(other.covers(lock.path) for other in others) >= MAX_OVERLAPPING:

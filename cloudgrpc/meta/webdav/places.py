@@ -160,7 +160,8 @@ def locate(person: Caller, names: Names, *, is_by_app: bool = False) -> Place:
 
 def place_of(person: Caller, entry: Reached) -> Place:
     """Return the place at which the person sees an entry."""
-    names, virtual = entry.owner_names[entry.hidden :], shared_name(person)
+    names = entry.owner_names[entry.hidden :]
+    virtual = shared_name(person)
     if not entry.is_own:
         names = (virtual, share_names.owner_folder(entry.owner_email), entry.share_name, *names[1:])
     elif names and names[0] == virtual:

@@ -162,7 +162,9 @@ def _entry_id(place: Place) -> str:
 def _pages(
     request: DavRequest, place: Place, folder: Reached, usage: StorageUsage | None, *, with_digests: bool
 ) -> Iterator[list[Resource]]:
-    person, near, path = request.person, locks.near(place), place.lock_path
+    person = request.person
+    near = locks.near(place)
+    path = place.lock_path
     inherited = [shown(lock, place) for lock in near if lock.terms.is_deep and lock.covers(path)]
     by_path: dict[str, list[Lock]] = {}
     for lock in near:
@@ -193,7 +195,9 @@ def _pages(
 
 
 def _marked(resource: Resource, entry: File | Folder, permission: str) -> Resource:
-    resource.permission, resource.number, resource.size_bytes = permission, entry.entry_number, entry.size_bytes
+    resource.permission = permission
+    resource.number = entry.entry_number
+    resource.size_bytes = entry.size_bytes
     if isinstance(entry, Folder):
         resource.stamp = stamps.digest(entry.stamp, permission)
     return resource
@@ -228,7 +232,8 @@ def _virtual(names: Names, shares: Members, fingerprint: str) -> Resource:
 
 def _ended(person: Caller, names: Names, share: Ended) -> Resource:
     """Return an ended share. Its new stamp makes an app ask for it, and the refusal makes the app leave it alone."""
-    stamp, moment = stamps.digest("ended", share.entry_id), person.created_at
+    stamp = stamps.digest("ended", share.entry_id)
+    moment = person.created_at
     # A file is not listed as empty, which an app could make true without asking.
     file = File("", "", share.name, 1, UNKNOWN_TYPE, "", 1, moment, moment, False, False, stamp)
     entry = None if share.is_folder else file

@@ -207,7 +207,8 @@ def _hold_name(request: DavRequest, place: Place, mime_type: str, limits: Limits
     if place.is_hidden:
         vacated_names.forget(nearest.entry_id)
         return
-    upload_id, empty = new_id(), uploads.UploadRequest(request.person, nearest.entry_id, place.name, 0, mime_type, "")
+    upload_id = new_id()
+    empty = uploads.UploadRequest(request.person, nearest.entry_id, place.name, 0, mime_type, "")
     beginning.begin(upload_id, empty, [], EMPTY_LEASE_US, limits)
     sent = committing.Sent(upload_id, [], Content().digest, 1, is_placeholder=True)
     uploads.only(committing.commit_all([sent], limits.keep_versions))
@@ -272,7 +273,8 @@ def _folder_id(place: Place) -> str:
 
 
 def _copy(request: DavRequest, source: Place, target: Place, to: Destination, limits: Limits) -> None:
-    entry, folder_id = source.existing(), _folder_id(target)
+    entry = source.existing()
+    folder_id = _folder_id(target)
     if _becomes_version(source, target):
         saves.overwrite(request.person, entry, target.writable(), limits, is_move=False)
         return

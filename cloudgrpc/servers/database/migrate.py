@@ -95,13 +95,17 @@ def _copy(source: Source, target: settings.Database, path: Path, args: argparse.
 
 
 def _fill(source: Source, counts: dict[str, int], before: int) -> Copied:
-    total, done, progress, began = max(sum(counts.values()), 1), before, ProgressLine(), time.monotonic()
+    total = max(sum(counts.values()), 1)
+    done = before
+    progress = ProgressLine()
+    began = time.monotonic()
     try:
         for heading in source.headings:
             while copied := copy_target.fill(source, heading):
                 done += copied
                 progress.tell(f"copying {heading.table}: {done:,} of {total:,} rows, {100 * done // total} %")
-        copied_at, compared = time.monotonic(), 0
+        copied_at = time.monotonic()
+        compared = 0
         for heading in source.headings:
             for count in comparison.compare(source, heading):
                 compared += count

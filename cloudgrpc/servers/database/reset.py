@@ -32,7 +32,8 @@ def run(config: Config, args: argparse.Namespace) -> None:
     Raises: UsageWrong, LocalFile, DatabaseInUse, DatabasePrecious, DatabaseUnavailable.
     """
     check_can_ask(args)
-    description, path = db.describe(config.database, config.data_folder), config.data_folder / db.SQLITE_FILE
+    description = db.describe(config.database, config.data_folder)
+    path = config.data_folder / db.SQLITE_FILE
     if not config.database.host:
         check_database(path, "there is no database to empty")
     with _alone(config, description), resetting.opened(config.database, config.data_folder):

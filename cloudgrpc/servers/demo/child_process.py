@@ -27,7 +27,9 @@ if TYPE_CHECKING:
 
 LOG_TAIL = 5  # lines of a failed child's log to show to the user
 STOP_S = 5.0  # seconds that a child may take to stop before it is killed
-FIRST_PAUSE_S, LONGEST_PAUSE_S = 1.0, 30.0  # pause before a restart; it grows while a child keeps failing
+# pause before a restart; it grows while a child keeps failing
+FIRST_PAUSE_S = 1.0
+LONGEST_PAUSE_S = 30.0
 STEADY_S = 60.0  # a child that ran this long before it failed is restarted after the shortest pause again
 CHECKOUT = Path(cloudgrpc.__file__).parents[1]
 

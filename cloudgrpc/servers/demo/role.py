@@ -267,7 +267,8 @@ def _start_message(plan: Plan, trust: DemoTrust | None, cluster: DemoCluster) ->
     gateway_flag = (
         f" --gateway {plan.gateway}" if plan.gateway_port != Gateway().port or _shell_goes_elsewhere(plan) else ""
     )
-    shell, pay = f"{typed_command()} shell{gateway_flag}", f"{typed_command()} pay{gateway_flag}"
+    shell = f"{typed_command()} shell{gateway_flag}"
+    pay = f"{typed_command()} pay{gateway_flag}"
     # Only the first command needs --ca: the shell remembers the authority after a successful connection.
     first = f"{shell} --ca {plan.folder / 'certs' / 'ca.crt'}" if trust else shell
     is_sandbox = plan.sandbox_port is not None

@@ -33,14 +33,16 @@ CALL_S = 10.0
 # Automatic renewal begins when a third of the lifetime is left. So it has failed when only this share is.
 ENDING_SHARE = 1 / 6
 # A disk is low below both. The cache stops at 2 GiB, so it never causes the warning.
-LOW_BYTES, LOW_SHARE = 1536 << 20, 1 / 5
+LOW_BYTES = 1536 << 20
+LOW_SHARE = 1 / 5
 
 
 class Probes:
     """Watches the disk, mail, Campay and the proxy. Only the alerts call the services, so the status never waits."""
 
     def __init__(self, config: Config, external: ExternalServices) -> None:
-        self._external, self._folder = external, config.data_folder.resolve()
+        self._external = external
+        self._folder = config.data_folder.resolve()
         probes: list[Callable[[], Awaitable[list[Concern]]]] = []
         if external.campay:
             probes.append(partial(_of_campay, external.campay))
@@ -69,7 +71,8 @@ def build_alerts(
     *,
     figures: Callable[[], Awaitable[list[str]]],
 ) -> Alerts:
-    settings, name = config.alerts, config.site.name or urlsplit(config.web.public_url).hostname or "CloudGrpc"
+    settings = config.alerts
+    name = config.site.name or urlsplit(config.web.public_url).hostname or "CloudGrpc"
     channels: dict[str, Send] = {f"mail to {email}": partial(_mail, external, name, email) for email in settings.emails}
     ping = None
     if settings.webhook_url or settings.ping_url:
@@ -98,7 +101,8 @@ async def _of_campay(campay: Campay) -> list[Concern]:
 
 def _of_public_certificate(config: Config) -> list[Concern]:
     """Look at the proxy's certificate as a browser does. A server often cannot reach its own public address."""
-    place, context = urlsplit(config.web.public_url), ssl.create_default_context()
+    place = urlsplit(config.web.public_url)
+    context = ssl.create_default_context()
     host = place.hostname or ""
     try:
         if config.tls.ca_file:

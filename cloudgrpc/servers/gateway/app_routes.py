@@ -30,11 +30,9 @@ def with_webdav(
     page: ASGIApp, config: Config, components: GatewayComponents, calls: HttpCalls, files: FileDownload
 ) -> ASGIApp:
     """Return an app that takes the requests of WebDAV clients and sync apps, and leaves all others to the page."""
-    keys, resources, public_url = (
-        KeyCalls(calls, components.people.accounts, components.people.access_keys),
-        components.drive.resources,
-        config.web.public_url,
-    )
+    keys = KeyCalls(calls, components.people.accounts, components.people.access_keys)
+    resources = components.drive.resources
+    public_url = config.web.public_url
     dav = Methods(
         resources,
         components.transfers.path_uploads,

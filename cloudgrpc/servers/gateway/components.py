@@ -158,7 +158,9 @@ class GatewayComponents:
     """The components that every topic uses, and the topics. A topic uses only those before it."""
 
     def __init__(self, base: Foundation) -> None:
-        config, database, sells = base.config, base.database, base.external.campay is not None
+        config = base.config
+        database = base.database
+        sells = base.external.campay is not None
         self.base = base
         self.meters = Meters()
         self.budget = Budget(usable_bytes() // config.gateway.processes)
@@ -214,8 +216,11 @@ class GatewayComponents:
 
 class ClusterComponents:
     def __init__(self, base: Foundation) -> None:
-        config, database, trust = base.config, base.database, base.trust
-        watch, tls = NodeWatch(), trust.tls if trust else None
+        config = base.config
+        database = base.database
+        trust = base.trust
+        watch = NodeWatch()
+        tls = trust.tls if trust else None
         self.tunnels = Tunnels()
         self.nodes = Nodes(
             database,
@@ -252,9 +257,13 @@ class ClusterComponents:
 
 class AccountComponents:
     def __init__(self, base: Foundation, built: GatewayComponents) -> None:
-        config, database, limits = base.config, base.database, base.config.limits
+        config = base.config
+        database = base.database
+        limits = base.config.limits
         mails = MailBudget(limits.codes_per_day, limits.code_reserve_percent) if config.mail.is_on else None
-        site, key, tree_limits = configured(config), built.digest_key, limits_of(config.drive)
+        site = configured(config)
+        key = built.digest_key
+        tree_limits = limits_of(config.drive)
         self.accounts = Accounts(
             database, key, base.external.deliver, built.overcommit, limits, site=site, budget=mails, page=built.page
         )
@@ -279,7 +288,8 @@ class AccountComponents:
 
 class FileComponents:
     def __init__(self, base: Foundation) -> None:
-        config, database = base.config, base.database
+        config = base.config
+        database = base.database
         self.files = Files(database, config.drive)
         self.trash = Trash(database, config.drive)
         self.rewinds = Rewinds(database, config.drive)
@@ -292,9 +302,14 @@ class FileComponents:
 
 class ReplicationComponents:
     def __init__(self, base: Foundation, built: GatewayComponents) -> None:
-        config, database, nodes, meters = base.config, base.database, built.cluster.nodes, built.meters
-        settings, copier = config.upkeep, ChunkCopier(database, nodes)
-        fast, slow = Throttle(settings.repair_mib_s, built.busy), Throttle(settings.rebalance_mib_s, built.busy)
+        config = base.config
+        database = base.database
+        nodes = built.cluster.nodes
+        meters = built.meters
+        settings = config.upkeep
+        copier = ChunkCopier(database, nodes)
+        fast = Throttle(settings.repair_mib_s, built.busy)
+        slow = Throttle(settings.rebalance_mib_s, built.busy)
         surplus = SurplusCopies(database, nodes, settings.repair_mib_s, built.busy, meters)
         self.manager = ReplicationManager(
             database,
@@ -313,9 +328,12 @@ class ReplicationComponents:
 
 class TransferComponents:
     def __init__(self, base: Foundation, built: GatewayComponents) -> None:
-        config, database, drive, nodes = base.config, base.database, base.config.drive, built.cluster.nodes
+        config = base.config
+        database = base.database
+        drive = base.config.drive
+        nodes = built.cluster.nodes
         self.cache_upkeep = CacheUpkeep(database, config)
-        self.parts = parts = Parts(
+        parts = Parts(
             database,
             nodes,
             Storing(database, nodes, built.replication.reclaiming),
@@ -326,6 +344,7 @@ class TransferComponents:
             config.data_folder,
             may_compress=lambda: config.encryption.compress and built.cluster.gateways.all_read_zstd,
         )
+        self.parts = parts
         self.downloads = Downloads(parts)
         self.small_downloads = SmallDownloads(parts)
         self.archiving = Archiving(database, round(config.web.utc_offset_h * 3600))
@@ -349,8 +368,10 @@ class TransferComponents:
 
 class LinkComponents:
     def __init__(self, base: Foundation, built: GatewayComponents) -> None:
-        database, settings = base.database, base.config.links
-        key, passwords = LinkKey(built.digest_key), Passwords(database, settings.password_tries_per_hour)
+        database = base.database
+        settings = base.config.links
+        key = LinkKey(built.digest_key)
+        passwords = Passwords(database, settings.password_tries_per_hour)
         self.links = Links(database, settings, key, passwords, built.page)
         self.visits = Visits(database, key, passwords, built.transfers.uploads, is_enabled=settings.enabled)
         self.albums = Albums(database)
@@ -360,7 +381,8 @@ class LinkComponents:
 
 class PhotoComponents:
     def __init__(self, base: Foundation, built: GatewayComponents) -> None:
-        config, downloads = base.config, built.transfers.downloads
+        config = base.config
+        downloads = built.transfers.downloads
         making = Making(built.transfers.parts, downloads, config.upkeep.grace_s)
         pace = Throttle(config.previews.background_mib_s, built.busy)
         side_files = SideFiles(base.database, downloads, built.restore_mode)
@@ -374,7 +396,9 @@ class PhotoComponents:
 
 class PaymentComponents:
     def __init__(self, base: Foundation, built: GatewayComponents) -> None:
-        config, database, campay = base.config, base.database, base.external.campay
+        config = base.config
+        database = base.database
+        campay = base.external.campay
         self.reconciler = PaymentReconciler(database, campay, config.payments.look_s, configured(config))
         self.restored = RestoredPayments(database, campay, self.reconciler, built.database.journal.replay)
         self.payments = Payments(
@@ -386,7 +410,9 @@ class PaymentComponents:
 
 class DatabaseComponents:
     def __init__(self, base: Foundation, built: GatewayComponents) -> None:
-        config, database, nodes = base.config, base.database, built.cluster.nodes
+        config = base.config
+        database = base.database
+        nodes = built.cluster.nodes
         self.master_keys = MasterKeys(database)
         self.backups = Backups(database, config.data_folder, nodes, built.restore_mode)
         keys = self_backup.sealing_keys(config)
@@ -408,7 +434,10 @@ class DatabaseComponents:
 
 class MonitoringComponents:
     def __init__(self, base: Foundation, built: GatewayComponents) -> None:
-        config, database, cluster, accounts = base.config, base.database, built.cluster, built.people.accounts
+        config = base.config
+        database = base.database
+        cluster = built.cluster
+        accounts = built.people.accounts
         self.feed = EventFeed(database, config.upkeep.event_days)
         self.speeds = Speeds(built.meters, Traffic(config.data_folder, config.gateway.number))
         self.readiness = Readiness(cluster.nodes)
@@ -442,8 +471,11 @@ class MonitoringComponents:
 
 
 def _build_upkeep(base: Foundation, built: GatewayComponents) -> Upkeep:
-    database, cluster, drive = base.database, built.cluster, built.drive
-    replication, sales = built.replication, built.sales
+    database = base.database
+    cluster = built.cluster
+    drive = built.drive
+    replication = built.replication
+    sales = built.sales
     return Upkeep(
         database,
         cluster.nodes,

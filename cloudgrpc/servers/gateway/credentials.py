@@ -42,7 +42,8 @@ class GatewayTrust:
 
         Raises: SettingsWrong, LocalFile.
         """
-        credentials, settings = open_gateway_credentials(config), config.tls
+        credentials = open_gateway_credentials(config)
+        settings = config.tls
         if credentials is None:
             if settings.certificate_file:
                 raise SettingsWrong(
@@ -94,10 +95,12 @@ def _from_files(certificate_file: str, key_file: str) -> Callable[[], Tls]:
 
     Raises: SettingsWrong.
     """
-    certificate, key = Path(certificate_file).expanduser(), Path(key_file).expanduser()
+    certificate = Path(certificate_file).expanduser()
+    key = Path(key_file).expanduser()
 
     def read() -> Tls:
-        certificate_pem, key_pem = private_files.read(certificate, is_secret=False), private_files.read(key)
+        certificate_pem = private_files.read(certificate, is_secret=False)
+        key_pem = private_files.read(key)
         for path, content in ((certificate, certificate_pem), (key, key_pem)):
             if not content:
                 raise SettingsWrong(faults=f"[tls] {path}: is missing or empty")

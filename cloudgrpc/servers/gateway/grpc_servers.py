@@ -43,7 +43,9 @@ def build_services(components: GatewayComponents) -> list[GuardedRpc]:
         sharing=components.drive.sharing,
         searching=components.drive.searching,
     )
-    people, drive, transfers = components.people, components.drive, components.transfers
+    people = components.people
+    drive = components.drive
+    transfers = components.transfers
     sign_in = people.accounts, people.own_account, people.access_keys, people.device_sign_in, people.passkeys
     return _guard(components).rpcs_of(
         files,
@@ -159,7 +161,8 @@ def _add_node_service(components: GatewayComponents, server: grpc.aio.Server) ->
 
 def _direct_service(components: GatewayComponents) -> DirectService:
     """Build the service that only gRPC offers, so that no script of a page gets a data key."""
-    transfers, trust = components.transfers, components.base.trust
+    transfers = components.transfers
+    trust = components.base.trust
     return DirectService(
         transfers.downloads,
         transfers.direct_nodes,

@@ -55,7 +55,9 @@ if TYPE_CHECKING:
 log = logging.getLogger(__name__)
 
 GRACE_S = 2.0
-FIRST_WAIT_S, LONGEST_WAIT_S = 0.25, 5.0  # between attempts to reach the database at the start
+# between attempts to reach the database at the start
+FIRST_WAIT_S = 0.25
+LONGEST_WAIT_S = 5.0
 PAYMENTS = {
     "": "not configured, storage cannot be bought",
     "sandbox": "sandbox, no money is charged",
@@ -162,7 +164,9 @@ def _work(config: Config, components: GatewayComponents, trust: GatewayTrust | N
 
 async def _prepare_database(config: Config, database: db.Database, stop: asyncio.Event) -> str | None:
     """Wait for PostgreSQL, migrate, and load the keys. Return the cluster's ID, or None if `stop` came first."""
-    settings, wait_s, logged = config.database, FIRST_WAIT_S, ""
+    settings = config.database
+    wait_s = FIRST_WAIT_S
+    logged = ""
     while not stop.is_set():
         try:
             await database.run(schema.migrate)
@@ -259,7 +263,8 @@ def _campay(config: Config) -> Campay | None:
 def _announce(
     config: Config, port: int, http: HttpServers, pool: int, *, trust: GatewayTrust | None, is_key_unsaved: bool
 ) -> None:
-    more, own_host = "" if pool else ", grows as nodes join", config.gateway.own_host
+    more = "" if pool else ", grows as nodes join"
+    own_host = config.gateway.own_host
     lines = [
         f"CloudGrpc {__version__} gateway",
         f"  listens on  {rpc.address(own_host(config.gateway.host), port)}{', with TLS' if trust else ''}",

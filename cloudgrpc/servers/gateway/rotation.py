@@ -49,7 +49,8 @@ class Rotation:
     async def drained(self, is_busy: Callable[[], bool]) -> None:
         """Return when the proxy knows that the gateway stops. If another one serves, wait for running requests."""
         await self._stop.wait()
-        count, deadline = self._config.gateway.processes, time.monotonic() + DRAIN_S
+        count = self._config.gateway.processes
+        deadline = time.monotonic() + DRAIN_S
         if self._is_watched:
             await asyncio.sleep(NOTICE_S)
         if count > 1 and len(await asyncio.to_thread(idle_gateways, self._config)) < count:

@@ -23,7 +23,8 @@ if TYPE_CHECKING:
 
 def sealing_keys(config: Config) -> Callable[[], list[bytes]]:
     """Return a function for the keys of backups. Without encryption at rest, there may be only the digest key."""
-    watched, last = watched_master_keys(config), shared_secret(config, DIGEST).encode()
+    watched = watched_master_keys(config)
+    last = shared_secret(config, DIGEST).encode()
 
     def keys() -> list[bytes]:
         master = watched.value

@@ -29,7 +29,8 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-FIRST_WAIT_S, LONGEST_WAIT_S = 0.2, 2.0
+FIRST_WAIT_S = 0.2
+LONGEST_WAIT_S = 2.0
 OLDER_WAIT_S = 60.0  # for a gateway that offers no tunnels; a registration ends the wait
 FORGET_S = 600.0  # of a gateway that no heartbeat has reported
 # Pings find a dead line within half a minute, and keep the router from forgetting the connection. Gateways allow one in
@@ -77,7 +78,8 @@ class Dialer:
 
     def learn(self, reported: Iterable[str]) -> None:
         """Also dial these gateways, of which another gateway has told."""
-        moment, is_here = clock.monotonic(), all(map(rpc.are_loopback, self._named))
+        moment = clock.monotonic()
+        is_here = all(map(rpc.are_loopback, self._named))
         self._reported_at |= {one: moment for one in reported if is_here or not rpc.are_loopback(one)}
         self._reported_at = {one: at for one, at in self._reported_at.items() if moment - at < FORGET_S}
         wanted = {*self._named, *self._reported_at}
@@ -88,7 +90,8 @@ class Dialer:
 
     def rename(self, gateways: str) -> None:
         """Dial these instead of those of the settings. Tunnels to the former ones may finish their calls."""
-        former, self._named = self._named, rpc.addresses(gateways)
+        former = self._named
+        self._named = rpc.addresses(gateways)
         self.learn(former)
 
     def dial_again(self, *, has_moved: bool) -> None:
@@ -170,7 +173,8 @@ class Dialer:
         return (call, first) if first else None
 
     async def _carry(self, call: Call, first: bytes, closing: contextlib.AsyncExitStack) -> None:
-        loop, (host, port) = asyncio.get_running_loop(), self._own
+        loop = asyncio.get_running_loop()
+        (host, port) = self._own
         async with closing:
             try:
                 family, *_, target = (await loop.getaddrinfo(host.strip("[]"), port, type=socket.SOCK_STREAM))[0]

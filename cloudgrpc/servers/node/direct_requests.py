@@ -48,7 +48,8 @@ class ConcurrencyLimit:
     """Limit how much is in use, in all and by each holder. Safe to use from several threads."""
 
     def __init__(self, limit: int, limit_of_one: int) -> None:
-        self._limit, self._limit_of_one = limit, limit_of_one
+        self._limit = limit
+        self._limit_of_one = limit_of_one
         self._taken: dict[str, int] = {}
         self._total = 0
         self._lock = threading.Lock()

@@ -102,7 +102,8 @@ async def join(config: Config, node_id: str, code_text: str) -> bool:
     if node_id in RESERVED:
         raise UsageWrong(reason=f"no node can join as {node_id}, which is reserved for the cluster's own files")
     folder = config.data_folder / FOLDER
-    credentials, digest = Credentials(folder, node_identity(node_id)), hashlib.sha256(code.secret.encode()).hexdigest()
+    credentials = Credentials(folder, node_identity(node_id))
+    digest = hashlib.sha256(code.secret.encode()).hexdigest()
     private_files.make_folder(folder)
     record = read_joined(folder)
     if record is not None and record.cluster_id != code.cluster_id:
@@ -138,7 +139,8 @@ async def _request_certificate(code: JoinCode, request: pb.JoinRequest) -> pb.Jo
         root = x509.load_der_x509_certificate(code.root).public_bytes(Encoding.PEM) if code.root else b""
     except ValueError as error:
         raise JoinCodeUnreadable(reason="the certificate in it is damaged") from error
-    tls, address = rpc.Tls(b"", b"", root), rpc.address(code.host, code.port)
+    tls = rpc.Tls(b"", b"", root)
+    address = rpc.address(code.host, code.port)
     options = [*rpc.CHANNEL_OPTIONS, rpc.as_named(code.name)]
     async with grpc.aio.secure_channel(address, rpc.channel_credentials(tls), options=options) as channel:
         try:

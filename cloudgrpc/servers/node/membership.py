@@ -46,7 +46,8 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-FIRST_WAIT_S, LONGEST_WAIT_S = 0.2, 5.0
+FIRST_WAIT_S = 0.2
+LONGEST_WAIT_S = 5.0
 CALL_S = 5.0
 REGISTER_S = 10.0  # includes the gateway's attempt to call back
 SHORTEST_HEARTBEAT_S = 0.05  # keeps a node from flooding a gateway that sends no interval
@@ -162,7 +163,8 @@ class Membership:
             log.debug("the gateway's new name %s was not taken: %s", host, error)
             return
         log.info("the gateway's name is now %s", host)
-        self.gateway = self._own.gateways = address
+        self.gateway = address
+        self._own.gateways = address
         if self._dialer:
             self._dialer.rename(address)
 
@@ -188,7 +190,9 @@ class Membership:
                 self._has_joined = True
                 if self._dialer:
                     self._dialer.dial_again(has_moved=self._is_leaving or self._peer not in {"", response.peer})
-                self._peer, self._way, self._is_leaving = response.peer, "", False
+                self._peer = response.peer
+                self._way = ""
+                self._is_leaving = False
                 self._on_joined(response.pool_capacity_bytes)
                 self._learn(response)
                 return max(float(response.heartbeat_s), SHORTEST_HEARTBEAT_S)
@@ -196,7 +200,8 @@ class Membership:
             wait_s = min(wait_s * 2, LONGEST_WAIT_S)
 
     async def _heartbeat_while_registered(self, channel: GatewayChannels, heartbeat_s: float) -> None:
-        sent_at, address = clock.monotonic(), self.gateway
+        sent_at = clock.monotonic()
+        address = self.gateway
         while address == self.gateway:
             await asyncio.sleep(sent_at + heartbeat_s - clock.monotonic())  # at once after one that took too long
             sent_at = clock.monotonic()
@@ -217,11 +222,13 @@ class Membership:
                 if self._logged:
                     log.info("the gateway at %s answers again", self.gateway)
                 # Some providers give each connection another address, so that alone does not count.
-                has_moved, self._logged = self._logged and response.peer != self._peer, None
+                has_moved = self._logged and response.peer != self._peer
+                self._logged = None
                 if has_moved or self._own.host != self._host:
                     log.info("registering again: this machine's address has changed")
                     return
-                self._peer, self._is_leaving = response.peer, response.is_stopped
+                self._peer = response.peer
+                self._is_leaving = response.is_stopped
                 self._learn(response)
                 await self._follow(channel, response)
 
@@ -249,7 +256,8 @@ class Membership:
         if self._dialer:
             self._dialer.learn(response.other_gateways)
         if response.way not in {"", self._way}:
-            self._way, address = response.way, rpc.address(*self._place())
+            self._way = response.way
+            address = rpc.address(*self._place())
             if self._way == TUNNEL:
                 words = f"cannot call it at {address}, so it serves through tunnels: connections that it opens itself"
             else:
@@ -268,7 +276,9 @@ class Membership:
         await self._own.look()
         self._host = self._own.host
         usage = await self._store.usage()
-        identity, (host, port), http_port = self._store.identity, self._place(), self._profile.http_port
+        identity = self._store.identity
+        (host, port) = self._place()
+        http_port = self._profile.http_port
         return pb.RegisterNodeRequest(
             node_id=identity.node_id,
             host=host,

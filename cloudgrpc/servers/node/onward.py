@@ -42,7 +42,8 @@ class Onward:
         """Return the receipts of the nodes that have stored the chunk, by node."""
         name = node_identity(hop.node_id).host
         node = pb.DirectNode(node_id=hop.node_id, host=hop.host, port=hop.port, certificate_name=name)
-        ticket, data = pb.NodeTicket(node=node, ticket=hop.ticket, onward=hop.onward), memoryview(chunk.data)
+        ticket = pb.NodeTicket(node=node, ticket=hop.ticket, onward=hop.onward)
+        data = memoryview(chunk.data)
         try:
             return self._connections.send(ticket, chunk.chunk_id, data, chunk.checksum, within_s=self._within_s)
         except (OSError, Stopped) as error:

@@ -111,17 +111,15 @@ async def serve(
             await joining.join(config, node_id, code)
         credentials = joining.load_credentials(config, node_id)
         trust = Trust(credentials, refusals) if credentials else None
-        if trust is None:
-            rpc.check_listen(host, config.cluster.allow_plaintext)
-        if http_port:
-            rpc.check_http(host, config.cluster.allow_plaintext)
+        _check_plaintext(config, host, http_port, trust)
         secret = cluster_secret(config)
         stop = stop_event()
         store = await storage.open_store(config, node_id, store_url, int(capacity_gb * GIB), stop)
         if store is None:
             return
         try:
-            readiness, meters = NodeReadyInterceptor(node_id), Meters()
+            readiness = NodeReadyInterceptor(node_id)
+            meters = Meters()
             health = HealthReporter(readiness.look, services_of("NodeService"))
             direct = DirectServer(store, config.node, meters, trust.tls if trust else None)
             server = _build_server(store, readiness, secret, config, meters, trust=trust, direct=direct)
@@ -181,6 +179,14 @@ async def serve(
                 await server.stop(GRACE_S)
         finally:
             store.close()
+
+
+def _check_plaintext(config: Config, host: str, http_port: int, trust: Trust | None) -> None:
+    """Refuse to listen without TLS beyond this machine, unless the settings allow it."""
+    if trust is None:
+        rpc.check_listen(host, config.cluster.allow_plaintext)
+    if http_port:
+        rpc.check_http(host, config.cluster.allow_plaintext)
 
 
 def _check_usage(node_id: str, port: int, capacity_gb: float, zone: str, http_port: int) -> None:

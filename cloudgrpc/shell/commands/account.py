@@ -106,7 +106,8 @@ class AccountCommands:
         print(f"Your name is now {render.printable(name)}.")
 
     def _change_email(self, args: argparse.Namespace) -> None:
-        session, email = self._session(), check_email(args.email)
+        session = self._session()
+        email = check_email(args.email)
         me = account.who_am_i(session)
         if me.closes_at:
             raise AccountClosed(closes_at=render.local_time(me.closes_at))

@@ -164,7 +164,8 @@ class FindCommands:
                 print(render.printable(places.near(place)))
 
     def _du(self, args: argparse.Namespace) -> None:
-        places, attempts = self._places(), Attempts()
+        places = self._places()
+        attempts = Attempts()
         totals: list[Sums] = []
         for place in attempts.named(places, args.paths or ["."]):
             with attempts.one():

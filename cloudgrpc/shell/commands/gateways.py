@@ -43,7 +43,8 @@ class GatewayCommands:
         return sorted({*self._store.addresses(), *self._trusted.addresses(), self._store.last_address()} - {""})
 
     def _facts(self, address: str) -> dict[str, object]:
-        sign_in, roots = self._store.known(address), self._trusted.roots(address)
+        sign_in = self._store.known(address)
+        roots = self._trusted.roots(address)
         return {
             "address": address,
             "tls": None if roots is None else "ca" if roots else "system",

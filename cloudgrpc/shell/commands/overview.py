@@ -79,7 +79,8 @@ class OverviewCommands:
         session = self._session()
         if args.auto_free:
             set_auto_free(session, is_on=args.auto_free == "on")
-        info, usage = storage_info(session), storage_usage(session)
+        info = storage_info(session)
+        usage = storage_usage(session)
         try:
             offer = tiers(session.gateway, session.token)
         except SessionNeeded:  # an access key sees no payments

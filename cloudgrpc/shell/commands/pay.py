@@ -163,7 +163,8 @@ class PayCommands:
         Purchase(session, self._user).run(options, wait_s=args.wait, is_json=args.json)
 
     def _redeem(self, args: argparse.Namespace) -> None:
-        session, code = self._session(), "".join(args.code)
+        session = self._session()
+        code = "".join(args.code)
         if terminal.can_ask() and not (args.yes or args.json):
             preview = Payments(session).preview(code)
             if not preview.payment_id:
@@ -192,7 +193,8 @@ class PayCommands:
             return
         from cloudgrpc.terminal.stream_table import StreamTable
 
-        table, rows = StreamTable(receipt.TITLES, right=receipt.FIGURES), 0
+        table = StreamTable(receipt.TITLES, right=receipt.FIGURES)
+        rows = 0
         for page in pages:
             table.add([receipt.row(payment) for payment in page])
             rows += len(page)

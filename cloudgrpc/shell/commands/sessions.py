@@ -160,7 +160,8 @@ def _named(beginning: str, sessions: Sequence[pb.SessionInfo]) -> pb.SessionInfo
 
 def _row(session: pb.SessionInfo) -> tuple[str, str, str, str, str]:
     mark = "  (this one)" if session.is_current else ""
-    since, used = render.local_time(session.created_at), render.local_time(session.last_used_at)
+    since = render.local_time(session.created_at)
+    used = render.local_time(session.last_used_at)
     return _short(session), since, used, render.printable(session.peer), client_name(session.client) + mark
 
 

@@ -108,7 +108,8 @@ class Listing:
         return {"with_trash": self._options.with_trash, "with_checksums": with_checksums, "briefly": briefly}
 
     def _print(self, pages: Iterable[list[RemotePlace]], name: Callable[[RemotePlace], str]) -> None:
-        table, columns = None, LONG
+        table = None
+        columns = LONG
         for page in filter(None, pages):
             names = [name_cell(place, name(place)) for place in page]
             if table is None:

@@ -171,7 +171,8 @@ def renewal(offer: pb.GetStorageTiersResponse, given: PurchaseOptions) -> Purcha
     """Return the options that repeat the last purchase with a duration. Raises: UsageWrong if there was none."""
     if not offer.HasField("plan"):
         raise UsageWrong(reason="you have bought no tier with a duration; choose one with: pay buy")
-    plan, provider = offer.plan, given.provider
+    plan = offer.plan
+    provider = given.provider
     if given.phone is None and provider is None:
         provider = next((word for word, name in PROVIDERS.items() if name == plan.provider), None)
     phone = given.phone or plan.phone_number or None

@@ -31,7 +31,8 @@ def times(offer: pb.GetStorageTiersResponse, tier: pb.StorageTier, quantity: int
     if quantity > _max_quantity(tier):
         raise UsageWrong(reason=f"--quantity must be 1 to {_max_quantity(tier)}")
     total = copy(tier)
-    total.storage_bytes, total.price_xaf = quantity * tier.storage_bytes, quantity * tier.price_xaf
+    total.storage_bytes = quantity * tier.storage_bytes
+    total.price_xaf = quantity * tier.price_xaf
     caps = [one.amount_xaf for one in offer.tiers if one.amount_xaf < one.price_xaf]  # outside production
     total.amount_xaf = min([total.price_xaf, *caps])
     return total
@@ -50,7 +51,8 @@ def proposal(offer: pb.GetStorageTiersResponse, needed_bytes: int) -> tuple[pb.S
 def proposal_words(offer: pb.GetStorageTiersResponse, needed_bytes: int) -> str:
     if not (found := proposal(offer, needed_bytes)):
         return f"No single payment adds {format_size(needed_bytes)}."
-    tier, quantity = times(offer, *found), found[1]
+    tier = times(offer, *found)
+    quantity = found[1]
     command = f"pay buy --tier {tier.tier_id}" + (f" --quantity {quantity}" if quantity > 1 else "")
     return f"{format_size(tier.storage_bytes)} {duration(tier.days)} suffice, for {xaf(tier.price_xaf)}: {command}"
 
@@ -71,7 +73,9 @@ def _replaced_bytes(offer: pb.GetStorageTiersResponse, tier: pb.StorageTier) -> 
 
 def _gain_words(offer: pb.GetStorageTiersResponse, tier: pb.StorageTier, quantity: int) -> str:
     name = f"{quantity} x {tier_title(tier)}" if quantity > 1 else tier_title(tier)
-    size, price, held_bytes = format_size(tier.storage_bytes), xaf(tier.price_xaf), offer.plan.storage_bytes
+    size = format_size(tier.storage_bytes)
+    price = xaf(tier.price_xaf)
+    held_bytes = offer.plan.storage_bytes
     if not tier.days:
         return f"{name}: {size} more storage for {price}."
     words = f"{name}: {size} {duration(tier.days)}, for {price}."
@@ -138,7 +142,8 @@ def facts(offer: pb.GetStorageTiersResponse, *, is_mine: bool) -> dict[str, obje
 
 def choice_words(tier: pb.StorageTier) -> str:
     """Return the line that describes a tier in the list from which the user chooses."""
-    storage, price = format_size(tier.storage_bytes), xaf(tier.price_xaf)
+    storage = format_size(tier.storage_bytes)
+    price = xaf(tier.price_xaf)
     return f"{tier.tier_id:<15}{storage:>10}{price:>13}   {tier.description}".rstrip()
 
 
@@ -148,7 +153,8 @@ def _max_quantity(tier: pb.StorageTier) -> int:
 
 def _row(tier: pb.StorageTier, *, is_mine: bool) -> list[str]:
     bought = [str(tier.bought) if tier.bought else ""] if is_mine else []
-    storage, price = format_size(tier.storage_bytes), xaf(tier.price_xaf)
+    storage = format_size(tier.storage_bytes)
+    price = xaf(tier.price_xaf)
     return [
         tier.tier_id,
         render.printable(tier_title(tier)),

@@ -61,7 +61,8 @@ def poll(
 
     Return the newest status, or None if every call failed.
     """
-    ends_at, newest = clock() + seconds, None
+    ends_at = clock() + seconds
+    newest = None
     while True:
         try:
             newest = check()

@@ -60,7 +60,8 @@ def _row(source: pb.StorageSource) -> list[str]:
 
 
 def _notes(offer: pb.GetStorageTiersResponse) -> list[str]:
-    notes, plan = [], offer.plan
+    notes = []
+    plan = offer.plan
     if plan.ended_at:
         notes.append(f"Your paid storage ran out on {render.local_time(plan.ended_at)}. Renew it with: pay renew")
     elif plan.is_ending:

@@ -54,23 +54,30 @@ class Typed:
 def typed(line: str) -> Typed:
     """Split `line`, the text up to the cursor, into complete words and the unfinished last word."""
     words: list[str] = []
-    word, quote, is_open, is_escaped = "", "", False, False
+    word = ""
+    quote = ""
+    is_open = False
+    is_escaped = False
     for letter in line:
         if is_escaped:
             # Within double quotes, a backslash escapes only the quote and another backslash.
             word += letter if not quote or letter in {quote, "\\"} else f"\\{letter}"
             is_escaped = False
         elif letter == ESCAPE and quote != "'":
-            is_escaped = is_open = True
+            is_escaped = True
+            is_open = True
         elif quote:
             word, quote = (word, "") if letter == quote else (word + letter, quote)
         elif letter in QUOTES:
-            quote, is_open = letter, True
+            quote = letter
+            is_open = True
         elif letter in SPACES:
             words += [word] if is_open else []
-            word, is_open = "", False
+            word = ""
+            is_open = False
         else:
-            word, is_open = word + letter, True
+            word = word + letter
+            is_open = True
     return Typed(tuple(words), word, quote)
 
 
@@ -196,7 +203,8 @@ class Completer:
 
     def _trash(self, word: str) -> Iterator[Candidate]:
         """Offer only the newest items in the trash, because users rarely restore old ones."""
-        session, start = self._places().session, name_key(word)
+        session = self._places().session
+        start = name_key(word)
         for entry in next(trash_pages(session, SHOWN)):
             key = name_key(entry.name)
             if key.startswith(start):
@@ -219,7 +227,8 @@ class Completer:
     def _remote(self, word: str, *, is_folder_wanted: bool = False) -> Iterator[Candidate]:
         head, slash, start = word.rpartition("/")
         if word.startswith(SHARED) and not slash:
-            head, start = SHARED, word.removeprefix(SHARED)
+            head = SHARED
+            start = word.removeprefix(SHARED)
         elif SHARED.startswith(word) and len(word) >= MIN_SHARED_LETTERS:
             yield Candidate(SHARED[len(word) :], SHARED, "what others share with you", is_whole=False)
         if start == "..":
@@ -250,7 +259,8 @@ def _beginning_with(places: Places, folder: RemotePlace, start: str) -> Iterator
 def _place_candidate(place: RemotePlace, start: str) -> Candidate:
     # Compare the names in the drive's Unicode form. In this form, the typed part may have another length.
     key = name_key if name_key(place.name).startswith(name_key(start)) else loose_key
-    rest, mark = key(place.name)[len(key(start)) :], "/" if place.is_folder else ""
+    rest = key(place.name)[len(key(start)) :]
+    mark = "/" if place.is_folder else ""
     return Candidate(rest + mark, render.printable(place.name) + mark, is_whole=not place.is_folder)
 
 

@@ -97,7 +97,8 @@ def _take_argument(state: _State, word: str) -> argparse.ArgumentParser | None:
             return parsers[word]
         state.arguments.popleft()
     else:
-        state.remaining, state.taken = state.remaining - 1, state.taken + 1
+        state.remaining = state.remaining - 1
+        state.taken = state.taken + 1
         if state.remaining > 0:
             return None
         state.arguments.popleft()

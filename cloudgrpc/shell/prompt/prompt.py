@@ -131,7 +131,8 @@ class Prompt(cmd2.Cmd):
             self.register_command_set(group(commands, self.default))
 
     def _show_where(self) -> None:
-        who, where = self._shell.who, self._shell.where
+        who = self._shell.who
+        where = self._shell.where
         if "NO_COLOR" in os.environ:
             self.prompt = f"{who} {where}> " if where else f"{who}> "
         else:
@@ -154,5 +155,6 @@ def _function(command: Command, run: Callable[[cmd2.Statement], bool | None]) ->
     def do(statement: cmd2.Statement) -> bool | None:
         return run(statement)
 
-    do.__name__, do.__doc__ = f"do_{command.name}", command.summary
+    do.__name__ = f"do_{command.name}"
+    do.__doc__ = command.summary
     return do

@@ -227,7 +227,8 @@ class Downloading:
     def _decide(self, tree: RemoteTree, files: Sequence[RemoteEntry]) -> list[RemoteEntry]:
         """Return which of the files to download, and where. All questions come before the first change."""
         overwriting = Overwriting(self._options.existing, (entry.path for entry in (*tree.folders, *tree.files)))
-        blocked, wanted = tree.behind_links(), []
+        blocked = tree.behind_links()
+        wanted = []
         for entry in files:
             if blocked and entry.path.parent in blocked:
                 wanted.append(entry)  # the download refuses its folder, and counts it as missing

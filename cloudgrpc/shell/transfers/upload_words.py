@@ -38,7 +38,8 @@ class UploadWords:
         if to is not None:
             target = self._found(to, "not a folder in your drive")
         elif len(words) > 1 and (last := self._last_word(words)):
-            words, target = words[:-1], last
+            words = words[:-1]
+            target = last
         else:
             target = self._places.folder(".")
         paths = [path for word in words for path in self._matches(word) or [word]]

@@ -154,7 +154,8 @@ class Uploading:
         """
         name = source.name
         there = target.file or existing_file(self._session, target.entry_id, name)
-        expected, version = self._options.expected_version, there.version if there else 0
+        expected = self._options.expected_version
+        version = there.version if there else 0
         is_expected = expected in {None, version}
         # After --resume, the unexpected version may be the one that the interrupted command has made.
         may_skip = (is_expected or self._options.is_resuming) and not self._options.is_forced

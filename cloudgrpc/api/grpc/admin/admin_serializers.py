@@ -21,7 +21,8 @@ UNMEASURED = -1.0
 
 
 def status(overview: Status, speeds: Speeds, started_at: int) -> pb.SystemStatusResponse:
-    figures, now = overview.figures, speeds.now
+    figures = overview.figures
+    now = speeds.now
     return pb.SystemStatusResponse(
         success=True,
         global_capacity_bytes=figures.capacity_bytes,
@@ -80,7 +81,8 @@ def _concern(concern: Concern) -> pb.Concern:
 
 
 def node_info(node: NodeView) -> pb.NodeInfo:
-    row, health = node.record.row, node.health
+    row = node.record.row
+    health = node.health
     return pb.NodeInfo(
         node_id=row.node_id,
         host=row.host,

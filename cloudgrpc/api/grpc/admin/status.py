@@ -25,5 +25,6 @@ class AdminViews:
         return views.status(await self.overviews.status(), self.speeds, self.overviews.started_at)
 
     async def ListAllNodes(self, _request: pb.ListNodesRequest, _operator: Operator) -> pb.ListNodesResponse:
-        nodes, offer = map(views.node_info, await self.overviews.nodes()), await self.upgrades.offer()
+        nodes = map(views.node_info, await self.overviews.nodes())
+        offer = await self.upgrades.offer()
         return pb.ListNodesResponse(success=True, nodes=nodes, offered_version=offer.version, upgrade_line=offer.line())

@@ -79,7 +79,8 @@ class DirectService:
     async def RecordReceipts(self, request: pb.RecordReceiptsRequest, caller: Caller) -> pb.RecordReceiptsResponse:
         if len(request.chunks) > PAGE_CHUNKS:
             raise InvalidField(field="chunks", reason=f"must be at most {PAGE_CHUNKS} per call")
-        upload_id, deliveries = valid_upload_id(request.upload_id), [_delivery(one) for one in request.chunks]
+        upload_id = valid_upload_id(request.upload_id)
+        deliveries = [_delivery(one) for one in request.chunks]
         failed = await self._writing.record(caller, upload_id, deliveries, request.avoided_node_ids[:MAX_NODES])
         return pb.RecordReceiptsResponse(success=True, failed_chunk_ids=failed)
 

@@ -163,7 +163,8 @@ class FileService:
         return pb.RenameFileResponse(success=True, message=f"Renamed to {path}.")
 
     async def SetAttributes(self, request: pb.SetAttributesRequest, caller: Caller) -> pb.SetAttributesResponse:
-        entry_id, attributes = serializers.file_id(request.file_id), serializers.attributes(request)
+        entry_id = serializers.file_id(request.file_id)
+        attributes = serializers.attributes(request)
         await self._files.set_attributes(caller, entry_id, attributes, serializers.expected_version(request))
         return pb.SetAttributesResponse(success=True, message="The attributes are stored.")
 

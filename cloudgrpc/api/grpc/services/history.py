@@ -64,7 +64,8 @@ class HistoryService(NoticeCalls):
         )
 
     async def Rewind(self, request: pb.RewindRequest, caller: Caller) -> pb.RewindResponse:
-        folder_id, moment = serializers.folder_id(request.folder_id), micros_of(request.moment, "moment")
+        folder_id = serializers.folder_id(request.folder_id)
+        moment = micros_of(request.moment, "moment")
         left, is_finished = await self._rewinds.rewind(caller, folder_id, moment)
         return pb.RewindResponse(success=True, left=left, is_finished=is_finished)
 

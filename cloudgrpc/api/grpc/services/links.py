@@ -20,7 +20,8 @@ class LinkCalls:
     _links: Links
 
     async def CreateLink(self, request: pb.CreateLinkRequest, caller: Caller) -> pb.CreateLinkResponse:
-        album_id, entry_ids = request.album_id, list(map(serializers.file_id, request.file_ids))
+        album_id = request.album_id
+        entry_ids = list(map(serializers.file_id, request.file_ids))
         if sum(map(bool, (request.file_id, album_id, entry_ids))) > 1:
             raise InvalidField(field="file_id", reason="only one of file_id, file_ids and album_id can be given")
         entry_id = "" if album_id or entry_ids else serializers.file_id(request.file_id)

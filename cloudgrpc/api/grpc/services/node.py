@@ -124,7 +124,8 @@ class NodeService(NodeServiceServicer):
         )
 
     async def Tunnel(self, requests: AsyncIterator[pb.TunnelRequest], context: Context) -> None:  # type: ignore[override]
-        node_id, hello = node_named(requests, context), await anext(requests, pb.TunnelRequest())
+        node_id = node_named(requests, context)
+        hello = await anext(requests, pb.TunnelRequest())
         if not could_be_a_node(node_id, hello.instance_id):
             raise NodeUnknown(node_id=node_id)
 

@@ -38,7 +38,8 @@ class PaymentService:
             _tier(offer, offering.bought.get(offer.tier_id, 0), offering.under_way.get(offer.tier_id, ""))
             for offer in offering.offers
         )
-        reply.quota_bytes, reply.used_bytes = offering.quota_bytes, offering.used_bytes
+        reply.quota_bytes = offering.quota_bytes
+        reply.used_bytes = offering.used_bytes
         reply.needed_bytes = offering.shortage.needed_bytes
         reply.is_freeing_enough = offering.shortage.is_freeing_enough
         reply.sources.extend(map(views.source, offering.sources))
@@ -85,7 +86,8 @@ class PaymentService:
         self, request: pb.GetPaymentHistoryRequest, caller: Caller
     ) -> pb.GetPaymentHistoryResponse:
         found, token = await self._payments.history(caller, request.limit, request.page_token)
-        records, joined = list(map(views.record, found)), await self._payments.joined_requests(caller)
+        records = list(map(views.record, found))
+        joined = await self._payments.joined_requests(caller)
         for record in records:
             record.joined_request_ids.extend(joined.get(record.payment_id, ()))
         return pb.GetPaymentHistoryResponse(success=True, payments=records, next_page_token=token)

@@ -55,8 +55,10 @@ class UploadService:
         return pb.ListUploadsResponse(success=True, uploads=map(_status, page), next_page_token=token)
 
     async def FinishUpload(self, request: pb.FinishUploadRequest, caller: Caller) -> pb.FinishUploadResponse:
-        upload_id, checksum = valid_upload_id(request.upload_id), _checksum(request.checksum)
-        expected_version, attributes = serializers.expected_version(request), serializers.attributes(request)
+        upload_id = valid_upload_id(request.upload_id)
+        checksum = _checksum(request.checksum)
+        expected_version = serializers.expected_version(request)
+        attributes = serializers.attributes(request)
         answer = await self._sessions.finish(
             caller, upload_id, checksum, expected_version, attributes, chunk_ids_digest=request.chunk_ids_digest
         )

@@ -49,7 +49,8 @@ class AnswerStream(Response):
     """
 
     def __init__(self, answers: Callable[..., AsyncGenerator[Any, None]], request: Message) -> None:
-        self._answers, self._request = answers, request
+        self._answers = answers
+        self._request = request
         self._is_file = isinstance(request, pb.BackupMetadataRequest)
         self._has_begun = False
         kind = "application/octet-stream" if self._is_file else "application/x-ndjson"
@@ -118,7 +119,8 @@ class ConsoleApp:
             await error_response(NotOffered(method=name[:100]))(scope, receive, send)
             return
         # SignIn checks the key in its body, which may be a guess.
-        session = request.state.session = None if name == "SignIn" else self._cookie.session_in(request)
+        session = None if name == "SignIn" else self._cookie.session_in(request)
+        request.state.session = session
         before = CONSOLE_SESSION.set(session.session_id if session else "")
         try:
             await self._calls.run(request, f"AdminService/{name}", self._endpoints[name], send, self._report)
@@ -159,7 +161,8 @@ class ConsoleApp:
         return JSONResponse({"name": operator.name, "role": operator.role, "nodeOptions": self._node_options})
 
     async def _call(self, rpc: GuardedRpc, request: Request) -> Response:
-        key, method = self._key_in(request), rpc.method
+        key = self._key_in(request)
+        method = rpc.method
         message: Any = await json_calls.message_in(request, GetMessageClass(method.input_type), json_calls.MAX_BYTES)
         if message.admin_key:
             raise InvalidField(field="adminKey", reason="is not allowed here, because the key is in a cookie")

@@ -47,22 +47,30 @@ class LinkContents:
         whole: Downloads,
         clean: Downloads,
     ) -> None:
-        self._calls, self._visits = calls, visits
-        self._archiving, self._previews = archiving, previews
-        self._whole, self._clean = whole, clean
+        self._calls = calls
+        self._visits = visits
+        self._archiving = archiving
+        self._previews = previews
+        self._whole = whole
+        self._clean = clean
         self.conversions = conversions
 
     async def download(self, request: Request, visit: Visit) -> Response:
         """Return a file, or a folder or album as zip. Raises: Missing, PositionStays, ArchiveTooLarge."""
-        guest, entry, downloads = visit.link.guest, visit.entry, self._downloads(visit)
+        guest = visit.link.guest
+        entry = visit.entry
+        downloads = self._downloads(visit)
         if isinstance(entry, File):
             opened = await downloads.open(guest, entry.file_id, entry.version)
-            etags, modified_s = etags_of(visit, opened.file), opened.file.modified_at // 10**6
+            etags = etags_of(visit, opened.file)
+            modified_s = opened.file.modified_at // 10**6
             return await FileDownload(self._calls, downloads).answer(request, opened, etags, modified_s)
-        entry_ids, name = [entry.folder_id], ""
+        entry_ids = [entry.folder_id]
+        name = ""
         if visit.is_album:
             items, _ = await self._visits.album_page(visit, "", MAX_MEMBERS)
-            entry_ids, name = [_id_of(item.entry) for item in items], archive_name(visit.link.name) or ALL
+            entry_ids = [_id_of(item.entry) for item in items]
+            name = archive_name(visit.link.name) or ALL
         archive = await ZipDownload(self._calls, self._archiving, downloads).archive(guest, entry_ids, name)
         return conditional.generated(request, archive)
 
@@ -97,7 +105,8 @@ class LinkContents:
         return True
 
     async def beginning(self, visit: Visit, file: File, length: int) -> bytes:
-        content, downloads = bytearray(), self._downloads(visit)
+        content = bytearray()
+        downloads = self._downloads(visit)
 
         async def add(piece: memoryview) -> None:
             content.extend(piece)
@@ -111,7 +120,8 @@ class LinkContents:
 
 def has_tile(visit: Visit, entry: File | Folder) -> bool:
     """Return whether visitors see pictures of an entry. With a limit, these would be downloads that nobody counts."""
-    terms, media = visit.link.terms, entry.media if isinstance(entry, File) else None
+    terms = visit.link.terms
+    media = entry.media if isinstance(entry, File) else None
     return bool(media and media.has_tile and terms.may_read and not terms.max_downloads)
 
 

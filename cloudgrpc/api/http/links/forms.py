@@ -41,7 +41,8 @@ class Receiver:
         self._spooled_bytes: Counter[str] = Counter()  # by account
 
     async def body(self, request: Request, visit: Visit) -> None:
-        size, query = length_of(request), request.query_params
+        size = length_of(request)
+        query = request.query_params
         if size is None:
             raise InvalidField(field="Content-Length", reason="is required")
         name = query.get("name", "")
@@ -63,7 +64,8 @@ class Receiver:
                     sender = text
 
     async def _store(self, visit: Visit, sender: str, name: str, events: AsyncIterator[Event]) -> None:
-        owner, held_bytes = visit.link.guest.account_id, 0
+        owner = visit.link.guest.account_id
+        held_bytes = 0
         try:
             with spooled(self._folder) as spool:
                 async for data in _content(events):

@@ -62,7 +62,8 @@ class LinkPages:
 
     async def show(self, request: Request, visit: Visit, sent: int) -> Response:
         """Return the page of a file, a folder or a drop box. `sent`: how many files the visitor has just sent."""
-        link, entry = visit.link, visit.entry
+        link = visit.link
+        entry = visit.entry
         download = f"?download=1&visitor={visit.browser}" if link.terms.max_downloads else "?download=1"
         facts = {"link": link, "entry": entry, "names": visit.names, "sent": sent, "download": download}
         facts["may_upload"] = visit.may_upload
@@ -122,16 +123,15 @@ class LinkPages:
 
     def failure(self, request: Request, error: CloudError) -> Response:
         """Return an error as a page, or as JSON for a PUT."""
-        words, usual = Words(request).error(error), error_response(error)
+        words = Words(request).error(error)
+        usual = error_response(error)
         if request.method == "PUT":
             response: Response = JSONResponse({"error": error.code, "message": words})
         elif isinstance(error, LinkLocked | LinkPasswordWrong | TooManyTries):
             response = self._render(request, "locked", error="" if isinstance(error, LinkLocked) else words)
         else:
-            is_over, arrived = (
-                isinstance(error, LinkEnded | LinkUsedUp | ContentTakenDown),
-                getattr(request.state, "arrived", []),
-            )
+            is_over = isinstance(error, LinkEnded | LinkUsedUp | ContentTakenDown)
+            arrived = getattr(request.state, "arrived", [])
             response = self._render(request, "failed", error=words, is_over=is_over, arrived=arrived)
         response.status_code = usual.status_code
         response.headers.update(

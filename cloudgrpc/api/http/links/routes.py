@@ -52,7 +52,9 @@ if TYPE_CHECKING:
     from cloudgrpc.core.photos.media import Size
     from cloudgrpc.meta.links.visits import OpenLink
 
-BROWSER, PROOF = "visitor", "unlocked"  # names of cookies
+# names of cookies
+BROWSER = "visitor"
+PROOF = "unlocked"
 FORM_BYTES = 8 << 10
 PATIENCE_S = 30.0  # for a password or a report to arrive
 
@@ -72,7 +74,8 @@ class LinkRoutes:
         contents: LinkContents,
     ) -> None:
         self._calls = calls
-        self._visits, self._meter = visits, meter
+        self._visits = visits
+        self._meter = meter
         self._site = site
         self._pages = pages
         self._receiver = receiver
@@ -160,7 +163,8 @@ class LinkRoutes:
 
     async def _report(self, request: Request) -> Response:
         if request.method == "POST":
-            path, note = request.path_params.get("path", ""), await _field(request, "note")
+            path = request.path_params.get("path", "")
+            note = await _field(request, "note")
             await self._visits.report(request.path_params["token"], f"{note} (/{path})" if path else note)
         else:
             with suppress(LinkEnded):  # an invitation has no other page here
@@ -186,7 +190,8 @@ class LinkRoutes:
         return link
 
     async def _enter(self, request: Request) -> Visit:
-        link, path = await self._find(request), request.path_params.get("path", "")
+        link = await self._find(request)
+        path = request.path_params.get("path", "")
         if request.method == "GET" and link.terms.may_read and not link.guest.is_operator:
             self._meter.check(link)
             request.state.metered = link
@@ -199,7 +204,8 @@ class LinkRoutes:
         return await self._visits.enter(link, path, await self._visits.unlock(link, password), browser)
 
     def _remember(self, request: Request, response: Response, name: str, value: str) -> None:
-        path, is_secure = address_of(request), self._calls.cookie.is_secure
+        path = address_of(request)
+        is_secure = self._calls.cookie.is_secure
         response.set_cookie(name, value, UNLOCKED_DAYS * 86400, path=path, secure=is_secure, httponly=True)
 
 

@@ -18,8 +18,11 @@ if TYPE_CHECKING:
 T = TypeVar("T")
 
 FRESH_S = TICKET_MS / 2000  # older tickets are replaced before they are used
-FETCH_S, FETCH_SILENCE_S = 15.0, 3.0  # short, because only quick lines download directly
-SEND_S, SEND_SILENCE_S = REQUEST_MS / 1000, 5.0
+# short, because only quick lines download directly
+FETCH_S = 15.0
+FETCH_SILENCE_S = 3.0
+SEND_S = REQUEST_MS / 1000
+SEND_SILENCE_S = 5.0
 IDLE_S = 4.0  # a node closes an idle connection a second later
 
 
@@ -79,7 +82,8 @@ class NodeConnections:
         ends_at = time.monotonic() + within_s
 
         def request(connection: ChunkConnection) -> dict[str, str]:
-            began, sent_bytes = time.monotonic(), 0
+            began = time.monotonic()
+            sent_bytes = 0
 
             def allow_pause(seconds: float) -> None:
                 """The slower a line is, the longer its buffers take to empty."""

@@ -70,17 +70,21 @@ class DirectDownload:
             yield result_of(running.popleft())
 
     def _tickets(self, start: int, end: int) -> Iterator[tuple[Seal, pb.ChunkTickets]]:
-        page, seal, asked_at = deque[pb.ChunkTickets](), Seal(b""), 0.0
+        page = deque[pb.ChunkTickets]()
+        seal = Seal(b"")
+        asked_at = 0.0
         for position in range(start // CHUNK_BYTES, chunk_count(end)):
             if not self._reach.share:
                 return
             if not page or time.monotonic() - asked_at > FRESH_S:
-                offset, asked_at = max(start, position * CHUNK_BYTES), time.monotonic()
+                offset = max(start, position * CHUNK_BYTES)
+                asked_at = time.monotonic()
                 try:
                     reply = self._ask(offset, end - offset)
                 except NotOffered:  # an older gateway has taken over
                     return
-                page, seal = deque(reply.chunks), Seal(reply.data_key)
+                page = deque(reply.chunks)
+                seal = Seal(reply.data_key)
             if not page or page[0].position != position:
                 return
             yield seal, page.popleft()
@@ -88,7 +92,8 @@ class DirectDownload:
     def _fetch(self, seal: Seal, chunk: pb.ChunkTickets, buffer: memoryview) -> memoryview:
         offset = chunk.position * CHUNK_BYTES
         length = min(CHUNK_BYTES, self._info.file_size - offset)
-        plain, sealed = buffer[:length], buffer[length : 2 * length + TAG_BYTES]
+        plain = buffer[:length]
+        sealed = buffer[length : 2 * length + TAG_BYTES]
         for ticket in chunk.tickets:
             try:
                 self._connections.fetch(ticket, chunk.chunk_id, sealed)

@@ -58,7 +58,8 @@ class Receipts:
             )
             # No deadline, because nodes may copy the chunks over slow lines. Pings notice a dead gateway.
             self._call = self._session.gateway.direct.RecordReceipts.future(request)
-            self._waiting, self._due_at = [], time.monotonic() + EVERY_S
+            self._waiting = []
+            self._due_at = time.monotonic() + EVERY_S
 
     def _wait(self) -> None:
         if self._call is None:

@@ -89,7 +89,9 @@ class DirectUpload:
         return False
 
     def _tickets(self, positions: range) -> Iterator[tuple[Seal, pb.ChunkTickets]]:
-        page, seal, asked_at = deque[pb.ChunkTickets](), Seal(b""), 0.0
+        page = deque[pb.ChunkTickets]()
+        seal = Seal(b"")
+        asked_at = 0.0
         for position in positions:
             if self._receipts.has_failed:
                 return
@@ -103,7 +105,8 @@ class DirectUpload:
                     avoided_node_ids=self._session.gateway.node_reach.avoided,
                 )
                 reply = self._session.gateway.call(self._session.gateway.direct.GetUploadTickets, request)
-                page, seal = deque(reply.chunks), Seal(reply.data_key)
+                page = deque(reply.chunks)
+                seal = Seal(reply.data_key)
             if not page or page[0].position != position:
                 return
             yield seal, page.popleft()
