@@ -10,6 +10,7 @@ import asyncio
 import contextlib
 import logging
 import secrets
+from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
 from cloudgrpc.errors import CloudError, DatabaseUnavailable
@@ -18,7 +19,7 @@ from cloudgrpc.meta.transfers import lapsed, uploads
 from cloudgrpc.system import clock
 
 if TYPE_CHECKING:
-    from collections.abc import Awaitable, Callable, Mapping, Sequence
+    from collections.abc import Awaitable, Callable, Mapping
 
     from cloudgrpc.actions.nodes.nodes import Nodes
     from cloudgrpc.actions.replication.manager import ReplicationManager
@@ -32,6 +33,19 @@ log = logging.getLogger(__name__)
 EXPIRED_AT_ONCE = 100
 DRIVES_AT_ONCE = 100  # examined for lapsed uploads and locks in one round
 LEASE = "upkeep"
+NODE_WATCH = "node watch"
+REPLICATION = "replication"
+
+
+@dataclass
+class Task:
+    """A maintenance task. Its lock lets only one of its rounds run at a time."""
+
+    step: Chore
+    # The task runs only on the gateway that holds this lease. With None, it runs on every gateway.
+    lease: str | None = LEASE
+    is_pausable: bool = False
+    lock: asyncio.Lock = field(default_factory=asyncio.Lock)
 
 
 class LeaseState:
@@ -49,9 +63,10 @@ class LeaseState:
 class Upkeep:
     """Runs the maintenance tasks of this gateway.
 
-    `chores`: tasks that may create or delete data; `harmless`: tasks that do neither; `apart`: tasks by the name of
-    their lease, so that each may run on another gateway. While `paused` returns True, no `chores` run, and no copies of
-    chunks are made or deleted. `alert` also runs while the database fails, and then gets its error.
+    Each task has a name. `chores`: tasks that may create or delete data; `harmless`: tasks that do neither; `apart`:
+    tasks whose name is also that of their own lease, so that each may run on another gateway. While `paused` returns
+    True, no `chores` run, and no copies of chunks are made or deleted. `alert` also runs while the database fails, and
+    then gets its error.
     """
 
     def __init__(
@@ -61,8 +76,8 @@ class Upkeep:
         replication: ReplicationManager,
         settings: Settings,
         *,
-        chores: Sequence[Chore],
-        harmless: Sequence[Chore],
+        chores: Mapping[str, Chore],
+        harmless: Mapping[str, Chore],
         apart: Mapping[str, Chore],
         paused: Callable[[], Awaitable[bool]],
         alert: Callable[[DatabaseUnavailable | None], Awaitable[None]],
@@ -71,9 +86,6 @@ class Upkeep:
         self._db = database
         self._nodes = nodes
         self._replication = replication
-        self._chores = chores
-        self._harmless = harmless
-        self._separate = apart
         self._paused = paused
         self._settings = settings
         self._examined_id = ""  # the drive after which the search for lapsed uploads and locks continues
@@ -83,37 +95,55 @@ class Upkeep:
         # new one before it reports nodes as offline.
         self._awake_since = clock.monotonic()
         self._last_round = clock.monotonic()
+        self._is_replication_unfinished = False
+        self._tasks = {
+            NODE_WATCH: Task(self._watch_nodes),
+            "audit": Task(replication.audit.round),
+            **{name: Task(step) for name, step in harmless.items()},
+            "expired uploads": Task(self._abandon_expired, is_pausable=True),
+            "lapsed uploads": Task(self._end_lapsed, is_pausable=True),
+            "drained nodes": Task(replication.note_drained, is_pausable=True),
+            **{name: Task(step, is_pausable=True) for name, step in chores.items()},
+            **{name: Task(step, lease=name) for name, step in apart.items()},
+            REPLICATION: Task(self._replicate, is_pausable=True),
+            "alerts": Task(self._alert_once, lease=None),
+        }
 
     async def run(self) -> None:
         """Run all tasks until cancelled."""
-        async with asyncio.TaskGroup() as rounds:
-            for chore in (self._watch_nodes, self._replication.audit.round, *self._harmless):
-                rounds.create_task(self._every(chore))
-            for chore in (self._abandon_expired, self._end_lapsed, self._replication.note_drained, *self._chores):
-                rounds.create_task(self._every(self._unless_paused(chore)))
-            for lease, chore in self._separate.items():
-                rounds.create_task(self._every(chore, lease=lease))
-            rounds.create_task(self._maintain_copies())
-            rounds.create_task(self._every(self._alert_once, lease=""))
+        async with asyncio.TaskGroup() as loops:
+            for name, task in self._tasks.items():
+                loop = self._repeat_replication(task) if name == REPLICATION else self._repeat(task)
+                loops.create_task(loop)
 
     async def run_on_trial(self) -> None:
         """Only mark silent nodes as offline, which changes nothing outside the database."""
-        await self._every(self._watch_nodes, lease="")
+        await self._repeat(Task(self._watch_nodes, lease=None))
+
+    async def run_round(self, name: str) -> None:
+        """Run one round of the named task now, after the round that may be running. Raise the error of the round.
+
+        As in the task's own loop, nothing happens while maintenance is paused or another gateway holds the lease.
+        """
+        await self._run_if_allowed(self._tasks[name])
 
     async def _alert_once(self) -> None:
         try:
             if await self._leads(LEASE):
                 await self._alert(None)
-        except DatabaseUnavailable as error:  # nobody can hold the lease now
+        except DatabaseUnavailable as error:
+            # Nobody can hold the lease now, so every gateway reports the failure.
             await self._alert(error)
 
-    async def _every(self, step: Chore, lease: str = LEASE) -> None:
-        """Run a step each round in which this gateway holds the lease; "" needs none."""
+    async def _replicate(self) -> None:
+        self._is_replication_unfinished = await self._replication.round()
+
+    async def _repeat(self, task: Task) -> None:
         while True:
-            await self._lead(lease, step)
+            await self._run_and_log_failure(task)
             await asyncio.sleep(self._settings.round_s)
 
-    async def _maintain_copies(self) -> None:
+    async def _repeat_replication(self, task: Task) -> None:
         """Restore, delete and move copies of chunks in rounds.
 
         The next round follows at once if work is left or requested, and otherwise after `round_s` seconds.
@@ -121,32 +151,27 @@ class Upkeep:
         wanted = self._nodes.repair_wanted
         while True:
             wanted.clear()
-            is_more = False
-
-            async def tend() -> None:
-                nonlocal is_more
-                is_more = await self._replication.round()
-
-            await self._lead(LEASE, self._unless_paused(tend))
-            if not is_more:
+            self._is_replication_unfinished = False
+            await self._run_and_log_failure(task)
+            if not self._is_replication_unfinished:
                 await _wait_for(wanted, self._settings.round_s)
 
-    def _unless_paused(self, step: Chore) -> Chore:
-        async def run() -> None:
-            if not await self._paused():
-                await step()
-
-        return run
-
-    async def _lead(self, lease: str, step: Chore) -> None:
-        """Run the step if this gateway holds the lease. A failure is logged, and the next round tries again."""
+    async def _run_and_log_failure(self, task: Task) -> None:
+        """Run one round. A failure is logged, and the next round tries again."""
         try:
-            if not lease or await self._leads(lease):
-                await step()
+            await self._run_if_allowed(task)
         except CloudError as error:
             log.warning("upkeep: %s", error)
         except Exception:
             log.exception("upkeep: a round failed and will be retried")
+
+    async def _run_if_allowed(self, task: Task) -> None:
+        async with task.lock:
+            if task.lease is not None and not await self._leads(task.lease):
+                return
+            if task.is_pausable and await self._paused():
+                return
+            await task.step()
 
     async def _leads(self, lease: str) -> bool:
         """Return whether this gateway holds the lease.

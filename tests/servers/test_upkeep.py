@@ -65,8 +65,8 @@ class Rounds:
             Gateway(database, three_nodes(database)).nodes,
             NothingToTend(),  # type: ignore[arg-type]
             config.Upkeep(round_s=ROUND_S),
-            chores=[self._chore(number) for number in range(CHORES)],
-            harmless=[],
+            chores={f"chore {number}": self._chore(number) for number in range(CHORES)},
+            harmless={},
             apart={},
             paused=self._never,
             alert=lambda _: asyncio.sleep(0),
