@@ -14,9 +14,10 @@ from __future__ import annotations
 import os
 import re
 import sqlite3
-import sys
+import tempfile
 import threading
 from contextlib import ExitStack, closing, contextmanager, suppress
+from pathlib import Path
 from typing import TYPE_CHECKING, Any, TypeVar, cast
 
 import grpc
@@ -28,14 +29,14 @@ from cloudgrpc.pb import cloud_storage_pb2_grpc as stubs
 from support.clients.grpc_user import CALL_S, User
 from support.faults.backdating import move_postgres_clock, wait_offline
 from support.moved_clock import MovedClock
-from support.program import HOST, PATIENCE_S, ROOT, Program, answers, clean_environment, free_port, kill_all, run_to_end
+from support.processes import forked, launcher, rounds
+from support.program import HOST, PATIENCE_S, ROOT, Program, answers, clean_environment, free_port, kill_all
 from support.waiting import wait_until
 
 if TYPE_CHECKING:
     import subprocess
     from collections.abc import Callable, Iterator, Sequence
     from datetime import timedelta
-    from pathlib import Path
 
     from support.servers.postgres import Database
 
@@ -97,6 +98,7 @@ class Cluster:
 
     `nodes`: the number of nodes, which are named node1, node2, … `database`: PostgreSQL; None for SQLite. `quick`:
     False to use the program's default intervals instead of QUICK. `movable`: whether the test moves its clock.
+    `as_deployed`: start each process by exec and without controls, for benchmarks and for tests of the start-up.
     """
 
     def __init__(
@@ -107,12 +109,14 @@ class Cluster:
         database: Database | None = None,
         quick: bool = True,
         movable: bool = False,
+        as_deployed: bool = False,
         **settings: object,
     ) -> None:
         self.folder = folder
         self.data = folder / "data"
         self.logs = folder / "logs"
         self.checkout = ROOT  # whose program runs
+        self.is_as_deployed = as_deployed
         self.database = database
         self.capacity_gb = capacity_gb
         self.settings = {**(QUICK if quick else {}), **UNLIMITED, **TRUSTING, **settings}
@@ -149,6 +153,7 @@ class Cluster:
     def close(self) -> None:
         """Kill every process, even a frozen one, and wait until all have ended."""
         kill_all(self.programs.values())
+        self._rounds_socket.unlink(missing_ok=True)
         if self._channel is not None:
             self._channel.close()
 
@@ -260,6 +265,18 @@ class Cluster:
             if program.is_running:
                 program.notice_move()
 
+    # Maintenance
+
+    def run_round(self, *names: str) -> None:
+        """Run one round of each of these maintenance tasks, in order, and wait for its end.
+
+        The round begins after this call, so it sees everything that the test has done. `_build_upkeep` in
+        servers/gateway/components.py and `Upkeep` itself give the names.
+        """
+        for name in names:
+            self.wait(lambda: rounds.is_listening(self._rounds_socket), what="the gateway's maintenance")
+            rounds.run_round(self._rounds_socket, name)
+
     # Waiting
 
     def wait(self, predicate: Callable[[], T], seconds: float = PATIENCE_S, what: str = "") -> T:
@@ -324,8 +341,8 @@ class Cluster:
 
     def run(self, *words: str, timeout_s: float = 120, **settings: object) -> subprocess.CompletedProcess[str]:
         """Run another subcommand to its end, such as `cluster.run("shell", "ls")`. All runs share a home folder."""
-        command = [sys.executable, "-m", "cloudgrpc", *words]
-        return run_to_end(command, timeout_s=timeout_s, cwd=self.logs, env=self.environment(**settings), text=True)
+        environment = self.environment(**settings)
+        return forked.run(words, timeout_s, may_fork=not self.is_as_deployed, cwd=self.logs, env=environment, text=True)
 
     # Files and database
 
@@ -451,9 +468,20 @@ class Cluster:
         known = self.programs.get(name)
         if known is not None and known.is_running:
             raise RuntimeError(f"{name} is running already")
-        self.programs[name] = Program(name, words, self.environment(**settings), self.logs)
-        self.programs[name].is_movable = self._clock is not None
-        return self.programs[name]
+        program = Program(name, words, self.environment(**settings), self.logs)
+        program.may_fork = not self.is_as_deployed
+        if self._clock is not None:
+            program.controls[launcher.CLOCK_FOLDER] = str(self.logs)
+        # Earlier releases have no named rounds.
+        if name == "gateway" and self.checkout == ROOT and not self.is_as_deployed:
+            program.controls[launcher.ROUNDS_SOCKET] = str(self._rounds_socket)
+        self.programs[name] = program
+        return program
+
+    @property
+    def _rounds_socket(self) -> Path:
+        """The path of a socket may have about 100 bytes, which is too few for the cluster's own folder."""
+        return Path(tempfile.gettempdir()) / f"cloudgrpc-rounds-{os.getpid()}-{self.port}"
 
     def _code_after(self, position: int, email: str) -> str:
         """Return the newest code for this address that the gateway printed after `position`, or "" if there is none

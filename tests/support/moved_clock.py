@@ -1,7 +1,6 @@
 """Give the program clocks that a test moves, together with the timers of its event loops.
 
 They run on as the machine's do, plus two offsets. These lie in a file, so that all processes of a cluster share them.
-Run as a program, this module starts the real one with the clocks in the file `clock` of the working folder.
 """
 
 from __future__ import annotations
@@ -9,11 +8,8 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import mmap
-import os
-import runpy
 import signal
 import weakref
-from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.system import clock
@@ -21,10 +17,10 @@ from cloudgrpc.system.machine_clocks import MachineClocks
 
 if TYPE_CHECKING:
     from collections.abc import Callable
+    from pathlib import Path
 
 FILE = "clock"
 MOVED = signal.SIGURG  # tells a process to look at its timers; one that is still starting ignores it
-INNER_LAUNCHER = "TEST_LAUNCHER"  # the variable that names another launcher to run
 PASSED, WRONG = range(2)
 
 
@@ -119,10 +115,7 @@ def _move_uvloop() -> None:  # noqa: C901 - two small classes, which only server
     uvloop.Loop = Loop  # type: ignore[misc]
 
 
-if __name__ == "__main__":
-    clock.use(MovedClock(Path.cwd()))
+def install(folder: Path) -> None:
+    """Make the server in this process run by the clocks in this folder."""
+    clock.use(MovedClock(folder))
     _move_uvloop()
-    if launcher := os.environ.get(INNER_LAUNCHER):
-        runpy.run_path(launcher, run_name="__main__")
-    else:
-        runpy.run_module("cloudgrpc", run_name="__main__")

@@ -9,7 +9,6 @@ import random
 import signal
 import socket
 import subprocess
-import sys
 from contextlib import closing, suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -18,16 +17,16 @@ import grpc
 
 from cloudgrpc.network import rpc
 from support import moved_clock
+from support.processes import forked, launcher
+from support.processes.environment import (
+    ROOT,
+    clean_environment,  # noqa: F401 - tests import it from here
+)
 from support.waiting import PATIENCE_S
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-# Containers often set this variable. It is removed, because each of hundreds of processes would need 0.4 s to compile
-# all modules again.
-WITHOUT_BYTECODE = "PYTHONDONTWRITEBYTECODE"
-
-ROOT = Path(__file__).resolve().parents[2]
 FAULTS = ROOT / "tests" / "support" / "faults"  # holds the launchers
 DISK = "/var/tmp"  # some systems keep /tmp in memory
 HOST = "127.0.0.1"
@@ -43,32 +42,37 @@ class Program:
         self.out = logs / f"{name}.out"
         self.err = logs / f"{name}.err"
         self.launcher: Path | None = None
-        self.is_movable = False  # whether it runs by the clocks of `moved_clock`
-        self.prefix: list[str] = []  # a command that replaces itself with the program, such as nsenter
-        self._process: subprocess.Popen[bytes] | None = None
+        # These are variables for `processes/launcher.py`, which gives the process a moved clock and other controls.
+        self.controls: dict[str, str] = {}
+        # This command, such as nsenter, runs first and replaces itself with the program.
+        self.prefix: list[str] = []
+        # A test of the start-up itself turns this off, so that the process does its own imports.
+        self.may_fork = True
+        self._process: forked.Process | None = None
         self._said_before = 0
 
     def start(self) -> None:
         if self.is_running:
             raise RuntimeError(f"{self.name} is running already")
-        entry = [str(self.launcher)] if self.launcher else ["-m", "cloudgrpc"]
-        environment = self.environment
-        if self.is_movable:
-            entry, environment = (
-                [moved_clock.__file__],
-                {**environment, moved_clock.INNER_LAUNCHER: str(self.launcher or "")},
-            )
+        entry = self.launcher
+        environment = {**self.environment, **self.controls}
+        if self.controls:
+            entry = Path(launcher.__file__)
+            if self.launcher:
+                environment[launcher.INNER_LAUNCHER] = str(self.launcher)
         with self.out.open("ab") as out, self.err.open("ab") as err:
             self._said_before = out.tell()
-            # The process gets its own session, so that Ctrl-C reaches only pytest. Its fixtures then stop the process.
-            self._process = subprocess.Popen(
-                [*self.prefix, sys.executable, *entry, *self.words],
-                cwd=self.out.parent,  # this folder contains neither config.toml nor .env
+            self._process = forked.start(
+                self.words,
+                launcher=entry,
+                prefix=self.prefix,
+                may_fork=self.may_fork,
+                # This folder contains neither config.toml nor .env.
+                cwd=self.out.parent,
                 env=environment,
                 stdin=subprocess.DEVNULL,
                 stdout=out,
                 stderr=err,
-                start_new_session=True,
             )
 
     @property
@@ -115,7 +119,7 @@ class Program:
         told = [f"--- {path.name}\n" + _last(path, lines) for path in (self.out, self.err) if path.exists()]
         return "\n".join(told)
 
-    def _running(self) -> subprocess.Popen[bytes]:
+    def _running(self) -> forked.Process:
         if self._process is None:
             raise RuntimeError(f"{self.name} was never started")
         return self._process
@@ -135,17 +139,6 @@ def kill_all(programs: Iterable[Program]) -> None:
         process.kill()
     for process in processes:
         process.wait()
-
-
-def clean_environment() -> dict[str, str]:
-    """Return the environment without the developer's settings for the program. `-m cloudgrpc` runs this checkout.
-
-    The web server is off, because several gateways on one machine would use the same port.
-    """
-    names = ("CLOUDGRPC_", "DB_", "GRPC_", "GMAIL_", "CAMPAY_", "ADMIN_KEY", "COV_", WITHOUT_BYTECODE)
-    kept = {key: value for key, value in os.environ.items() if not key.startswith(names)}
-    # PYTHONUNBUFFERED: the log must contain everything that a process printed before it was killed.
-    return {**kept, "PYTHONPATH": str(ROOT), "PYTHONSAFEPATH": "1", "PYTHONUNBUFFERED": "1", "CLOUDGRPC_WEB_PORT": "0"}
 
 
 def package_index_environment() -> dict[str, str]:

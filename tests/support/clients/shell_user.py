@@ -17,7 +17,8 @@ from pexpect.fdpexpect import fdspawn
 from cloudgrpc.client.session import Gateway, SessionStore, SignIn
 from cloudgrpc.errors import Exit
 from cloudgrpc.shell.shell import Shell
-from support.program import PATIENCE_S, run_to_end
+from support.processes import forked
+from support.program import PATIENCE_S
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -52,9 +53,9 @@ class Person:
     def store(self) -> SessionStore:
         return SessionStore(self.folder / "home" / ".config" / "cloudgrpc")
 
-    def start(self, *words: str) -> subprocess.Popen[str]:
-        return subprocess.Popen(
-            self._command(*words),
+    def start(self, *words: str) -> forked.Process:
+        return forked.start(
+            self._words(*words),
             cwd=self.folder,
             env=self.environment,
             stdin=subprocess.PIPE,
@@ -92,7 +93,7 @@ class Person:
 
     def output(self, *words: str) -> bytes:
         """Run one command, which must succeed, and return its stdout."""
-        ran = run_to_end(self._command(*words), cwd=self.folder, env=self.environment)
+        ran = forked.run(self._words(*words), cwd=self.folder, env=self.environment)
         ran.check_returncode()
         return ran.stdout
 
@@ -131,7 +132,10 @@ class Person:
         return re.findall(rf"OTP code for {email}: (\d{{6}}) ", self.cluster.gateway.out.read_text())
 
     def _command(self, *words: str) -> list[str]:
-        return [sys.executable, "-m", "cloudgrpc", "shell", "--gateway", self._gateway or self.cluster.address, *words]
+        return [sys.executable, "-m", "cloudgrpc", *self._words(*words)]
+
+    def _words(self, *words: str) -> list[str]:
+        return ["shell", "--gateway", self._gateway or self.cluster.address, *words]
 
 
 class Terminal(Spawn):

@@ -1,0 +1,116 @@
+"""Import a role of the program once, and fork a process of it for each request: a fork server.
+
+Importing the gateway takes seconds of CPU, and a fork takes milliseconds. `forked.py` is the client of this program.
+
+    fork server             reads requests from the socket that is its standard input, and ends when that closes
+      waiter                one for each request; reports the process ID, and later the exit code
+        program             has the request's arguments, folder, environment and streams, and a session of its own
+
+The program ends through Python's usual shutdown, as if it had been started with `python -m cloudgrpc`.
+"""
+
+from __future__ import annotations
+
+import gc
+import importlib
+import io
+import json
+import os
+import runpy
+import signal
+import socket
+import sys
+import time
+from typing import Any
+
+from cloudgrpc import cli
+from cloudgrpc.system import late_imports
+
+# A request carries standard input, output and error, and the socket for the conversation about this one process.
+FILES_OF_A_REQUEST = 4
+
+
+def import_role(role: str) -> None:
+    """Import what `cli.run` imports for this role."""
+    gc.disable()
+    if role not in {"gateway", "node"}:
+        os.environ["GRPC_VERBOSITY"] = "NONE"
+    if role == "shell":
+        late_imports.import_grpc()
+    importlib.import_module("cloudgrpc.config")
+    importlib.import_module(cli.MODULES[role])
+    gc.freeze()
+
+
+def serve() -> dict[str, Any]:
+    """Fork for each request. Return only in a process that is to become the program, with its request."""
+    requests = socket.socket(fileno=os.dup(0))
+    # With this, the kernel removes waiters that have ended.
+    signal.signal(signal.SIGCHLD, signal.SIG_IGN)
+    while True:
+        message, files, _, _ = socket.recv_fds(requests, 1, FILES_OF_A_REQUEST)
+        if not message:
+            os._exit(0)
+        if os.fork() == 0:
+            requests.close()
+            return fork_and_wait(files)
+        for file in files:
+            os.close(file)
+
+
+def fork_and_wait(files: list[int]) -> dict[str, Any]:
+    """Be the waiter, which never returns. Return the request in the program's process."""
+    signal.signal(signal.SIGCHLD, signal.SIG_DFL)
+    *streams, conversation_file = files
+    with socket.socket(fileno=conversation_file) as conversation:
+        with conversation.makefile("rb") as reader:
+            request = json.loads(reader.readline())
+        pid = os.fork()
+        if pid == 0:
+            os.setsid()
+            for number, stream in enumerate(streams):
+                os.dup2(stream, number)
+                os.close(stream)
+            conversation.sendall(f"{os.getpid()}\n".encode())
+            return request
+        try:
+            for stream in streams:
+                os.close(stream)
+            _, status = os.waitpid(pid, 0)
+            conversation.sendall(f"{os.waitstatus_to_exitcode(status)}\n".encode())
+        finally:
+            os._exit(0)
+
+
+def reopen_streams() -> None:
+    """Replace Python's streams, which remember what kind of file the fork server had. They are unbuffered."""
+    for number, name in enumerate(("stdin", "stdout", "stderr")):
+        old = getattr(sys, name)
+        raw = io.FileIO(number, "r" if name == "stdin" else "w", closefd=False)
+        raw.name = f"<{name}>"
+        binary = io.BufferedReader(raw) if name == "stdin" else raw
+        new = io.TextIOWrapper(binary, old.encoding, old.errors, newline="\n", write_through=True)
+        setattr(sys, name, new)
+        setattr(sys, f"__{name}__", new)
+
+
+def become_program(request: dict[str, Any]) -> None:
+    os.chdir(request["folder"])
+    os.umask(request["umask"])
+    os.environ.clear()
+    os.environ.update(request["environment"])
+    time.tzset()
+    reopen_streams()
+    gc.enable()
+    arguments = request["arguments"]
+    if arguments[0] == "-m":
+        sys.argv = arguments[1:]
+        runpy.run_module(arguments[1], run_name="__main__", alter_sys=True)
+    else:
+        sys.argv = arguments
+        runpy.run_path(arguments[0], run_name="__main__")
+
+
+if __name__ == "__main__":
+    import_role(sys.argv[1])
+    become_program(serve())

@@ -1,0 +1,258 @@
+"""Start processes of the program from a fork server, which spares each of them the imports.
+
+They are real processes, which a test can signal, freeze and kill. Tests of the start-up itself use `subprocess`.
+"""
+
+from __future__ import annotations
+
+import atexit
+import json
+import os
+import select
+import signal
+import socket
+import subprocess
+import sys
+import threading
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack, suppress
+from pathlib import Path
+from typing import IO, TYPE_CHECKING, Any, Self
+
+import psutil
+
+from support.processes.environment import clean_environment
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+SERVER = Path(__file__).with_name("fork_server.py")
+SERVER_OF_ROLE = {"gateway": "gateway", "node": "node", "shell": "shell", "pay": "shell", "admin": "admin"}
+
+# Python, the loader and gRPC read these variables before or during the imports, so a fork cannot follow them.
+READ_AT_START = ("PYTHON", "LANG", "LC_", "LD_", "GRPC_")
+# These are settings of the program, despite their names.
+READ_LATER = ("GRPC_SERVER_",)
+
+# A stream is an open file, a file descriptor, `subprocess.PIPE` or `subprocess.DEVNULL`.
+Stream = IO[Any] | int
+
+_servers: dict[str, socket.socket] = {}
+_servers_lock = threading.Lock()
+
+
+def start(
+    words: Sequence[str],
+    *,
+    env: Mapping[str, str],
+    launcher: Path | None = None,
+    prefix: Sequence[str] = (),
+    may_fork: bool = True,
+    **options: Any,
+) -> Process:
+    """Start `cloudgrpc WORDS…`, by a fork if that makes no difference to the process.
+
+    The process gets its own session, so that Ctrl-C reaches only pytest. `launcher`: a Python file to run instead of
+    `-m cloudgrpc`. `prefix`: a command to put before Python. The other options are those of `ForkedProcess`.
+    """
+    entry = [str(launcher)] if launcher else ["-m", "cloudgrpc"]
+    arguments = [*entry, *words]
+    if may_fork and not prefix and _can_fork(words, env):
+        return ForkedProcess(SERVER_OF_ROLE[words[0]], arguments, env=env, **options)
+    return subprocess.Popen([*prefix, sys.executable, *arguments], env=env, start_new_session=True, **options)
+
+
+def run(words: Sequence[str], timeout_s: float = 120, **options: Any) -> subprocess.CompletedProcess[Any]:
+    """Run `cloudgrpc WORDS…` without input, and capture its output."""
+    with start(words, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE, **options) as process:
+        try:
+            out, err = process.communicate(timeout=timeout_s)
+        finally:
+            process.kill()
+    return subprocess.CompletedProcess(process.args, process.wait(), out, err)
+
+
+def _can_fork(words: Sequence[str], environment: Mapping[str, str]) -> bool:
+    # On macOS, system libraries that are already loaded may crash in a fork.
+    if sys.platform != "linux" or not words or words[0] not in SERVER_OF_ROLE:
+        return False
+    if words[0] in {"gateway", "node"} and _has_certificates(words):
+        return False
+    return _read_at_start(environment) == _read_at_start(clean_environment())
+
+
+def _has_certificates(words: Sequence[str]) -> bool:
+    """Return whether a server uses TLS. Such a server turns on gRPC's trace of handshakes before it imports gRPC."""
+    if "--join" in words or "--data-dir" not in words:
+        return True
+    data_folder = Path(words[words.index("--data-dir") + 1])
+    return (data_folder / "certs").is_dir()
+
+
+def _read_at_start(environment: Mapping[str, str]) -> dict[str, str]:
+    return {
+        name: value
+        for name, value in environment.items()
+        if name.startswith(READ_AT_START) and not name.startswith(READ_LATER)
+    }
+
+
+def _request_fork(role: str, files: list[int]) -> None:
+    with _servers_lock:
+        if role not in _servers:
+            _servers[role] = _start_server(role)
+        socket.send_fds(_servers[role], [b"!"], files)
+
+
+def _start_server(role: str) -> socket.socket:
+    ours, theirs = socket.socketpair()
+    with theirs:
+        server = subprocess.Popen(
+            [sys.executable, str(SERVER), role],
+            cwd="/",
+            env=clean_environment(),
+            stdin=theirs,
+            stdout=subprocess.DEVNULL,
+            start_new_session=True,
+        )
+    # These run in reverse order: the server ends when its socket is closed.
+    atexit.register(server.wait)
+    atexit.register(ours.close)
+    return ours
+
+
+class ForkedProcess:
+    """A process from a fork server, with the part of `subprocess.Popen`'s interface that the tests use."""
+
+    def __init__(
+        self,
+        role: str,
+        arguments: list[str],
+        *,
+        cwd: Path,
+        env: Mapping[str, str],
+        stdin: Stream,
+        stdout: Stream,
+        stderr: Stream,
+        text: bool = False,
+    ) -> None:
+        self.args = [sys.executable, *arguments]
+        self.returncode: int | None = None
+        self._is_text = text
+        self._waiting = threading.Lock()
+        self._conversation, theirs = socket.socketpair()
+        with theirs, ExitStack() as their_ends:
+            self.stdin, their_input = self._connect(stdin, "w", their_ends)
+            self.stdout, their_output = self._connect(stdout, "r", their_ends)
+            self.stderr, their_errors = self._connect(stderr, "r", their_ends)
+            _request_fork(role, [their_input, their_output, their_errors, theirs.fileno()])
+        request = {"arguments": arguments, "folder": str(cwd), "environment": dict(env), "umask": _umask()}
+        self._conversation.sendall(f"{json.dumps(request)}\n".encode())
+        self.pid = self._read_number()
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        for pipe in filter(None, [self.stdout, self.stderr, self.stdin]):
+            with suppress(BrokenPipeError):
+                pipe.close()
+        self.wait()
+
+    def poll(self) -> int | None:
+        """Return the exit code, or None if the process runs."""
+        if self.returncode is None and self._has_ended():
+            return self.wait()
+        return self.returncode
+
+    def wait(self, timeout: float | None = None) -> int:
+        """Return the exit code, or the negative number of the signal that ended the process."""
+        with self._waiting:
+            if self.returncode is None:
+                report = select.poll()
+                report.register(self._conversation, select.POLLIN)
+                if not report.poll(None if timeout is None else timeout * 1000):
+                    raise subprocess.TimeoutExpired(self.args, timeout)
+                self.returncode = self._read_number()
+                self._conversation.close()
+            return self.returncode
+
+    def communicate(self, said: Any = None, timeout: float | None = None) -> tuple[Any, Any]:
+        """Write the input, wait for the end, and return the output and the errors. Kill the process at the timeout."""
+        with ThreadPoolExecutor() as threads:
+            threads.submit(_write_all, self.stdin, said)
+            out = threads.submit(_read_all, self.stdout)
+            err = threads.submit(_read_all, self.stderr)
+            try:
+                self.wait(timeout)
+            finally:
+                self.kill()
+            return out.result(), err.result()
+
+    def send_signal(self, number: int) -> None:
+        if self.poll() is None:
+            with suppress(ProcessLookupError):
+                os.kill(self.pid, number)
+
+    def terminate(self) -> None:
+        self.send_signal(signal.SIGTERM)
+
+    def kill(self) -> None:
+        self.send_signal(signal.SIGKILL)
+
+    def _has_ended(self) -> bool:
+        """Ask the kernel, because the waiter's report comes a moment later."""
+        try:
+            return psutil.Process(self.pid).status() == psutil.STATUS_ZOMBIE
+        except psutil.NoSuchProcess:
+            return True
+
+    def _connect(self, stream: Stream, our_mode: str, their_ends: ExitStack) -> tuple[IO[Any] | None, int]:
+        """Return our end of a stream if it is a pipe, and the file descriptor for the process."""
+        if not isinstance(stream, int):
+            return None, stream.fileno()
+        if stream == subprocess.DEVNULL:
+            nothing = os.open(os.devnull, os.O_RDWR)
+            their_ends.callback(os.close, nothing)
+            return None, nothing
+        if stream != subprocess.PIPE:
+            return None, stream
+        reading, writing = os.pipe()
+        ours, theirs = (reading, writing) if our_mode == "r" else (writing, reading)
+        their_ends.callback(os.close, theirs)
+        return os.fdopen(ours, our_mode if self._is_text else f"{our_mode}b"), theirs
+
+    def _read_number(self) -> int:
+        """Read one line byte by byte, so that the next one stays in the socket."""
+        line = b""
+        while not line.endswith(b"\n"):
+            byte = self._conversation.recv(1)
+            if not byte:
+                raise RuntimeError(f"the fork server ended while it ran {self.args}; see its stderr")
+            line += byte
+        return int(line)
+
+
+Process = ForkedProcess | subprocess.Popen[Any]
+
+
+def _umask() -> int:
+    """Return this process's umask. `os.umask` would have to change it, which other threads would notice."""
+    status = Path("/proc/self/status").read_text(encoding="utf-8")
+    return int(status.partition("Umask:")[2].split()[0], 8)
+
+
+def _write_all(pipe: IO[Any] | None, data: Any) -> None:
+    if pipe is None:
+        return
+    # The process may end without reading its input.
+    with suppress(BrokenPipeError), pipe:
+        if data:
+            pipe.write(data)
+
+
+def _read_all(pipe: IO[Any] | None) -> Any:
+    if pipe is None:
+        return None
+    with pipe:
+        return pipe.read()

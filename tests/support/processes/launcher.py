@@ -1,0 +1,39 @@
+"""Run a server of a test cluster with the controls that tests need, which the program itself does not offer.
+
+Variables of the environment say which:
+
+    TEST_CLOCK_FOLDER    the folder of the moved clock, by which the process runs
+    TEST_ROUNDS_SOCKET   the socket on which a gateway takes requests to run a round of maintenance
+    TEST_LAUNCHER        a Python file to run afterwards, instead of `-m cloudgrpc`
+"""
+
+from __future__ import annotations
+
+import os
+import runpy
+import sys
+from pathlib import Path
+
+CLOCK_FOLDER = "TEST_CLOCK_FOLDER"
+ROUNDS_SOCKET = "TEST_ROUNDS_SOCKET"
+INNER_LAUNCHER = "TEST_LAUNCHER"
+
+
+def main() -> None:
+    sys.path.append(str(Path(__file__).resolve().parents[2]))
+    if CLOCK_FOLDER in os.environ:
+        from support import moved_clock
+
+        moved_clock.install(Path(os.environ[CLOCK_FOLDER]))
+    if ROUNDS_SOCKET in os.environ:
+        from support.processes import rounds
+
+        rounds.install(Path(os.environ[ROUNDS_SOCKET]))
+    if INNER_LAUNCHER in os.environ:
+        runpy.run_path(os.environ[INNER_LAUNCHER], run_name="__main__")
+    else:
+        runpy.run_module("cloudgrpc", run_name="__main__")
+
+
+if __name__ == "__main__":
+    main()
