@@ -9,8 +9,8 @@
     library     programming/python.md      cloudgrpc/library/
     rpcs        programming/api.md         proto/
     events      programming/api.md         cloudgrpc/core/event_kinds.py
-    errors      programming/api.md         cloudgrpc/errors.py
-    messages    using/troubleshooting.md   cloudgrpc/errors.py, for the codes in the first column
+    errors      programming/api.md         cloudgrpc/errors/
+    messages    using/troubleshooting.md   cloudgrpc/errors/, for the codes in the first column
 
 Each table is between two HTML comments, which readers of the page do not see.
 """

@@ -54,7 +54,6 @@ WORKERS = min(2 * (os.cpu_count() or 1), 4)
 SIDE_BY_SIDE = ["-n", str(WORKERS), "--dist", "loadfile", "--no-loadscope-reorder"]
 
 LINES_OF_A_MODULE = 600  # longer modules are reported, because they may have two jobs
-TABLES = {ROOT / "cloudgrpc" / "errors.py"}  # not reported, because people only look things up in it
 
 
 def checks() -> dict[str, list[str]]:
@@ -101,7 +100,7 @@ def run_checks() -> Counter[str]:
 
 def long_modules() -> list[str]:
     """Return the modules over `LINES_OF_A_MODULE` lines, with their lengths. They may have two jobs."""
-    written = {*(ROOT / "cloudgrpc").rglob("*.py"), *(ROOT / "scripts").rglob("*.py")} - TABLES
+    written = {*(ROOT / "cloudgrpc").rglob("*.py"), *(ROOT / "scripts").rglob("*.py")}
     lengths = {path: len(path.read_text(encoding="utf-8").splitlines()) for path in sorted(written)}
     return [
         f"{path.relative_to(ROOT)} ({lines})"

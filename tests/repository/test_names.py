@@ -26,7 +26,7 @@ INSTEAD = {
 }
 AVOIDED = re.compile(f"({'|'.join(INSTEAD)})(e?s)?")
 RELEASED = {"PapersExpired", "PapersRefused", "least_health"}  # two errors and a setting
-RELEASED_IN = {"errors.py": {"most"}}  # a key in the JSON of errors
+RELEASED_IN = {"errors": {"most"}}  # a key in the JSON of errors
 
 
 def defined_names(path: Path) -> Iterator[str]:
@@ -48,7 +48,7 @@ def test_no_name_contains_a_private_metaphor() -> None:
         f"{path.relative_to(ROOT)}: {name}; write {INSTEAD[avoided[1]]}"
         for path in paths
         if path.parent.name != "pb"
-        for name in set(defined_names(path)) - RELEASED - RELEASED_IN.get(path.name, set())
+        for name in set(defined_names(path)) - RELEASED - RELEASED_IN.get(path.parent.name, set())
         for word in re.findall(r"[A-Z]+(?![a-z])|[A-Z]?[a-z]+", name)
         if (avoided := AVOIDED.fullmatch(word.lower()))
     ]

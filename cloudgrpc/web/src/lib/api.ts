@@ -7,7 +7,7 @@ import { type Answers, type Method, READS, type Requests } from "./rpc_types.ts"
 export type { Answers, Method, Requests };
 export type ErrorFacts = Record<string, string | number | boolean>;
 
-/** A failed call. `code` is the stable code of cloudgrpc/errors.py, `message` its English sentence. */
+/** A failed call. `code` is the stable code of cloudgrpc/errors/, `message` its English sentence. */
 export class ApiError extends Error {
   constructor(
     readonly code: string,

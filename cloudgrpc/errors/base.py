@@ -1,0 +1,158 @@
+"""Define the base classes of all errors: one for each kind of failure, with its gRPC status and exit code."""
+
+from __future__ import annotations
+
+from enum import StrEnum
+from os import PathLike
+from typing import Any, ClassVar, Self
+
+from cloudgrpc.catalogue import Entry
+
+Place = str | PathLike[str]
+Cause = str | Exception
+
+
+class Status(StrEnum):
+    """The gRPC statuses that errors use. The names are gRPC's own."""
+
+    INVALID_ARGUMENT = "INVALID_ARGUMENT"
+    DEADLINE_EXCEEDED = "DEADLINE_EXCEEDED"
+    NOT_FOUND = "NOT_FOUND"
+    ALREADY_EXISTS = "ALREADY_EXISTS"
+    RESOURCE_EXHAUSTED = "RESOURCE_EXHAUSTED"
+    FAILED_PRECONDITION = "FAILED_PRECONDITION"
+    ABORTED = "ABORTED"
+    UNIMPLEMENTED = "UNIMPLEMENTED"
+    INTERNAL = "INTERNAL"
+    UNAVAILABLE = "UNAVAILABLE"
+    DATA_LOSS = "DATA_LOSS"
+    UNAUTHENTICATED = "UNAUTHENTICATED"
+    PERMISSION_DENIED = "PERMISSION_DENIED"
+
+
+class Exit:
+    """The exit codes of the program."""
+
+    OK = 0
+    FAILED = 1
+    USAGE = 2
+    MISSING = 3  # MISSING and LOST are results of a health report, not errors
+    LOST = 4
+    UNAVAILABLE = 10
+    NOT_SIGNED_IN = 11
+    NOT_FOUND = 12
+    EXISTS = 13
+    BAD_INPUT = 14
+    NOT_NOW = 15
+    CONFLICT = 16
+    TOO_SLOW = 17
+    DATA_LOSS = 18
+    NOT_ALLOWED = 19
+    LIMIT = 20
+    INTERRUPTED = 130
+
+
+class CloudError(Entry, Exception):
+    """Base class of all errors that users can see. `more` follows `words` in the message."""
+
+    status: ClassVar[Status]
+    exit_code: ClassVar[int]
+    more: ClassVar[str] = ""
+    is_told = False  # made by `told`
+    __str__ = Exception.__str__
+    __repr__ = Exception.__repr__
+
+    def __init__(self, **facts: object) -> None:
+        super().__init__(**facts)
+        self.args = (self.fill(self.words + self.more),)
+
+    def __reduce__(self) -> tuple[object, ...]:
+        """Let pickle carry the error out of a worker process. By default it would call the constructor wrongly."""
+        return type(self).told, (str(self),), vars(self) | {"is_told": self.is_told}
+
+    @property
+    def facts(self) -> dict[str, Any]:
+        """The facts that were given, as JSON. An entry comes as its words, and as `NAME_coded` for translation."""
+        given = {name.rstrip("_"): fact for name in self.fact_names if (fact := vars(self).get(name)) is not None}
+        coded = {f"{name}_coded": fact.coded() for name, fact in given.items() if isinstance(fact, Entry)}
+        return {name: fact if isinstance(fact, int | float) else str(fact) for name, fact in given.items()} | coded
+
+    @classmethod
+    def told(cls, message: str, facts: dict[str, object] | None = None) -> Self:
+        """Create this error with another message than its own, such as one that another process reported."""
+        error = cls.__new__(cls, message)
+        vars(error).update({name: fact for name, fact in (facts or {}).items() if name in cls.fact_names}, is_told=True)
+        return error
+
+
+class BadInput(CloudError):
+    status = Status.INVALID_ARGUMENT
+    exit_code = Exit.BAD_INPUT
+
+
+class Missing(CloudError):
+    code = "not_found"
+    words = "{what} does not exist."
+    status = Status.NOT_FOUND
+    exit_code = Exit.NOT_FOUND
+    hint = "List your files with: cloudgrpc shell ls"
+    what: str = ""  # most subclasses have other facts
+
+
+class Exists(CloudError):
+    status = Status.ALREADY_EXISTS
+    exit_code = Exit.EXISTS
+
+
+class Limit(CloudError):
+    status = Status.RESOURCE_EXHAUSTED
+    exit_code = Exit.LIMIT
+    more = "[ What is shared with you uses the storage of its owner, {owner}, not yours.]"
+    owner: str | None = None  # of the drive, if that is somebody else
+
+    @property
+    def advice(self) -> str:
+        return "Ask the owner to free or buy storage." if self.owner else super().advice
+
+
+class TooManyItems(Limit):
+    """The drive holds as many things of one kind as its quota allows."""
+
+    most: int | Entry
+
+
+class TooMany(Limit):
+    """A rate limit was exceeded. `seconds`: when to retry, which is also sent in the trailing metadata."""
+
+    hint = "Wait, then try again."
+    seconds: float
+
+
+class NotNow(CloudError):
+    status = Status.FAILED_PRECONDITION
+    exit_code = Exit.NOT_NOW
+
+
+class NotAllowed(CloudError):
+    status = Status.PERMISSION_DENIED
+    exit_code = Exit.NOT_ALLOWED
+
+
+class Conflict(CloudError):
+    status = Status.ABORTED
+    exit_code = Exit.CONFLICT
+
+
+class TooSlow(CloudError):
+    status = Status.DEADLINE_EXCEEDED
+    exit_code = Exit.TOO_SLOW
+
+
+class NotSignedIn(CloudError):
+    status = Status.UNAUTHENTICATED
+    exit_code = Exit.NOT_SIGNED_IN
+
+
+class Unavailable(CloudError):
+    status = Status.UNAVAILABLE
+    exit_code = Exit.UNAVAILABLE

@@ -1,0 +1,103 @@
+"""Define the errors that any call can meet: wrong fields, rate limits, timeouts and faults of the server."""
+
+from cloudgrpc.catalogue import Entry
+from cloudgrpc.errors.base import BadInput, CloudError, Exit, Limit, NotAllowed, Status, TooMany, TooSlow, Unavailable
+
+
+class InvalidField(BadInput):
+    code = "invalid_field"
+    words = "{field}: {reason}."
+    hint = "Correct it and try again."
+    field: str
+    reason: Entry | str  # an entry of `core.faults`, or words for a mistake that only programs make
+
+
+class RequestIdReused(BadInput):
+    code = "request_id_reused"
+    words = "request_id was already used for a different request."
+    hint = "Use a new request_id for every upload or payment."
+
+
+class BodyTooLarge(BadInput):
+    code = "body_too_large"
+    words = "The request has more than the {most} that are allowed here."
+    hint = "Send less at once."
+    most: Entry | str
+
+
+class ListTooLong(Limit):
+    code = "list_too_long"
+    words = "The list does not fit in one reply of 4 MiB."
+    hint = "Request it in pages with page_size."
+
+
+class TooManyTries(TooMany):
+    code = "too_many_tries"
+    words = "Too many failed attempts. Try again in {seconds} s."
+
+
+class TooManyCalls(TooMany):
+    code = "too_many_calls"
+    words = "Too many requests. Try again in {seconds} s."
+
+
+class TooManyFollowers(Limit):
+    code = "too_many_followers"
+    words = "{most} clients already follow the events of this gateway, which is the limit."
+    hint = "Stop one of them, or list the events once with: cloudgrpc admin --events"
+    most: int
+
+
+class CrossSite(NotAllowed):
+    """Another site may have made a browser send the request, with the cookie of the person who uses it."""
+
+    code = "cross_site"
+    words = "The request did not come from a page of this drive."
+    hint = "Open the drive's own address. Behind a proxy, set [web] public_url to that address."
+
+
+class CallTooSlow(TooSlow):
+    code = "call_too_slow"
+    words = "{peer} did not answer in time."
+    hint = "Try again in a moment."
+    peer: str
+
+
+class Overloaded(Unavailable):
+    """The call was not begun, so it may be repeated. `seconds`: as for TooMany."""
+
+    code = "overloaded"
+    words = "The server is too busy. Try again in {seconds} s."
+    hint = "If this happens often, tell the operator."
+    seconds: float
+
+
+class GatewayStopping(Unavailable):
+    code = "gateway_stopping"
+    words = "This gateway is shutting down."
+    hint = "Use another gateway, or this one when it is back."
+
+
+class GatewayUnreachable(Unavailable):
+    code = "gateway_unreachable"
+    words = "No gateway answers at {address}."
+    hint = "Start one with: cloudgrpc demo-cluster   or name yours with --gateway HOST:PORT"
+    address: str
+
+
+class NotOffered(CloudError):
+    code = "not_offered"
+    words = "This gateway does not support {method}."
+    status = Status.UNIMPLEMENTED
+    exit_code = Exit.FAILED
+    hint = "Ask the operator to upgrade the gateway."
+    method: str
+
+
+class Internal(CloudError):
+    code = "internal"
+    words = "An internal error occurred on the server (reference {reference})."
+    status = Status.INTERNAL
+    exit_code = Exit.FAILED
+    hint = "Send the operator the reference; the log has the details."
+    reference: str
