@@ -11,9 +11,10 @@ from playhouse.migrations import Runner
 from cloudgrpc.errors import CopyUnfinished, SchemaNewer
 from cloudgrpc.meta.accounts import mailboxes, quota
 from cloudgrpc.meta.db import is_postgres, lift_timeouts, now
-from cloudgrpc.meta.files import ended_shares, missing_types, names, share_names, totals
+from cloudgrpc.meta.files import missing_types, names, totals
 from cloudgrpc.meta.models import DATABASE, Cluster, new_id
 from cloudgrpc.meta.photos import media
+from cloudgrpc.meta.sharing import ended_shares, share_names
 
 if TYPE_CHECKING:
     from collections.abc import Collection

@@ -6,7 +6,9 @@ from importlib import import_module
 
 from cloudgrpc.meta.models import Cluster, Lease, Table
 
-TOPICS = "clock database monitoring accounts nodes replication files photos links webdav transfers payments events"
+TOPICS = (
+    "clock database monitoring accounts nodes replication files sharing photos links webdav transfers payments events"
+)
 
 
 def _tables_of(topic: str) -> list[type[Table]]:

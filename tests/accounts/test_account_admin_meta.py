@@ -13,7 +13,7 @@ from cloudgrpc.errors import AccountDisabled, QuotaExceeded, QuotaMoved, Session
 from cloudgrpc.meta.accounts import account_admin, accounts
 from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
 from cloudgrpc.meta.events.models import Event
-from cloudgrpc.meta.files import files
+from cloudgrpc.meta.files import files, storage_use
 from cloudgrpc.meta.transfers import committing
 from support.metadata.meta_database import GB, KEEP, Meta, session
 
@@ -46,7 +46,7 @@ def log_in(database: Meta, person: Caller) -> str:
 
 
 def quota(database: Meta, person: Caller) -> int:
-    return database.read(files.storage_usage, person.account_id).allocated_bytes
+    return database.read(storage_use.storage_usage, person.account_id).allocated_bytes
 
 
 def newest(database: Meta, kind: str) -> dict[str, object]:

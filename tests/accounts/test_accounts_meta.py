@@ -21,10 +21,11 @@ from cloudgrpc.errors import (
 from cloudgrpc.meta.accounts import accounts, closed_accounts, exports, rate_limits, sessions
 from cloudgrpc.meta.accounts.models import Account, OtpChallenge, Pace, Session
 from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
-from cloudgrpc.meta.files import changes, files, sharing
+from cloudgrpc.meta.files import changes, files
 from cloudgrpc.meta.files.models import Entry
-from cloudgrpc.meta.files.sharing import Terms
 from cloudgrpc.meta.models import new_id
+from cloudgrpc.meta.sharing import sharing
+from cloudgrpc.meta.sharing.sharing import Terms
 from cloudgrpc.meta.transfers.models import Upload
 from support.metadata.meta_database import HOUR, LIMITS, Meta, session, visitor
 

@@ -14,8 +14,8 @@ from cloudgrpc.errors import MailBudgetSpent
 from cloudgrpc.meta.accounts import mail_budget, notice_lists, notices
 from cloudgrpc.meta.accounts.mail_budget import Grant
 from cloudgrpc.meta.accounts.models import Account, MailedCode
-from cloudgrpc.meta.files import sharing
 from cloudgrpc.meta.models import new_id
+from cloudgrpc.meta.sharing import sharing
 from support.metadata.meta_database import HOUR, Meta
 from support.metadata.purchases import buy
 

@@ -23,11 +23,11 @@ from cloudgrpc.core.payments.plans import REMINDER_DAYS
 from cloudgrpc.errors import TooMany
 from cloudgrpc.meta.accounts.accounts import create
 from cloudgrpc.meta.db import now
-from cloudgrpc.meta.files import sharing
 from cloudgrpc.meta.models import new_id
 from cloudgrpc.meta.payments import crediting, plans
 from cloudgrpc.meta.payments.models import Payment, Plan, StorageGrant
 from cloudgrpc.meta.prepared import insert_row
+from cloudgrpc.meta.sharing import sharing
 from support.metadata.meta_database import GB
 from support.metadata.payments import PLENTY
 

@@ -16,8 +16,8 @@ from cloudgrpc.meta.accounts.accounts import NewSession
 from cloudgrpc.meta.accounts.mail_budget import Grant
 from cloudgrpc.meta.accounts.models import Account, OtpChallenge, Proof, Session
 from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
-from cloudgrpc.meta.files import files, tree
-from cloudgrpc.meta.files.files import StorageUsage
+from cloudgrpc.meta.files import storage_use, tree
+from cloudgrpc.meta.files.storage_use import StorageUsage
 from cloudgrpc.meta.models import new_id
 from support.metadata.meta_database import GB, HOUR, Meta, session, visitor
 
@@ -152,8 +152,8 @@ def test_a_proof_by_its_token_enrolls_once(database: Meta) -> None:
 
 def test_a_new_account_has_its_bytes_an_empty_root_folder_and_a_session(database: Meta) -> None:
     caller = enroll(database, database.prove(EMAIL))
-    assert database.read(files.storage_usage, caller.account_id) == StorageUsage(allocated_bytes=GB, used_bytes=0)
-    usage = database.read(files.usage, caller)
+    assert database.read(storage_use.storage_usage, caller.account_id) == StorageUsage(allocated_bytes=GB, used_bytes=0)
+    usage = database.read(storage_use.usage, caller)
     assert (usage.total_files, usage.total_folders) == (0, 0)
     assert database.run(tree.reach_folder, caller, "").entry_id == caller.root_id
     assert database.run(Session.select().count) == 1

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-import inspect
 import re
 import string
+from pathlib import Path
 from typing import TYPE_CHECKING, cast
 
 import grpc
@@ -68,7 +68,9 @@ def test_no_error_is_left_out_of_the_catalogue() -> None:
 
 
 def test_no_two_errors_share_a_code() -> None:
-    said = re.findall(r"^    code(?:, words)? = \"(\w+)\"", inspect.getsource(errors), flags=re.MULTILINE)
+    """The source is read, so that this also finds a module of errors that the package does not import."""
+    source = "".join(path.read_text(encoding="utf-8") for path in Path(errors.__file__).parent.glob("*.py"))
+    said = re.findall(r"^    code = \"(\w+)\"", source, flags=re.MULTILINE)
     assert sorted(said) == sorted(CATALOGUE)
 
 

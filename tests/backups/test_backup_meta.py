@@ -19,13 +19,14 @@ from cloudgrpc.meta.accounts.models import AdminKey
 from cloudgrpc.meta.database import backup, restore_mode, restoring
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.events.models import Event
-from cloudgrpc.meta.files import changes, contacts, copying, sharing
+from cloudgrpc.meta.files import changes, copying
 from cloudgrpc.meta.files.attributes import set_attributes
 from cloudgrpc.meta.files.copying import CopyTo
-from cloudgrpc.meta.files.sharing import Terms
 from cloudgrpc.meta.models import new_id
 from cloudgrpc.meta.nodes.models import RemovedNode
 from cloudgrpc.meta.payments.models import JoinedRequest
+from cloudgrpc.meta.sharing import contacts, sharing
+from cloudgrpc.meta.sharing.sharing import Terms
 from cloudgrpc.meta.transfers.uploads import Planned
 from support.metadata.backups import another, back_up, faults_of, pay, restore
 from support.metadata.meta_database import KEEP, LIMITS, Meta, plan

@@ -15,7 +15,7 @@ import pytest
 
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.files import files
+from cloudgrpc.meta.files import descriptions
 from cloudgrpc.meta.tables import TABLES
 
 if TYPE_CHECKING:
@@ -108,7 +108,7 @@ def test_insert_row_and_update_row_name_only_columns_of_their_tables() -> None:
     assert [(table, name) for table, name in named if name not in tables[table]._meta.combined] == []
 
 
-@pytest.mark.parametrize("kind", [tuple[str], tuple[int, str], tuple[str, int, int], str, files.Listed])
+@pytest.mark.parametrize("kind", [tuple[str], tuple[int, str], tuple[str, int, int], str, descriptions.Listed])
 def test_row_that_differs_from_the_selected_columns_is_reported(database: Meta, kind: Any) -> None:
     query = prepared.rows(kind)(lambda: Account.select(Account.email, Account.quota_bytes))
     assert database.run(lambda: list(mistakes(query)))

@@ -21,15 +21,16 @@ from cloudgrpc.meta.events import event_lists, events, folder_history, history
 from cloudgrpc.meta.files import (
     brief_lists,
     changes,
+    chunk_lists,
     copying,
     favourites,
     files,
+    folder_lists,
     former_states,
     past,
     purging,
     rewinding,
     searching,
-    sharing,
     stamps,
     trash,
     tree,
@@ -39,7 +40,6 @@ from cloudgrpc.meta.files.changes import Move
 from cloudgrpc.meta.files.copying import CopyTo
 from cloudgrpc.meta.files.models import Entry
 from cloudgrpc.meta.files.searching import SearchFilter
-from cloudgrpc.meta.files.sharing import Terms
 from cloudgrpc.meta.files.trash import RestoreTarget
 from cloudgrpc.meta.models import DATABASE, new_id
 from cloudgrpc.meta.monitoring import overview
@@ -48,6 +48,8 @@ from cloudgrpc.meta.photos import timeline
 from cloudgrpc.meta.replication import consistency, copies, orphans, reclaiming, scrubs, spread
 from cloudgrpc.meta.replication.models import Copy
 from cloudgrpc.meta.replication.spread import Spare
+from cloudgrpc.meta.sharing import sharing
+from cloudgrpc.meta.sharing.sharing import Terms
 from cloudgrpc.meta.transfers import beginning, committing, small_downloads, uploads
 from cloudgrpc.meta.transfers.committing import Sent
 from cloudgrpc.meta.transfers.uploads import Planned, Stored
@@ -174,15 +176,15 @@ def test_no_statement_of_a_file_a_chunk_or_a_round_reads_a_whole_table(database:
         partial(accounts.find_caller_again, alice),
         partial(files.find_file, alice, file_id),
         partial(files.find_with_trash, alice, file_id),
-        partial(files.pieces, version_id, -1, 10),
+        partial(chunk_lists.pieces, version_id, -1, 10),
         partial(
-            files.pieces, database.read(files.find_file, alice, file_id).version_id, -1, 10
+            chunk_lists.pieces, database.read(files.find_file, alice, file_id).version_id, -1, 10
         ),  # also looks up the encryption key
         partial(sealing.account_key, alice.account_id),
         partial(files.resolve, alice, "", ["a"]),
-        partial(files.page, alice, "", with_trash=False, after=None, limit=10),
-        partial(files.page, alice, "", with_trash=False, after=("file", "a", file_id), limit=10, prefix="a"),
-        partial(files.page, alice, "", with_trash=True, after=None, limit=10),
+        partial(folder_lists.page, alice, "", with_trash=False, after=None, limit=10),
+        partial(folder_lists.page, alice, "", with_trash=False, after=("file", "a", file_id), limit=10, prefix="a"),
+        partial(folder_lists.page, alice, "", with_trash=True, after=None, limit=10),
         partial(brief_lists.page, alice, "", ("file", "a", file_id), 10),
         partial(small_downloads.chunks_from, database.read(files.find_file, alice, file_id), 10),
         partial(copies.holders, [chunk_id]),
@@ -315,7 +317,7 @@ def test_no_statement_of_sharing_searching_or_history_reads_a_whole_table_or_sor
         partial(sharing.mine, alice, file_id, None, 10),
         partial(searching.search, alice, "", SearchFilter(None, "", "", None, None), "", 10),
         partial(searching.search, alice, "", everything, "0", 10),
-        partial(files.page, alice, "", with_trash=False, after=("folder", "a", "0"), limit=10, is_natural=True),
+        partial(folder_lists.page, alice, "", with_trash=False, after=("folder", "a", "0"), limit=10, is_natural=True),
         partial(brief_lists.page, alice, "", ("file", "a", file_id), 10, is_natural=True),
         partial(searching.recent, alice, (1 << 60, "f"), 10),
         partial(favourites.mark, alice, file_id, is_favourite=True),

@@ -16,15 +16,16 @@ from cloudgrpc.meta.accounts import closed_accounts
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.encryption import master_keys, plain_data, sealing
 from cloudgrpc.meta.encryption.plain_data import Copies, Look, Plain, Sealed
-from cloudgrpc.meta.files import changes, copying, files, purging, sharing, versions
+from cloudgrpc.meta.files import changes, chunk_lists, copying, descriptions, files, folder_lists, purging, versions
 from cloudgrpc.meta.files.copying import CopyTo
 from cloudgrpc.meta.files.models import Version
-from cloudgrpc.meta.files.sharing import Terms
 from cloudgrpc.meta.models import new_id
 from cloudgrpc.meta.monitoring import census
 from cloudgrpc.meta.photos import thumbnails
 from cloudgrpc.meta.replication import consistency, orphans
 from cloudgrpc.meta.replication.models import Stray
+from cloudgrpc.meta.sharing import sharing
+from cloudgrpc.meta.sharing.sharing import Terms
 from cloudgrpc.meta.transfers import beginning
 from support.metadata.meta_database import HOUR, KEEP, LIMITS, MASTER_KEYS, Meta, sealing_with, upload_request
 
@@ -95,7 +96,7 @@ def seal_answers(database: Meta) -> None:
         assert database.run(plain_data.seal_answer, upload_id)
 
 
-def file_of(database: Meta, person: Caller, file_id: str, version: int = 0) -> files.File:
+def file_of(database: Meta, person: Caller, file_id: str, version: int = 0) -> descriptions.File:
     return database.read(files.find_file, person, file_id, version)
 
 
@@ -221,7 +222,7 @@ def test_an_upload_begun_plain_ends_plain_and_is_sealed_then(database: Meta, ali
     assert look(database).is_left
     seal_all(database)
     file = file_of(database, alice, file_id)
-    (piece,) = database.read(files.pieces, file.version_id, -1, 10, file.seal)
+    (piece,) = database.read(chunk_lists.pieces, file.version_id, -1, 10, file.seal)
     assert mark(piece.seal) == mark(file.seal)
     check_whole(database)
 
@@ -262,7 +263,7 @@ def test_a_sealed_chunk_takes_the_place_of_a_plain_one_in_all_files_at_once(
     give_keys(database)
     seal_answers(database)
     before = file_of(database, alice, file_id)
-    held = database.read(files.pieces, before.version_id, -1, 10, before.seal)
+    held = database.read(chunk_lists.pieces, before.version_id, -1, 10, before.seal)
     assert [piece.seal for piece in held] == [None, None]
     for one in plain(database):
         assert mark(Seal(one.data_key)) == mark(before.seal)
@@ -273,7 +274,7 @@ def test_a_sealed_chunk_takes_the_place_of_a_plain_one_in_all_files_at_once(
     assert not set(new) & set(old)
     assert [database.unreferenced_at(chunk_id) is None for chunk_id in (*new, *old)] == [True, True, False, False]
     assert {database.state(chunk_id, node_id) for chunk_id in (*new, *old) for node_id in NODES} == {"good"}
-    pieces = database.read(files.pieces, before.version_id, -1, 10, before.seal)
+    pieces = database.read(chunk_lists.pieces, before.version_id, -1, 10, before.seal)
     assert [(piece.length, mark(piece.seal)) for piece in pieces] == [(10, mark(before.seal)), (20, mark(before.seal))]
     lengths = database.rows("SELECT length FROM chunk WHERE is_sealed ORDER BY length")
     assert lengths == [(10 + TAG_BYTES,), (20 + TAG_BYTES,)]
@@ -304,7 +305,8 @@ def one(database: Meta, alice: Caller) -> Plain:
 def test_a_chunk_that_nobody_needs_any_more_is_not_replaced(database: Meta, alice: Caller, one: Plain) -> None:
     sealed = send(database, one)
     (file_id,) = (
-        file.file_id for file in database.read(files.page, alice, "", with_trash=False, after=None, limit=9).files
+        file.file_id
+        for file in database.read(folder_lists.page, alice, "", with_trash=False, after=None, limit=9).files
     )
     database.run(changes.purge, alice, file_id)
     database.sweep()
@@ -403,7 +405,7 @@ def test_copies_made_meanwhile_share_the_key_and_the_chunks(database: Meta, alic
         seals = {
             tuple(mark(database.read(files.find_file, person, file.file_id).seal))
             for person in (alice, bob)
-            for file in database.read(files.page, person, "", with_trash=False, after=None, limit=99).files
+            for file in database.read(folder_lists.page, person, "", with_trash=False, after=None, limit=99).files
             if file.name.startswith((f"a{turn}", f"{turn} "))
         }
         assert len(seals) == 1
@@ -458,7 +460,8 @@ def test_a_sweep_releases_a_chunk_that_was_swapped_in_meanwhile(
     assert version_id
     sealed = send(database, one)
     (file_id,) = (
-        file.file_id for file in database.read(files.page, alice, "", with_trash=False, after=None, limit=9).files
+        file.file_id
+        for file in database.read(folder_lists.page, alice, "", with_trash=False, after=None, limit=9).files
     )
     database.run(changes.purge, alice, file_id)
     let_go = purging._let_go

@@ -21,14 +21,15 @@ from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
 from cloudgrpc.meta.database import restoring
 from cloudgrpc.meta.encryption import claims, sealing
-from cloudgrpc.meta.files import changes, copying, files, searching, sharing, versions
+from cloudgrpc.meta.files import changes, chunk_lists, copying, descriptions, files, folder_lists, searching, versions
 from cloudgrpc.meta.files.copying import CopyTo
 from cloudgrpc.meta.files.models import Version
 from cloudgrpc.meta.files.searching import SearchFilter
-from cloudgrpc.meta.files.sharing import Terms
 from cloudgrpc.meta.models import new_id
 from cloudgrpc.meta.replication import consistency
 from cloudgrpc.meta.replication.models import Chunk
+from cloudgrpc.meta.sharing import sharing
+from cloudgrpc.meta.sharing.sharing import Terms
 from cloudgrpc.meta.transfers import beginning, committing, upload_sessions, uploads
 from cloudgrpc.meta.transfers.beginning import Opened
 from cloudgrpc.meta.transfers.uploads import Answer, Planned
@@ -70,7 +71,7 @@ def chunk(database: Meta, chunk_id: str) -> Chunk:
     return found
 
 
-def file_of(database: Meta, person: Caller, file_id: str) -> files.File:
+def file_of(database: Meta, person: Caller, file_id: str) -> descriptions.File:
     return database.read(files.find_file, person, file_id)
 
 
@@ -117,7 +118,7 @@ def test_what_is_begun_opens_as_what_is_committed(database: Meta, alice: Caller)
     chunk_id = database.send(upload_id, 0, 10)
     file_id = database.commit(upload_id).file_id
     file = file_of(database, alice, file_id)
-    (piece,) = database.read(files.pieces, file.version_id, -1, 10, file.seal)
+    (piece,) = database.read(chunk_lists.pieces, file.version_id, -1, 10, file.seal)
     assert mark(begun.seal) == mark(file.seal) == mark(piece.seal)
     assert (piece.chunk_id, piece.length) == (chunk_id, 10)
 
@@ -184,7 +185,7 @@ def test_a_digest_is_plain_for_everybody_who_asks_and_sealed_in_the_tables(datab
     (found,), _ = database.read(searching.search, alice, "", everything, "", 10)
     (content,), _ = database.read(versions.page, alice, file_id, None, 10)
     (exported,), _ = database.read(exports.versions, alice, None, 10)
-    page = database.read(files.page, alice, "", with_trash=False, after=None, limit=10)
+    page = database.read(folder_lists.page, alice, "", with_trash=False, after=None, limit=10)
     resolved = database.read(files.resolve, alice, "", ["a"])
     trashed = database.read(files.find_with_trash, alice, file_id)
     told = [answer.digest, again.digest, page.files[0].digest, content.digest, exported["checksum"], trashed.digest]
@@ -229,9 +230,9 @@ def test_what_was_copied_out_of_a_share_outlives_the_owners_account(
     remove(database, alice)
     names = ["mine", "a"] if way == "folder" else ["mine"]
     mine = database.read(files.resolve, bob, "", names).entry
-    assert isinstance(mine, files.File)
+    assert isinstance(mine, descriptions.File)
     assert mine.digest == PLAIN
-    pieces = database.read(files.pieces, mine.version_id, -1, 10)
+    pieces = database.read(chunk_lists.pieces, mine.version_id, -1, 10)
     assert [mark(piece.seal) for piece in pieces] == [before, before], "also where the page finds the key itself"
     assert copied.files == 1
     assert rows_of(database, mine.file_id)[-1].wrapped_key != rows_of(database, file_id)[0].wrapped_key
@@ -273,7 +274,7 @@ def test_what_was_stored_plain_is_read_plain(database: Meta, alice: Caller) -> N
     with sealing_with(None):
         file_id = database.put(alice, "a", 10)
     file = file_of(database, alice, file_id)
-    (piece,) = database.read(files.pieces, file.version_id, -1, 10)
+    (piece,) = database.read(chunk_lists.pieces, file.version_id, -1, 10)
     assert (file.seal, piece.seal, file.digest) == (None, None, PLAIN)
     (chunk_id,) = database.chunks_of(file_id)
     assert (chunk(database, chunk_id).length, bool(chunk(database, chunk_id).is_sealed)) == (10, False)
@@ -285,7 +286,7 @@ def test_a_reader_who_came_before_the_key_gets_it_with_the_page_that_needs_it(da
     first, _ = database.chunks_of(file_id)
     database.sql(f"UPDATE chunk SET is_sealed = FALSE WHERE chunk_id = '{first}'")
     file = file_of(database, alice, file_id)
-    plain, sealed = database.read(files.pieces, file.version_id, -1, 10, None)
+    plain, sealed = database.read(chunk_lists.pieces, file.version_id, -1, 10, None)
     assert plain.seal is None
     assert mark(sealed.seal) == mark(file.seal)
 
@@ -405,7 +406,7 @@ def test_a_file_whose_key_is_damaged_is_listed_without_its_checksum_and_hides_no
 ) -> None:
     file_id, other = database.put(alice, "a", 10), database.put(alice, "b", 10)
     database.sql(f"UPDATE version SET wrapped_key = 'AAAA' WHERE entry_id = '{file_id}'")
-    page = database.read(files.page, alice, "", with_trash=False, after=None, limit=10)
+    page = database.read(folder_lists.page, alice, "", with_trash=False, after=None, limit=10)
     assert [(file.file_id, file.digest) for file in page.files] == [(file_id, ""), (other, PLAIN)]
     contents, _ = database.read(versions.page, alice, file_id, None, 10)
     assert [content.digest for content in contents] == [""]
@@ -454,8 +455,8 @@ def test_a_sealed_file_takes_not_one_statement_more_than_a_plain_one(
         with caplog.at_level("DEBUG", logger="peewee"):
             file_id = database.put(alice, name, 10)
             file = file_of(database, alice, file_id)
-            database.read(files.pieces, file.version_id, -1, 10, file.seal)
-            database.read(files.page, alice, "", with_trash=False, after=None, limit=10)
+            database.read(chunk_lists.pieces, file.version_id, -1, 10, file.seal)
+            database.read(folder_lists.page, alice, "", with_trash=False, after=None, limit=10)
         return len([record for record in caplog.records if record.name == "peewee"])
 
     first, plain, sealed = (statements(name, is_sealed=name != "plain") for name in ("first", "plain", "sealed"))

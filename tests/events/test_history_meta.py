@@ -14,10 +14,11 @@ from cloudgrpc.meta.db import now
 from cloudgrpc.meta.events import event_lists, events, history
 from cloudgrpc.meta.events.history import NEWEST
 from cloudgrpc.meta.events.models import Event
-from cloudgrpc.meta.files import changes, copying, sharing, versions
+from cloudgrpc.meta.files import changes, copying, versions
 from cloudgrpc.meta.files.changes import Move
 from cloudgrpc.meta.files.copying import CopyTo
-from cloudgrpc.meta.files.sharing import Terms
+from cloudgrpc.meta.sharing import sharing
+from cloudgrpc.meta.sharing.sharing import Terms
 from support.metadata.meta_database import HOUR, KEEP, LIMITS, Meta, visitor
 from support.metadata.plain_events import Plain
 

@@ -20,10 +20,21 @@ from cloudgrpc.errors import (
     TooDeep,
     VersionMoved,
 )
-from cloudgrpc.meta.files import changes, copying, files, new_versions, purging, sharing, tree, versions
+from cloudgrpc.meta.files import (
+    changes,
+    chunk_lists,
+    copying,
+    files,
+    folder_lists,
+    new_versions,
+    purging,
+    tree,
+    versions,
+)
 from cloudgrpc.meta.files.copying import Copied, CopyTo
-from cloudgrpc.meta.files.sharing import Terms
 from cloudgrpc.meta.files.tree import Limits
+from cloudgrpc.meta.sharing import sharing
+from cloudgrpc.meta.sharing.sharing import Terms
 from support.metadata.meta_database import KEEP, LIMITS, Meta
 
 if TYPE_CHECKING:
@@ -53,7 +64,7 @@ def copy(
 
 def listing(database: Meta, person: Caller, folder_id: str) -> dict[str, Any]:
     """Return what a folder holds, by name: (version, size) for a file, and a dictionary for a folder."""
-    page = database.read(files.page, person, folder_id, with_trash=False, after=None, limit=1000)
+    page = database.read(folder_lists.page, person, folder_id, with_trash=False, after=None, limit=1000)
     held: dict[str, Any] = {file.name: (file.version, file.size_bytes) for file in page.files}
     return held | {folder.name: listing(database, person, folder.folder_id) for folder in page.folders}
 
@@ -121,9 +132,9 @@ def test_what_somebody_may_read_they_can_copy_home_and_then_it_is_theirs(
     assert (database.used(alice.account_id), database.used(bob.account_id)) == ((10, 0), (10, 0))
     database.run(changes.purge, alice, folder)
     database.sweep()
-    (mine,) = database.read(files.page, bob, copied.entry_id, with_trash=False, after=None, limit=9).files
+    (mine,) = database.read(folder_lists.page, bob, copied.entry_id, with_trash=False, after=None, limit=9).files
     assert mine.file_id != file_id
-    assert len(database.read(files.pieces, mine.version_id, -1, 9)) == 1
+    assert len(database.read(chunk_lists.pieces, mine.version_id, -1, 9)) == 1
     database.check_books(alice, bob)
 
 

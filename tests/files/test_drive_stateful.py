@@ -13,14 +13,15 @@ from hypothesis.stateful import RuleBasedStateMachine, invariant, rule, run_stat
 
 from cloudgrpc.errors import CloudError, Missing
 from cloudgrpc.meta.db import now, rows
-from cloudgrpc.meta.files import changes, copying, files, purging, shared_versions, sharing, trash, tree, versions
+from cloudgrpc.meta.files import changes, copying, folder_lists, purging, storage_use, trash, tree, versions
 from cloudgrpc.meta.files.changes import Move, Removal
 from cloudgrpc.meta.files.copying import CopyTo
 from cloudgrpc.meta.files.models import Extent
-from cloudgrpc.meta.files.sharing import Terms
 from cloudgrpc.meta.files.trash import RestoreTarget
 from cloudgrpc.meta.models import new_id
 from cloudgrpc.meta.replication.models import Chunk
+from cloudgrpc.meta.sharing import shared_versions, sharing
+from cloudgrpc.meta.sharing.sharing import Terms
 from cloudgrpc.meta.transfers import beginning, committing, uploads
 from cloudgrpc.meta.transfers.uploads import Planned, Stored, UploadRequest
 from support.metadata.drive_model import Model
@@ -261,9 +262,9 @@ class Drives(RuleBasedStateMachine):
             assert _rights(person, self.model.things) == self.rights(name)
             tops, _ = trash.page(person, None, 100)
             assert {one.entry_id for one in tops} == {one.entry_id for one in self.model.restorable(name)}
-            storage = files.storage_usage(person.account_id)
+            storage = storage_use.storage_usage(person.account_id)
             assert storage.used_bytes == self.model.used(name) <= QUOTA
-            usage = files.usage(person)
+            usage = storage_use.usage(person)
             assert usage.live_bytes + usage.trash_bytes + usage.version_bytes == storage.used_bytes, "a recount"
         for thing in self.model.things.values():
             if thing.versions and (view := self.model.view(thing.owner, thing.entry_id)):
@@ -307,7 +308,7 @@ def _id_of(folder_id: str, name: str) -> str:
 
 
 def _listing(person: Caller, folder_id: str) -> dict[str, Any]:
-    page = files.page(person, folder_id, with_trash=False, after=None, limit=100)
+    page = folder_lists.page(person, folder_id, with_trash=False, after=None, limit=100)
     held: dict[str, Any] = {one.name: (one.version, one.digest, one.size_bytes) for one in page.files}
     return held | {one.name: _listing(person, one.folder_id) for one in page.folders}
 

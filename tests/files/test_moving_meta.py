@@ -19,11 +19,12 @@ from cloudgrpc.errors import (
     VersionMoved,
 )
 from cloudgrpc.meta.events.models import Event
-from cloudgrpc.meta.files import changes, files, sharing, trash, tree
+from cloudgrpc.meta.files import changes, files, folder_lists, trash, tree
 from cloudgrpc.meta.files.changes import Move, Removal
 from cloudgrpc.meta.files.models import Entry
-from cloudgrpc.meta.files.sharing import Terms
 from cloudgrpc.meta.files.tree import Limits
+from cloudgrpc.meta.sharing import sharing
+from cloudgrpc.meta.sharing.sharing import Terms
 from support.metadata.meta_database import LIMITS, Meta
 
 if TYPE_CHECKING:
@@ -58,7 +59,7 @@ def test_a_folder_moves_with_all_it_holds_its_versions_and_its_shares(
     assert path_of(database, bob, file_id) == "/inner/file"
     assert database.read(files.find_file, alice, file_id, 1).size_bytes == 5
     assert database.used(alice.account_id) == (11, 0)
-    assert [folder.name for folder in database.read(files.page, alice, "", **WHOLE).folders] == ["target"]
+    assert [folder.name for folder in database.read(folder_lists.page, alice, "", **WHOLE).folders] == ["target"]
 
 
 def test_a_rename_may_change_no_more_than_the_form_of_a_name(database: Meta, alice: Caller) -> None:

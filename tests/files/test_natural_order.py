@@ -15,7 +15,7 @@ import pytest
 import cloudgrpc
 from cloudgrpc.core.files.paths import NAME_BYTES
 from cloudgrpc.meta import schema
-from cloudgrpc.meta.files import brief_lists, changes, copying, files, names, trash
+from cloudgrpc.meta.files import brief_lists, changes, copying, folder_lists, names, trash
 from cloudgrpc.meta.files.changes import Move
 from cloudgrpc.meta.files.copying import CopyTo
 from cloudgrpc.meta.files.trash import RestoreTarget
@@ -77,7 +77,9 @@ def listed(database: Meta, person: Caller, folder_id: str = "", limit: int = 100
     brief: list[str] = []
     after = None
     while after or not full:
-        page = database.read(files.page, person, folder_id, with_trash=False, after=after, limit=limit, is_natural=True)
+        page = database.read(
+            folder_lists.page, person, folder_id, with_trash=False, after=after, limit=limit, is_natural=True
+        )
         short = database.read(brief_lists.page, person, folder_id, after, limit, is_natural=True)
         full += [one.name for one in page.folders] + [one.name for one in page.files]
         brief += [one.name for one in short.folders] + [one[1] for one in short.files]
@@ -94,7 +96,7 @@ def test_the_pages_of_a_folder_follow_the_natural_order_only_if_asked(database: 
         database.put(alice, name)
     for limit in (2, 7):
         assert listed(database, alice, limit=limit) == ["Z 9", "z 10", *ORDERED]
-    released = database.read(files.page, alice, "", with_trash=False, after=None, limit=100)
+    released = database.read(folder_lists.page, alice, "", with_trash=False, after=None, limit=100)
     assert [file.name for file in released.files] == sorted(ORDERED)
 
 

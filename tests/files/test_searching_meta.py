@@ -9,10 +9,11 @@ import pytest
 from cloudgrpc.core import paging
 from cloudgrpc.core.files.name_patterns import NamePattern
 from cloudgrpc.errors import Missing
-from cloudgrpc.meta.files import changes, searching, sharing
+from cloudgrpc.meta.files import changes, searching
 from cloudgrpc.meta.files.models import Entry
 from cloudgrpc.meta.files.searching import SearchFilter
-from cloudgrpc.meta.files.sharing import Terms
+from cloudgrpc.meta.sharing import sharing
+from cloudgrpc.meta.sharing.sharing import Terms
 from support.metadata.meta_database import HOUR, LIMITS, NUMBERS, Meta
 
 if TYPE_CHECKING:

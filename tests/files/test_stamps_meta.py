@@ -13,13 +13,14 @@ from msgspec.structs import replace
 
 from cloudgrpc.core.database.backup_format import SEAL_BYTES, Counts, Header, Heading, Packer, TableRows, read
 from cloudgrpc.core.files.attributes import Attributes
+from cloudgrpc.core.sharing.consent import ACCEPTED
 from cloudgrpc.errors import CloudError
 from cloudgrpc.meta.accounts import account_admin
-from cloudgrpc.meta.files import changes, contacts, copying, purging, sharing, stamps, trash, versions
+from cloudgrpc.meta.files import changes, copying, purging, stamps, trash, versions
 from cloudgrpc.meta.files.attributes import set_attributes
-from cloudgrpc.meta.files.files import File
-from cloudgrpc.meta.files.models import ACCEPTED
+from cloudgrpc.meta.files.descriptions import File
 from cloudgrpc.meta.models import DATABASE, new_id
+from cloudgrpc.meta.sharing import contacts, sharing
 from cloudgrpc.meta.transfers import beginning, committing, uploads
 from cloudgrpc.meta.webdav import reading, writing
 from cloudgrpc.meta.webdav.places import DavRequest

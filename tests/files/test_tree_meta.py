@@ -11,10 +11,10 @@ from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
 from cloudgrpc.errors import InvalidField, Missing, NameTaken
-from cloudgrpc.meta.files import changes, copying, files, trash, versions
+from cloudgrpc.meta.files import changes, chunk_lists, copying, files, folder_lists, storage_use, trash, versions
 from cloudgrpc.meta.files.changes import Move
 from cloudgrpc.meta.files.copying import CopyTo
-from cloudgrpc.meta.files.files import File, Folder
+from cloudgrpc.meta.files.descriptions import File, Folder
 from cloudgrpc.meta.files.models import Entry, Version
 from cloudgrpc.meta.files.trash import RestoreTarget
 from cloudgrpc.meta.replication import orphans
@@ -22,7 +22,7 @@ from support.metadata.meta_database import HOUR, KEEP, LIMITS, NOT_IDS, Meta
 
 if TYPE_CHECKING:
     from cloudgrpc.meta.accounts.accounts import Caller
-    from cloudgrpc.meta.files.files import Page
+    from cloudgrpc.meta.files.folder_lists import Page
 
 pytestmark = pytest.mark.quick
 
@@ -39,7 +39,7 @@ def make_folder(database: Meta, person: Caller, name: str, parent_id: str = "") 
 
 
 def whole(database: Meta, person: Caller, folder_id: str = "", *, with_trash: bool = False) -> Page:
-    return database.read(files.page, person, folder_id, with_trash=with_trash, after=None, limit=1000)
+    return database.read(folder_lists.page, person, folder_id, with_trash=with_trash, after=None, limit=1000)
 
 
 def trashed() -> list[str]:
@@ -75,7 +75,7 @@ def test_the_pages_of_any_size_put_together_are_the_whole_list(
     listed: list[tuple[str, Any]] = []
     after, pages = None, 0
     while pages == 0 or after is not None:
-        page = database.read(files.page, person, "", with_trash=with_trash, after=after, limit=page_size)
+        page = database.read(folder_lists.page, person, "", with_trash=with_trash, after=after, limit=page_size)
         assert len(page.folders) + len(page.files) <= page_size
         listed += [("folder", folder) for folder in page.folders] + [("file", file) for file in page.files]
         after, pages = page.last, pages + 1
@@ -101,7 +101,7 @@ def test_entries_of_one_name_are_each_listed_once_when_a_page_ends_among_them(
     listed: list[str] = []
     after = None
     for _ in range(3):
-        page = database.read(files.page, alice, "", with_trash=True, after=after, limit=2)
+        page = database.read(folder_lists.page, alice, "", with_trash=True, after=after, limit=2)
         listed += [file.file_id for file in page.files] + [folder.folder_id for folder in page.folders]
         after = page.last
     assert after is None
@@ -110,9 +110,9 @@ def test_entries_of_one_name_are_each_listed_once_when_a_page_ends_among_them(
 
 def test_a_list_whose_next_page_begins_at_a_deleted_name_goes_on_behind_it(database: Meta, alice: Caller) -> None:
     ids = [database.put(alice, f"file{n}") for n in range(4)]
-    page = database.read(files.page, alice, "", with_trash=False, after=None, limit=2)
+    page = database.read(folder_lists.page, alice, "", with_trash=False, after=None, limit=2)
     database.run(changes.purge, alice, ids[1])
-    rest = database.read(files.page, alice, "", with_trash=False, after=page.last, limit=2)
+    rest = database.read(folder_lists.page, alice, "", with_trash=False, after=page.last, limit=2)
     assert [file.file_id for file in rest.files] == ids[2:]
     assert rest.last is None
 
@@ -157,7 +157,7 @@ def test_pieces_can_be_read_from_any_position_on(database: Meta, alice: Caller) 
     file = database.read(files.find_file, alice, database.put(alice, "file", *[10] * 7))
     for after in range(-1, 7):
         for limit in (1, 3, 10):
-            pieces = database.read(files.pieces, file.version_id, after, limit)
+            pieces = database.read(chunk_lists.pieces, file.version_id, after, limit)
             assert [piece.position for piece in pieces] == list(range(after + 1, min(7, after + 1 + limit)))
 
 
@@ -190,7 +190,7 @@ def test_what_is_not_yours_does_not_exist(database: Meta, alice: Caller, foreign
         functools.partial(changes.make_folder, alice, entry_id, "in there", LIMITS),
         functools.partial(changes.move, alice, mine, Move(entry_id), LIMITS),
         functools.partial(copying.copy, alice, mine, CopyTo(entry_id), LIMITS, KEEP),
-        functools.partial(files.page, alice, entry_id, with_trash=False, after=None, limit=1),
+        functools.partial(folder_lists.page, alice, entry_id, with_trash=False, after=None, limit=1),
     ):
         with pytest.raises(Missing):
             database.run(look)
@@ -263,7 +263,7 @@ def test_a_trashed_file_is_hidden_but_kept_and_still_charged(database: Meta, ali
     assert database.used(alice.account_id) == (10, 0)
     (chunk_id,) = database.chunks_of(file_id)
     assert database.unreferenced_at(chunk_id) is None
-    usage = database.read(files.usage, alice)
+    usage = database.read(storage_use.usage, alice)
     assert (usage.trash_bytes, usage.live_bytes, usage.total_files, usage.by_type) == (10, 0, 0, {"text/plain": 10})
 
 

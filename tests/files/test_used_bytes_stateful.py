@@ -13,7 +13,7 @@ from peewee import fn
 
 from cloudgrpc.errors import QuotaExceeded, UploadEnded
 from cloudgrpc.meta.db import rows
-from cloudgrpc.meta.files import changes, files, purging
+from cloudgrpc.meta.files import changes, folder_lists, purging
 from cloudgrpc.meta.files.models import Extent
 from cloudgrpc.meta.nodes import nodes
 from cloudgrpc.meta.replication import copies, orphans
@@ -167,7 +167,7 @@ class Drive(RuleBasedStateMachine):
         assert self.database.used(self.person.account_id) == (used, reserved)
         assert self.database.counted(self.person.account_id) == (used, reserved)
         assert self.free >= 0
-        page = self.database.read(files.page, self.person, "", with_trash=False, after=None, limit=100)
+        page = self.database.read(folder_lists.page, self.person, "", with_trash=False, after=None, limit=100)
         assert {file.name: (file.file_id, file.size_bytes) for file in page.files} == {
             name: (file_id, self.versions[file_id][-1]) for name, file_id in self.live.items()
         }

@@ -12,7 +12,7 @@ from cloudgrpc.core.encryption.sealing import TAG_BYTES
 from cloudgrpc.errors import NodeIdTaken, NodeRemoved, NodeUnknown
 from cloudgrpc.meta.db import locked, now
 from cloudgrpc.meta.events.models import Event
-from cloudgrpc.meta.files.files import Holder
+from cloudgrpc.meta.files.chunk_lists import Holder
 from cloudgrpc.meta.models import new_id
 from cloudgrpc.meta.nodes import nodes
 from cloudgrpc.meta.nodes.models import Node, RemovedNode

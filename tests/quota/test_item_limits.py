@@ -20,8 +20,9 @@ from cloudgrpc.errors import (
     TooManyVersions,
 )
 from cloudgrpc.meta.accounts import quota
-from cloudgrpc.meta.files import changes, copying, sharing, trash, versions
-from cloudgrpc.meta.files.sharing import Terms
+from cloudgrpc.meta.files import changes, copying, trash, versions
+from cloudgrpc.meta.sharing import sharing
+from cloudgrpc.meta.sharing.sharing import Terms
 from cloudgrpc.meta.transfers import uploads
 from cloudgrpc.meta.transfers.beginning import Opened
 from cloudgrpc.meta.webdav import writing

@@ -11,8 +11,9 @@ from cloudgrpc.core.clock import ClockState
 from cloudgrpc.core.webdav.locks import LockTerms
 from cloudgrpc.meta.clock.models import Clock
 from cloudgrpc.meta.db import now
-from cloudgrpc.meta.files import changes, sharing
-from cloudgrpc.meta.files.sharing import Terms
+from cloudgrpc.meta.files import changes
+from cloudgrpc.meta.sharing import sharing
+from cloudgrpc.meta.sharing.sharing import Terms
 from cloudgrpc.meta.transfers import lapsed
 from cloudgrpc.meta.webdav import locks
 from cloudgrpc.meta.webdav.places import locate

@@ -7,7 +7,8 @@ from typing import TYPE_CHECKING
 import pytest
 
 from cloudgrpc.errors import QuotaExceeded
-from cloudgrpc.meta.files import changes, copying, sharing, versions
+from cloudgrpc.meta.files import changes, copying, versions
+from cloudgrpc.meta.sharing import sharing
 from cloudgrpc.meta.transfers import uploads
 from support.metadata.meta_database import KEEP, LIMITS, Meta
 

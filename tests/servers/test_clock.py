@@ -13,8 +13,8 @@ import pytest
 from cloudgrpc import config
 from cloudgrpc.actions.accounts.own_account import OwnAccount
 from cloudgrpc.actions.clock_watch import ClockWatch
-from cloudgrpc.actions.files.sharing import Sharing
 from cloudgrpc.actions.files.trash import Trash
+from cloudgrpc.actions.sharing.sharing import Sharing
 from cloudgrpc.core.accounts.rate_limit import RateLimit
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.errors import ClockDiffers
@@ -25,10 +25,10 @@ from cloudgrpc.meta.database.backup import columns_of
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files import changes
-from cloudgrpc.meta.files.models import Share
 from cloudgrpc.meta.models import new_id
 from cloudgrpc.meta.nodes import nodes
 from cloudgrpc.meta.replication import orphans
+from cloudgrpc.meta.sharing.models import Share
 from cloudgrpc.meta.tables import TABLES
 from cloudgrpc.meta.transfers import uploads
 from cloudgrpc.system.machine_clocks import MachineClocks, clock_id

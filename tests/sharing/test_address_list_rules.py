@@ -6,8 +6,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from cloudgrpc.core.accounts.address_lists import MAX_ADDRESSES, MAX_LETTERS, AddressList, parse
 from cloudgrpc.core.accounts.otp import check_email
+from cloudgrpc.core.sharing.address_lists import MAX_ADDRESSES, MAX_LETTERS, AddressList, parse
 from cloudgrpc.errors import InvalidField
 
 pytestmark = pytest.mark.quick

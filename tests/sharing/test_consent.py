@@ -10,9 +10,10 @@ import pytest
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.errors import ShareEnded, ShareUnknown
 from cloudgrpc.meta.accounts.models import AccessKey
-from cloudgrpc.meta.files import changes, contacts, ended_shares, sharing, stamps
-from cloudgrpc.meta.files.sharing import Terms
+from cloudgrpc.meta.files import changes, stamps
 from cloudgrpc.meta.models import DATABASE
+from cloudgrpc.meta.sharing import contacts, ended_shares, sharing
+from cloudgrpc.meta.sharing.sharing import Terms
 from cloudgrpc.meta.webdav import reading
 from cloudgrpc.meta.webdav.places import DavRequest
 from sharing.test_share_names import half_a_year_passes, move

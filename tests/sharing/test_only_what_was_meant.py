@@ -15,8 +15,9 @@ import pytest
 from cloudgrpc.core.accounts.access_keys import KeyTerms
 from cloudgrpc.errors import Missing, NameTaken, ShareUnknown, VersionNewest, VersionUnknown
 from cloudgrpc.meta.accounts import access_keys, key_holders
-from cloudgrpc.meta.files import changes, files, sharing, trash, tree, versions
+from cloudgrpc.meta.files import changes, files, trash, tree, versions
 from cloudgrpc.meta.models import new_id
+from cloudgrpc.meta.sharing import sharing
 from cloudgrpc.meta.webdav import writing
 from cloudgrpc.meta.webdav.places import DavRequest
 from sharing.test_sharing_meta import WRITE, share

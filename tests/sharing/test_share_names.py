@@ -11,9 +11,10 @@ import pytest
 from cloudgrpc.errors import Missing
 from cloudgrpc.meta import schema
 from cloudgrpc.meta.accounts import account_admin
-from cloudgrpc.meta.files import changes, share_names, sharing, tree
-from cloudgrpc.meta.files.share_names import RESERVED_US
+from cloudgrpc.meta.files import changes, tree
 from cloudgrpc.meta.models import new_id
+from cloudgrpc.meta.sharing import share_names, sharing
+from cloudgrpc.meta.sharing.share_names import RESERVED_US
 from sharing.test_sharing_meta import READ, WRITE, expire, share, soon, with_me
 from support.metadata.meta_database import HOUR, LIMITS, Meta, visitor
 

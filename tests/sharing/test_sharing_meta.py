@@ -14,10 +14,12 @@ from cloudgrpc.meta.accounts import accounts, closed_accounts
 from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.events.models import Event
-from cloudgrpc.meta.files import changes, files, sharing, tree
-from cloudgrpc.meta.files.models import Entry, Share
-from cloudgrpc.meta.files.sharing import Mine, Terms, WithMe
+from cloudgrpc.meta.files import changes, files, folder_lists, tree
+from cloudgrpc.meta.files.models import Entry
 from cloudgrpc.meta.models import new_id
+from cloudgrpc.meta.sharing import sharing
+from cloudgrpc.meta.sharing.models import Share
+from cloudgrpc.meta.sharing.sharing import Mine, Terms, WithMe
 from support.metadata.meta_database import GB, HOUR, LIMITS, Meta, session, visitor
 
 if TYPE_CHECKING:
@@ -244,7 +246,7 @@ def test_only_the_owner_is_told_that_something_is_shared(database: Meta, alice: 
     for entry_id in (outer, file_id, inner):
         share(database, alice, entry_id, bob)
     for person, told in ((alice, True), (bob, False)):
-        page = database.read(files.page, person, outer, with_trash=True, after=None, limit=10)
+        page = database.read(folder_lists.page, person, outer, with_trash=True, after=None, limit=10)
         assert [one.is_shared for one in page.folders] == [one.is_shared for one in page.files] == [told]
         for entry_id in (outer, file_id):
             assert database.read(files.resolve, person, entry_id, ()).entry.is_shared is told

@@ -14,7 +14,7 @@ from cloudgrpc.chunks.base import Chunk
 from cloudgrpc.chunks.cache import MIN_COUNTED_BYTES, ChunkCache, Priority
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
 from cloudgrpc.errors import DataLost
-from cloudgrpc.meta.files import files
+from cloudgrpc.meta.files import chunk_lists
 from cloudgrpc.system.turns import ACCOUNT
 from support.metadata.transfers import FILM, Gateway, cut, downloaded, reader, three_nodes, until, upload_request
 
@@ -181,7 +181,7 @@ def test_a_read_back_notices_a_lost_chunk_that_the_cache_and_a_running_download_
         opened = await gateway.downloads.open(alice, await stored(gateway, alice, "film.mp4", SHORT))
         for store in gateway.stores.values():
             store.chunks.clear()
-        chunks = Chunks("film.mp4", 2, functools.partial(files.pieces, opened.file.version_id))
+        chunks = Chunks("film.mp4", 2, functools.partial(chunk_lists.pieces, opened.file.version_id))
         got = bytearray()
 
         async def write(piece: memoryview) -> None:
@@ -254,7 +254,7 @@ def test_a_hundred_downloads_share_one_fetch_without_a_cache_although_the_first_
 
     async def work() -> None:
         opened = await gateway.downloads.open(alice, await stored(gateway, alice, content=SHORT[:300_000]))
-        (piece,) = await database.database.read(files.pieces, opened.file.version_id, -1, 1)
+        (piece,) = await database.database.read(chunk_lists.pieces, opened.file.version_id, -1, 1)
         held = asyncio.Event()
         for store in gateway.stores.values():
             store.held_reads = {piece.chunk_id: held}
@@ -274,7 +274,7 @@ def test_joined_downloads_of_a_lost_chunk_each_hear_only_their_own_name(database
 
     async def work() -> None:
         opened = await gateway.downloads.open(alice, await stored(gateway, alice, content=b"lost"))
-        (piece,) = await database.database.read(files.pieces, opened.file.version_id, -1, 1)
+        (piece,) = await database.database.read(chunk_lists.pieces, opened.file.version_id, -1, 1)
         for store in gateway.stores.values():
             store.chunks.clear()
         reads = (gateway.downloads.piece(name, piece) for name in ("secret name", "copy"))

@@ -9,9 +9,10 @@ import pytest
 
 from cloudgrpc.core.accounts.access_keys import KeyScope
 from cloudgrpc.errors import QuotaExceeded
-from cloudgrpc.meta.files import auto_free, changes, mass_changes, saves, sharing, trash
+from cloudgrpc.meta.files import auto_free, changes, mass_changes, saves, trash
 from cloudgrpc.meta.files.copying import CopyTo
 from cloudgrpc.meta.files.mass_changes import PATIENCE_US, QUIET_US
+from cloudgrpc.meta.sharing import sharing
 from support.metadata.meta_database import LIMITS, Meta
 
 if TYPE_CHECKING:

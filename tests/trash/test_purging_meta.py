@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from cloudgrpc.meta.files import changes, copying, files, purging, versions
+from cloudgrpc.meta.files import changes, copying, folder_lists, purging, versions
 from cloudgrpc.meta.files.copying import CopyTo
 from cloudgrpc.meta.files.models import Entry, Extent, Version
 from cloudgrpc.meta.replication.models import Chunk
@@ -105,7 +105,7 @@ def test_sweeps_at_once_let_go_of_every_chunk_and_of_each_once(database: Meta, a
         file_id = database.put(alice, "file", 5, 5)
         for name in ("one", "two", "three"):
             database.run(copying.copy, alice, file_id, CopyTo("", name), LIMITS, KEEP)
-        for file in database.read(files.page, alice, "", with_trash=False, after=None, limit=99).files:
+        for file in database.read(folder_lists.page, alice, "", with_trash=False, after=None, limit=99).files:
             database.run(changes.purge, alice, file.file_id)
         answers = database.race([partial(purging.sweep, limit) for limit in (1, 2, 3, 100)])
         assert all(isinstance(answer, int) for answer in answers), answers

@@ -13,7 +13,8 @@ from cloudgrpc import config
 from cloudgrpc.actions.files.rewinds import STEPS_AT_ONCE, Rewinds
 from cloudgrpc.errors import CloudError, InvalidField, Missing, OwnerOnly
 from cloudgrpc.meta.db import now
-from cloudgrpc.meta.files import changes, rewinding, sharing, trash, versions
+from cloudgrpc.meta.files import changes, rewinding, trash, versions
+from cloudgrpc.meta.sharing import sharing
 from support.metadata.meta_database import HOUR, LIMITS, Meta
 
 if TYPE_CHECKING:

@@ -20,12 +20,13 @@ from cloudgrpc.errors import (
 )
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.events.models import Event
-from cloudgrpc.meta.files import changes, copying, files, sharing, trash, tree
+from cloudgrpc.meta.files import changes, copying, files, trash, tree
 from cloudgrpc.meta.files.changes import Move
 from cloudgrpc.meta.files.copying import CopyTo
-from cloudgrpc.meta.files.sharing import Terms
 from cloudgrpc.meta.files.trash import RestoreTarget, Trashed
 from cloudgrpc.meta.files.tree import Limits
+from cloudgrpc.meta.sharing import sharing
+from cloudgrpc.meta.sharing.sharing import Terms
 from support.metadata.meta_database import HOUR, KEEP, LIMITS, Meta
 
 if TYPE_CHECKING:

@@ -13,11 +13,12 @@ from cloudgrpc import config
 from cloudgrpc.actions.files.versions import Versions
 from cloudgrpc.errors import Missing, OwnerOnly, ReadOnlyShare, VersionMoved, VersionNewest
 from cloudgrpc.meta.events.models import Event
-from cloudgrpc.meta.files import changes, copying, files, sharing, versions
+from cloudgrpc.meta.files import changes, chunk_lists, copying, files, versions
 from cloudgrpc.meta.files.changes import Move
 from cloudgrpc.meta.files.copying import CopyTo
 from cloudgrpc.meta.files.models import Version
-from cloudgrpc.meta.files.sharing import Terms
+from cloudgrpc.meta.sharing import sharing
+from cloudgrpc.meta.sharing.sharing import Terms
 from cloudgrpc.meta.transfers import committing
 from support.metadata.meta_database import KEEP, LIMITS, Meta
 
@@ -112,7 +113,7 @@ def test_a_restore_prunes_and_the_oldest_can_come_back_as_it_goes(database: Meta
     assert database.run(versions.restore, alice, file_id, 1, None, 3) == 4
     assert sizes(database, alice, file_id) == {2: 2, 3: 3, 4: 1}
     database.check_books(alice)
-    assert database.read(files.pieces, database.read(files.find_file, alice, file_id).version_id, -1, 9)
+    assert database.read(chunk_lists.pieces, database.read(files.find_file, alice, file_id).version_id, -1, 9)
 
 
 def test_a_restore_counts_in_the_quota_exactly_also_when_several_come_at_once(database: Meta) -> None:

@@ -8,9 +8,10 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from cloudgrpc.errors import Missing, NameTaken, QuotaExceeded, ReadOnlyShare, UploadEnded, VersionMoved
-from cloudgrpc.meta.files import changes, files, sharing
-from cloudgrpc.meta.files.sharing import Terms
+from cloudgrpc.meta.files import changes, folder_lists
 from cloudgrpc.meta.models import new_id
+from cloudgrpc.meta.sharing import sharing
+from cloudgrpc.meta.sharing.sharing import Terms
 from cloudgrpc.meta.transfers import beginning, committing, uploads
 from cloudgrpc.meta.transfers.beginning import Opened, PlannedUpload
 from cloudgrpc.meta.transfers.committing import Sent
@@ -56,7 +57,7 @@ def kinds(outcomes: list[Any]) -> list[type]:
 
 
 def names(database: Meta, person: Caller, folder_id: str = "") -> list[str]:
-    page = database.read(files.page, person, folder_id, with_trash=False, after=None, limit=100)
+    page = database.read(folder_lists.page, person, folder_id, with_trash=False, after=None, limit=100)
     return [file.name for file in page.files]
 
 

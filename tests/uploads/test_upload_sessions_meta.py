@@ -22,11 +22,12 @@ from cloudgrpc.errors import (
     UploadUnfinished,
     VersionMoved,
 )
-from cloudgrpc.meta.files import changes, files, sharing
+from cloudgrpc.meta.files import changes, chunk_lists, files
 from cloudgrpc.meta.files.models import Version
-from cloudgrpc.meta.files.sharing import Terms
 from cloudgrpc.meta.models import new_id
 from cloudgrpc.meta.replication import copies
+from cloudgrpc.meta.sharing import sharing
+from cloudgrpc.meta.sharing.sharing import Terms
 from cloudgrpc.meta.transfers import beginning, uploads
 from cloudgrpc.meta.transfers import upload_sessions as sessions
 from cloudgrpc.meta.transfers.models import Upload, UploadChunk
@@ -317,7 +318,7 @@ def test_a_finished_upload_is_the_files_newest_version(database: Meta, alice: Ca
     assert (answer.file_id, answer.chunks_stored, answer.version) == (file_id, 4, 2)
     assert answer.digest == content(database, "nothing").digest, "no bytes were hashed here"
     file = database.read(files.find_file, alice, file_id)
-    assert [piece.chunk_id for piece in database.read(files.pieces, file.version_id, -1, 10)] == ids
+    assert [piece.chunk_id for piece in database.read(chunk_lists.pieces, file.version_id, -1, 10)] == ids
     assert database.used(alice.account_id) == (SIZE + 7, 0) == database.counted(alice.account_id)
     assert database.run(UploadChunk.select().count) == 0
     assert database.events("file.uploaded") == 2

@@ -15,11 +15,12 @@ from hypothesis import strategies as st
 
 from cloudgrpc.errors import Missing, NameTaken, QuotaExceeded, RequestIdReused, UploadEnded, VersionMoved
 from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.files import changes, files, sharing
+from cloudgrpc.meta.files import changes, chunk_lists, files
 from cloudgrpc.meta.files.models import Entry, Version
 from cloudgrpc.meta.models import new_id
 from cloudgrpc.meta.nodes import nodes
 from cloudgrpc.meta.replication import copies
+from cloudgrpc.meta.sharing import sharing
 from cloudgrpc.meta.transfers import beginning, committing, uploads
 from cloudgrpc.meta.transfers.beginning import Opened
 from cloudgrpc.meta.transfers.models import Receipt, Upload, UploadChunk
@@ -70,7 +71,7 @@ def test_an_upload_becomes_a_file_with_its_chunks_in_order(database: Meta, alice
     assert database.used(alice.account_id) == (30, 0)
     file = database.read(files.find_file, alice, answer.file_id)
     assert (file.name, file.size_bytes, file.chunk_count) == ("a.txt", 30, 2)
-    pieces = database.read(files.pieces, file.version_id, -1, 10)
+    pieces = database.read(chunk_lists.pieces, file.version_id, -1, 10)
     assert [(piece.position, piece.chunk_id, piece.length) for piece in pieces] == [(0, first, 20), (1, later, 10)]
     assert [piece.checksum for piece in pieces] == [f"sum-{first}", f"sum-{later}"]
     held = database.read(copies.holders, [first, later])
@@ -86,7 +87,7 @@ def test_an_empty_file_is_a_file(database: Meta, alice: Caller) -> None:
     file_id = database.put(alice, "empty")
     file = database.read(files.find_file, alice, file_id)
     assert (file.size_bytes, file.chunk_count) == (0, 0)
-    assert database.read(files.pieces, file.version_id, -1, 10) == []
+    assert database.read(chunk_lists.pieces, file.version_id, -1, 10) == []
     assert database.used(alice.account_id) == (0, 0)
 
 

@@ -1,1 +1,1 @@
-"""Files and folders: versions, trash, sharing and search."""
+"""Files and folders: versions, trash, rewind and search."""

@@ -10,7 +10,17 @@ from cloudgrpc.core.files import paths
 from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, Attributes
 from cloudgrpc.core.paging import check_page_size
 from cloudgrpc.errors import InvalidField, ListTooLong
-from cloudgrpc.meta.files import auto_free, brief_lists, changes, files, mass_changes, saves, stamps
+from cloudgrpc.meta.files import (
+    auto_free,
+    brief_lists,
+    changes,
+    files,
+    folder_lists,
+    mass_changes,
+    saves,
+    stamps,
+    storage_use,
+)
 from cloudgrpc.meta.files.attributes import set_attributes
 from cloudgrpc.meta.files.tree import Limits
 
@@ -22,8 +32,11 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.files.brief_lists import BriefPage
     from cloudgrpc.meta.files.changes import Move, Removal
     from cloudgrpc.meta.files.copying import Copied, CopyTo
-    from cloudgrpc.meta.files.files import File, Folder, LocatedEntry, Page, StorageUsage, Usage
+    from cloudgrpc.meta.files.descriptions import File, Folder
+    from cloudgrpc.meta.files.files import LocatedEntry
+    from cloudgrpc.meta.files.folder_lists import Page
     from cloudgrpc.meta.files.mass_changes import MassChange
+    from cloudgrpc.meta.files.storage_use import StorageUsage, Usage
     from cloudgrpc.meta.files.tree import Person
 
 MAX_PAGE_SIZE = 10_000
@@ -67,7 +80,7 @@ class Files:
         if prefix and is_natural:
             raise InvalidField(field="natural_order", reason="cannot be combined with name_prefix")
         page = await self._db.read(
-            files.page,
+            folder_lists.page,
             person,
             folder_id,
             with_trash=with_trash,
@@ -129,7 +142,7 @@ class Files:
         return False
 
     async def storage_usage(self, person: Person) -> StorageUsage:
-        return await self._db.read(files.storage_usage, person.account_id)
+        return await self._db.read(storage_use.storage_usage, person.account_id)
 
     async def mass_changes(self, person: Person) -> Sequence[MassChange]:
         return await self._db.look(mass_changes.reported, person)
@@ -138,7 +151,7 @@ class Files:
         await self._db.run(auto_free.choose, person, is_on=is_on)
 
     async def usage(self, person: Person) -> Usage:
-        return await self._db.read(files.usage, person)
+        return await self._db.read(storage_use.usage, person)
 
 
 def _without_link(attributes: Attributes) -> Attributes:
@@ -150,7 +163,7 @@ def _without_link(attributes: Attributes) -> Attributes:
 def _read_place(page_token: str) -> tuple[str, str, str] | None:
     """Return the kind, key and ID of the previous page's last entry. Raises: InvalidField."""
     place: tuple[str, str, str] | None = read_token(page_token, str, str, str)
-    if place is not None and place[0] not in files.KINDS:
+    if place is not None and place[0] not in folder_lists.KINDS:
         raise InvalidField(field="page_token", reason="must come from the reply to a list request")
     return place
 

@@ -13,7 +13,7 @@ from cloudgrpc.chunks.cache import Priority
 from cloudgrpc.core.photos import position
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
 from cloudgrpc.errors import Missing, PositionStays
-from cloudgrpc.meta.files import files
+from cloudgrpc.meta.files import chunk_lists
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from cloudgrpc.actions.transfers.fetches import Fetches
     from cloudgrpc.actions.transfers.intake import Parts
     from cloudgrpc.core.photos.position import Cleaning
-    from cloudgrpc.meta.files.files import File
+    from cloudgrpc.meta.files.descriptions import File
     from cloudgrpc.meta.files.tree import Person
 
 REMEMBERED = 256  # versions, because a player asks for many ranges of one video
@@ -93,7 +93,7 @@ class CleanDownloads(Downloads):
                 fetches += 1
                 if fetches > MAX_FETCHES:
                     raise position.Uncleanable
-                pieces = await self._db.read(files.pieces, file.version_id, number - 1, 1, file.seal)
+                pieces = await self._db.read(chunk_lists.pieces, file.version_id, number - 1, 1, file.seal)
                 if not pieces:
                     raise Missing(what=file.name)
                 if len(held) > 1:

@@ -18,7 +18,7 @@ from cloudgrpc.core.files.link_secrets import token_digest
 from cloudgrpc.core.files.link_terms import dropped_name
 from cloudgrpc.core.nodes.peers import VISITOR
 from cloudgrpc.errors import LinkEnded, LinkFull, LinkLocked, LinkUsedUp, Missing, QuotaExceeded, TooManyItems
-from cloudgrpc.meta.files.files import Folder
+from cloudgrpc.meta.files.descriptions import Folder
 from cloudgrpc.meta.links import contents, drops, reports, visits
 from cloudgrpc.meta.links.visits import Downloader
 from cloudgrpc.meta.transfers.uploads import UploadRequest
@@ -34,7 +34,7 @@ if TYPE_CHECKING:
     from cloudgrpc.core.files.link_secrets import LinkKey
     from cloudgrpc.core.transfers.checksums import Stated
     from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.files.files import File
+    from cloudgrpc.meta.files.descriptions import File
     from cloudgrpc.meta.links.contents import Item
     from cloudgrpc.meta.links.visits import OpenLink
 

@@ -15,7 +15,7 @@ from cloudgrpc.chunks.cache import Priority
 from cloudgrpc.core.transfers.chunking import chunk_count
 from cloudgrpc.decoder.messages import Conversion
 from cloudgrpc.errors import BodyTooLarge, DecoderUnavailable, Missing
-from cloudgrpc.meta.files import files
+from cloudgrpc.meta.files import chunk_lists
 from cloudgrpc.system.turns import ACCOUNT
 
 if TYPE_CHECKING:
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from cloudgrpc.actions.photos.scheduling import Scheduler
     from cloudgrpc.actions.transfers.downloads import Downloads
     from cloudgrpc.decoder.process import Decoder
-    from cloudgrpc.meta.files.files import File
+    from cloudgrpc.meta.files.descriptions import File
 
 ENDINGS = (".heic", ".heif", ".hif")
 MAX_SOURCE_BYTES = 64 << 20
@@ -83,7 +83,7 @@ class Jpegs:
         return jpeg
 
     async def _content(self, file: File) -> AsyncGenerator[memoryview]:
-        page = partial(files.pieces, file.version_id, seal=file.seal)
+        page = partial(chunk_lists.pieces, file.version_id, seal=file.seal)
         chunks = Chunks(file.name, chunk_count(file.size_bytes), page, lambda _: Priority.CONTENT)
         async with contextlib.aclosing(self._downloads.read(chunks, 0)) as read:
             async for _, chunk in read:

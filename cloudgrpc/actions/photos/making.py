@@ -18,7 +18,7 @@ from cloudgrpc.decoder import programs
 from cloudgrpc.decoder.messages import Request
 from cloudgrpc.errors import DatabaseUnavailable, PreviewPending
 from cloudgrpc.meta.encryption.plain_data import Sealed
-from cloudgrpc.meta.files import checksums, files
+from cloudgrpc.meta.files import checksums, chunk_lists
 from cloudgrpc.meta.photos import backlog
 from cloudgrpc.meta.photos.backlog import Facts, Picture
 
@@ -30,7 +30,7 @@ if TYPE_CHECKING:
     from cloudgrpc.core.encryption.sealing import Seal
     from cloudgrpc.decoder.messages import Result
     from cloudgrpc.decoder.process import Decoder
-    from cloudgrpc.meta.files.files import Piece
+    from cloudgrpc.meta.files.chunk_lists import Piece
     from cloudgrpc.meta.photos.backlog import Claimed
 
 log = logging.getLogger(__name__)
@@ -88,7 +88,7 @@ class Making:
         self, claimed: Claimed, seal: Seal | None, parts: list[tuple[int, int]]
     ) -> AsyncGenerator[memoryview]:
         """Yield the parts of a version, each given by offset and length."""
-        page = functools.partial(files.pieces, claimed.version_id, seal=seal)
+        page = functools.partial(chunk_lists.pieces, claimed.version_id, seal=seal)
 
         def priority(piece: Piece) -> Priority | None:
             """A player needs a video's beginning and its index, which may be at the end."""

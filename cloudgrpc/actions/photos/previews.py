@@ -21,7 +21,8 @@ if TYPE_CHECKING:
     from cloudgrpc.actions.transfers.downloads import Downloads
     from cloudgrpc.core.photos.media import Size
     from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.files.files import File, Piece
+    from cloudgrpc.meta.files.chunk_lists import Piece
+    from cloudgrpc.meta.files.descriptions import File
     from cloudgrpc.meta.files.tree import Person
     from cloudgrpc.meta.photos.previews import Found
 

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.core.photos import takeout
 from cloudgrpc.errors import CloudError
-from cloudgrpc.meta.files import files
+from cloudgrpc.meta.files import chunk_lists
 from cloudgrpc.meta.photos import dating
 
 if TYPE_CHECKING:
@@ -30,7 +30,7 @@ class SideFiles:
         self._after = unread[-1][0] if len(unread) == dating.PAGE else ""
         for version_id, name, owner_id in unread if unread and not await self._restore_mode.is_paused() else ():
             with contextlib.suppress(CloudError):
-                pieces = await self._db.read(files.pieces, version_id, -1, 1)
+                pieces = await self._db.read(chunk_lists.pieces, version_id, -1, 1)
                 content = b"".join([await self._downloads.piece(name, piece) for piece in pieces])
                 await self._db.run(dating.note_side_file, version_id, owner_id, takeout.taken_at(content))
                 has_read = True

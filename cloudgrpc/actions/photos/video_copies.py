@@ -30,7 +30,7 @@ if TYPE_CHECKING:
     from cloudgrpc.actions.transfers.downloads import Opened
     from cloudgrpc.actions.transfers.intake import Parts
     from cloudgrpc.config import Previews as Settings
-    from cloudgrpc.meta.files.files import File
+    from cloudgrpc.meta.files.descriptions import File
     from cloudgrpc.meta.photos.backlog import Picture
     from cloudgrpc.meta.photos.video_copies import Job
 

@@ -12,8 +12,8 @@ from cloudgrpc.core.files.archive_names import FolderNames
 from cloudgrpc.core.files.paged_lists import Passes
 from cloudgrpc.core.nodes.peers import VISITOR
 from cloudgrpc.errors import ArchiveTooLarge, Missing, PositionStays
-from cloudgrpc.meta.files import files, tree
-from cloudgrpc.meta.files.files import File, Folder
+from cloudgrpc.meta.files import files, folder_lists, tree
+from cloudgrpc.meta.files.descriptions import File, Folder
 from cloudgrpc.meta.links import contents
 from cloudgrpc.meta.links.visits import Guest
 from cloudgrpc.meta.transfers import access
@@ -171,7 +171,13 @@ class Archiving:
         while True:
             async with self._turn(person):
                 page = await self._db.read(
-                    files.page, person, folder.folder_id, with_trash=False, after=after, limit=PAGE, with_digests=False
+                    folder_lists.page,
+                    person,
+                    folder.folder_id,
+                    with_trash=False,
+                    after=after,
+                    limit=PAGE,
+                    with_digests=False,
                 )
             children: list[File | Folder] = [*page.folders, *page.files]
             for child in children:

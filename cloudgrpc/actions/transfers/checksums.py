@@ -20,7 +20,7 @@ from cloudgrpc.core.transfers.checksums import Checksums, of_unreadable
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, chunk_count
 from cloudgrpc.core.transfers.content import Content
 from cloudgrpc.errors import CloudError, Missing
-from cloudgrpc.meta.files import checksums, files
+from cloudgrpc.meta.files import checksums, chunk_lists
 from cloudgrpc.system import clock
 from cloudgrpc.system.shielding import shielded
 
@@ -117,7 +117,7 @@ class ContentChecksums:
 
     async def _compute(self, version_id: str, read: _Read) -> str:
         stored = await self._db.read(checksums.content, version_id)
-        page = functools.partial(files.pieces, version_id, seal=stored.seal)
+        page = functools.partial(chunk_lists.pieces, version_id, seal=stored.seal)
         count = chunk_count(stored.size_bytes)
         content = Content(Checksums())
         while content.position < count:

@@ -12,7 +12,7 @@ from cloudgrpc.core.replication.scrub import Claim
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, DIRECT_BYTES, chunk_count
 from cloudgrpc.core.transfers.tickets import PAGE_CHUNKS, READ, reading_order
 from cloudgrpc.errors import CloudError
-from cloudgrpc.meta.files import files
+from cloudgrpc.meta.files import chunk_lists
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -63,7 +63,7 @@ class DirectDownloads:
         if file.seal is None or file.size_bytes <= DIRECT_BYTES or not opened.length:
             return TicketPage()
         count = min(PAGE_CHUNKS, chunk_count(opened.end) - first)
-        pieces = await self._db.look(files.pieces, file.version_id, first - 1, count, file.seal)
+        pieces = await self._db.look(chunk_lists.pieces, file.version_id, first - 1, count, file.seal)
         if len(pieces) != count:  # the file is being purged
             return TicketPage()
         direct = await self._direct_nodes.current()
@@ -83,7 +83,9 @@ class DirectDownloads:
         """Let a node verify its copy of a part's first chunk. Only the node's own answer can mark that copy bad."""
         node = (await self._nodes.view()).get(node_id)
         file = opened.file
-        for piece in await self._db.read(files.pieces, file.version_id, opened.offset // CHUNK_BYTES - 1, 1, file.seal):
+        for piece in await self._db.read(
+            chunk_lists.pieces, file.version_id, opened.offset // CHUNK_BYTES - 1, 1, file.seal
+        ):
             if node is None or all(one.node_id != node_id for one in piece.holders):
                 return
             claim = Claim(chunk_id=piece.chunk_id, checksum=piece.checksum, length=piece.length)

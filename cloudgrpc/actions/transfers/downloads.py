@@ -27,7 +27,7 @@ from cloudgrpc.errors import (
     NodeUnavailable,
     PeerSilent,
 )
-from cloudgrpc.meta.files import dates, files
+from cloudgrpc.meta.files import chunk_lists, dates, files
 from cloudgrpc.meta.links.visits import Guest
 from cloudgrpc.meta.transfers import access
 from cloudgrpc.network.rpc import PIECE_BYTES
@@ -39,7 +39,8 @@ if TYPE_CHECKING:
     from cloudgrpc.actions.transfers.held_chunk import Bytes, HeldChunk
     from cloudgrpc.actions.transfers.intake import Parts
     from cloudgrpc.core.transfers.preconditions import DateHistory
-    from cloudgrpc.meta.files.files import File, Piece
+    from cloudgrpc.meta.files.chunk_lists import Piece
+    from cloudgrpc.meta.files.descriptions import File
     from cloudgrpc.meta.files.tree import Person
 
     Write = Callable[[memoryview], Awaitable[None]]  # returns when the client can take more
@@ -180,7 +181,7 @@ class Downloads:
         offset = opened.offset
         first = opened.first_position
         piece_bytes = PIECE_BYTES
-        page = functools.partial(files.pieces, file.version_id, seal=file.seal)
+        page = functools.partial(chunk_lists.pieces, file.version_id, seal=file.seal)
         chunks = Chunks(file.name, first + chunk_count(opened.end), page, opened.priority)
         recheck = Recheck(self._db, functools.partial(access.check_download, opened.reader, file.file_id))
         async with contextlib.aclosing(self._readings(chunks, first + offset // CHUNK_BYTES)) as readings:

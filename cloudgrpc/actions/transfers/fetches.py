@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from cloudgrpc.actions.nodes.nodes import NodeStore
     from cloudgrpc.actions.transfers.held_chunk import Bytes
     from cloudgrpc.actions.transfers.intake import Parts
-    from cloudgrpc.meta.files.files import Holder, Piece
+    from cloudgrpc.meta.files.chunk_lists import Holder, Piece
 
     Keep = Callable[[Chunk, NodeStore], None]  # gets an encrypted chunk that has proved intact, and its node
 

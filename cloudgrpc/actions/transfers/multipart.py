@@ -37,7 +37,7 @@ if TYPE_CHECKING:
     from cloudgrpc.actions.transfers.upload_sessions import UploadSessions
     from cloudgrpc.config import Drive
     from cloudgrpc.core.transfers.multipart import Part
-    from cloudgrpc.meta.files.files import Piece
+    from cloudgrpc.meta.files.chunk_lists import Piece
     from cloudgrpc.meta.files.tree import Person
     from cloudgrpc.meta.transfers.multipart import Layout, Multipart
     from cloudgrpc.meta.transfers.uploads import Answer, UploadRequest

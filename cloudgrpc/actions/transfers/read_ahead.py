@@ -18,7 +18,8 @@ from cloudgrpc.network.rpc import BATCH_BYTES, BATCH_FILES
 if TYPE_CHECKING:
     from cloudgrpc.actions.transfers.small_downloads import SmallDownloads
     from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.files.files import File, Piece
+    from cloudgrpc.meta.files.chunk_lists import Piece
+    from cloudgrpc.meta.files.descriptions import File
 
 FILE_BYTES = BATCH_BYTES // BATCH_FILES
 # so 40 MiB at most

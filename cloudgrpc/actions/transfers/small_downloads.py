@@ -20,7 +20,8 @@ if TYPE_CHECKING:
 
     from cloudgrpc.actions.nodes.nodes import NodeStore
     from cloudgrpc.actions.transfers.intake import Parts
-    from cloudgrpc.meta.files.files import File, Piece
+    from cloudgrpc.meta.files.chunk_lists import Piece
+    from cloudgrpc.meta.files.descriptions import File
     from cloudgrpc.meta.files.tree import Person
 
 

@@ -21,7 +21,7 @@ from cloudgrpc.api.webdav.app_properties import has_preview
 from cloudgrpc.api.webdav.methods import ENTRIES_PER_WRITE, xml_of
 from cloudgrpc.core.files import paths
 from cloudgrpc.errors import Missing
-from cloudgrpc.meta.files.files import File
+from cloudgrpc.meta.files.descriptions import File
 from cloudgrpc.meta.photos.timeline import PhotoFilter
 from cloudgrpc.meta.webdav.places import DavRequest
 from cloudgrpc.text.collation import sort_key
@@ -38,7 +38,7 @@ if TYPE_CHECKING:
     from cloudgrpc.api.webdav.key_calls import KeyCalls
     from cloudgrpc.api.webdav.methods import Methods
     from cloudgrpc.meta.accounts.accounts import Caller
-    from cloudgrpc.meta.files.files import Folder
+    from cloudgrpc.meta.files.descriptions import Folder
     from cloudgrpc.meta.files.searching import Found
     from cloudgrpc.meta.webdav.reading import Resource
 

@@ -20,7 +20,7 @@ from cloudgrpc.core.files import paths
 from cloudgrpc.core.files.attributes import stays_inside
 from cloudgrpc.core.files.zip_format import UNIX, WINDOWS, ZipEntry, ZipWriter
 from cloudgrpc.errors import InvalidField
-from cloudgrpc.meta.files.files import File
+from cloudgrpc.meta.files.descriptions import File
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -33,7 +33,7 @@ if TYPE_CHECKING:
     from cloudgrpc.actions.transfers.downloads import Downloads
     from cloudgrpc.api.http.http_calls import HttpCalls
     from cloudgrpc.api.http.streamed_response import Write
-    from cloudgrpc.meta.files.files import Folder
+    from cloudgrpc.meta.files.descriptions import Folder
     from cloudgrpc.meta.files.tree import Person
 
 FORM_BYTES = 1 << 20

@@ -11,7 +11,7 @@ from wsgiref.handlers import format_date_time
 
 from cloudgrpc.api.webdav import bodies, replies
 from cloudgrpc.api.webdav.replies import NC, OC
-from cloudgrpc.meta.files.files import File
+from cloudgrpc.meta.files.descriptions import File
 from cloudgrpc.meta.webdav.checks import etags, modified_s
 
 if TYPE_CHECKING:

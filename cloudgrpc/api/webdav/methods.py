@@ -25,7 +25,7 @@ from cloudgrpc.core.photos.media import MediaInfo
 from cloudgrpc.core.photos.raw_size import raw_size
 from cloudgrpc.core.webdav.conditions import etag_of
 from cloudgrpc.errors import DepthInfinite, InvalidField, Missing, PropertiesTooLarge
-from cloudgrpc.meta.files.files import File
+from cloudgrpc.meta.files.descriptions import File
 from cloudgrpc.meta.webdav.app_reading import Written, id_of
 from cloudgrpc.meta.webdav.checks import etags, modified_s
 

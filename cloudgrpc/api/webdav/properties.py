@@ -11,7 +11,7 @@ from cloudgrpc.api.webdav import app_properties, replies
 from cloudgrpc.api.webdav.bodies import serialized
 from cloudgrpc.api.webdav.headers import time_ns
 from cloudgrpc.api.webdav.replies import NC, OC
-from cloudgrpc.meta.files.files import File
+from cloudgrpc.meta.files.descriptions import File
 from cloudgrpc.meta.webdav.app_reading import Extras
 from cloudgrpc.meta.webdav.checks import etags, modified_s
 from cloudgrpc.meta.webdav.properties import MAX_BYTES

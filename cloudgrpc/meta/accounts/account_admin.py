@@ -23,9 +23,9 @@ from cloudgrpc.meta.accounts import (
 from cloudgrpc.meta.accounts.models import Account, Session
 from cloudgrpc.meta.db import locked, now
 from cloudgrpc.meta.events import events
-from cloudgrpc.meta.files import share_names
-from cloudgrpc.meta.files.models import Share
 from cloudgrpc.meta.payments.models import Payment
+from cloudgrpc.meta.sharing import share_names
+from cloudgrpc.meta.sharing.models import Share
 
 if TYPE_CHECKING:
     from cloudgrpc.core.nodes.peers import Visitor

@@ -16,8 +16,9 @@ from cloudgrpc.meta.accounts.accounts import check_enabled, use_proof
 from cloudgrpc.meta.accounts.models import Account, Notice
 from cloudgrpc.meta.db import locked, now
 from cloudgrpc.meta.events import events
-from cloudgrpc.meta.files import authors, contacts, ended_shares, share_names
-from cloudgrpc.meta.files.models import Share
+from cloudgrpc.meta.files import authors
+from cloudgrpc.meta.sharing import contacts, ended_shares, share_names
+from cloudgrpc.meta.sharing.models import Share
 
 if TYPE_CHECKING:
     from cloudgrpc.core.accounts.site import SiteSettings

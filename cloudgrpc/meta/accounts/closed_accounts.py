@@ -14,10 +14,11 @@ from cloudgrpc.meta.accounts.models import AccessKey, Account, ListedNotice, Mai
 from cloudgrpc.meta.clock.confirmed import confirmed_now
 from cloudgrpc.meta.db import locked, now, rows
 from cloudgrpc.meta.events import events
-from cloudgrpc.meta.files import authors, contacts
+from cloudgrpc.meta.files import authors
 from cloudgrpc.meta.files.models import Entry
 from cloudgrpc.meta.payments import money_changes
 from cloudgrpc.meta.payments.models import Countdown, Payment, Plan
+from cloudgrpc.meta.sharing import contacts
 from cloudgrpc.meta.transfers import uploads
 from cloudgrpc.meta.transfers.models import Upload
 

@@ -28,7 +28,6 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from cloudgrpc.meta.files.tree import Person
-    from cloudgrpc.meta.transfers.committing import OpenUpload
 
 # of one account, of one name, of one file
 MAX_MISSING = 2000
@@ -68,6 +67,23 @@ class Missing:
     lacks_storage: bool
 
 
+@dataclass(slots=True)
+class StoredFile:
+    """A file whose upload is being committed.
+
+    Attributes:
+        account_id: The sender's account, which need not own the drive.
+        device_key_id: The access key of the device that sent the file, or "" if no device sent it.
+        was_missing: One of the sender's devices was refused a file of this name earlier.
+    """
+
+    account_id: str
+    device_key_id: str
+    name: str
+    mime_type: str
+    was_missing: bool
+
+
 def backups(account_id: str) -> dict[str, Backup]:
     """Return the state of the account's devices, by the IDs of their keys."""
     missing = _missing(account_id)
@@ -78,14 +94,14 @@ def backups(account_id: str) -> dict[str, Backup]:
     }
 
 
-def note_stored(uploads: Sequence[OpenUpload], moment: int) -> None:
+def note_stored(files: Sequence[StoredFile], moment: int) -> None:
     """Record committed uploads. Most of those that no device has sent cost no statement."""
     photos = defaultdict[str, list[str]](list)
-    for one in uploads:
-        if one.was_missing:
-            MissingFile.delete().where(MissingFile.account == one.account_id, MissingFile.name == one.name).execute()
-        if one.key and one.key.is_for_device and kind_of(one.name, one.mime_type) in {"picture", "video"}:
-            photos[one.key_id].append(one.name)
+    for file in files:
+        if file.was_missing:
+            MissingFile.delete().where(MissingFile.account == file.account_id, MissingFile.name == file.name).execute()
+        if file.device_key_id and kind_of(file.name, file.mime_type) in {"picture", "video"}:
+            photos[file.device_key_id].append(file.name)
     for key_id, names in sorted(photos.items()):
         _note_photos(key_id, names[-1], len(names), moment)
 

@@ -10,7 +10,7 @@ from cloudgrpc.meta.accounts import access_keys, passkeys, terms
 from cloudgrpc.meta.accounts.models import Account, Session
 from cloudgrpc.meta.encryption import sealing
 from cloudgrpc.meta.events import history
-from cloudgrpc.meta.files import authors, favourites, sharing
+from cloudgrpc.meta.files import authors, favourites
 from cloudgrpc.meta.files.ancestry import Ancestry
 from cloudgrpc.meta.files.digests import trusted_digest
 from cloudgrpc.meta.files.models import Entry, Version
@@ -18,6 +18,7 @@ from cloudgrpc.meta.files.tree import Person
 from cloudgrpc.meta.links import links
 from cloudgrpc.meta.links.models import Album, AlbumMember
 from cloudgrpc.meta.payments import payment_lists
+from cloudgrpc.meta.sharing import sharing
 from cloudgrpc.meta.transfers.models import Original
 
 Row = dict[str, Any]

@@ -12,7 +12,7 @@ from cloudgrpc.meta.accounts import sessions
 from cloudgrpc.meta.accounts.models import Account, Session
 from cloudgrpc.meta.db import now, rows
 from cloudgrpc.meta.events import event_lists
-from cloudgrpc.meta.files import files, tree
+from cloudgrpc.meta.files import descriptions, storage_use, tree
 from cloudgrpc.meta.files.models import Entry
 from cloudgrpc.meta.payments.models import Payment
 from cloudgrpc.text.collation import fold
@@ -22,7 +22,8 @@ if TYPE_CHECKING:
 
     from cloudgrpc.meta.accounts.sessions import ActiveSession
     from cloudgrpc.meta.events.event_lists import EventRecord
-    from cloudgrpc.meta.files.files import File, Usage
+    from cloudgrpc.meta.files.descriptions import File
+    from cloudgrpc.meta.files.storage_use import Usage
 
 USERS_AT_ONCE = 1000  # how many accounts a search reads per query
 FILES_AT_ONCE = 1000  # how many files are read per query, to find those outside the trash
@@ -107,7 +108,7 @@ def details(user: str, max_files: int, max_payments: int, max_events: int) -> De
         sessions=sessions.list_active(account_id),
         payments=list(payments.order_by(Payment.created_at.desc(), Payment.payment_id.desc()).limit(max_payments)),
         events=event_lists.newest_about(account_id, max_events),
-        usage=files.usage(Owner(account_id, account.email, account.root_id)),
+        usage=storage_use.usage(Owner(account_id, account.email, account.root_id)),
     )
 
 
@@ -170,8 +171,8 @@ def _newest_files(account: Account, limit: int) -> list[File]:
         ids += [entry_id for entry_id in batch if entry_id in live]
         if len(ids) >= limit or len(batch) < FILES_AT_ONCE:
             break
-    found = {row["entry_id"]: row for row in files.listed().where(Entry.entry_id.in_(ids[:limit]))}
-    return files.views([found[entry_id] for entry_id in ids[:limit]], None, is_own=True)[1]
+    found = {row["entry_id"]: row for row in descriptions.listed().where(Entry.entry_id.in_(ids[:limit]))}
+    return descriptions.views([found[entry_id] for entry_id in ids[:limit]], None, is_own=True)[1]
 
 
 def _live(entry_ids: Sequence[str], root_id: str) -> set[str]:

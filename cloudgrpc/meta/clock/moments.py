@@ -64,14 +64,15 @@ from cloudgrpc.meta.accounts.models import (
     Session,
 )
 from cloudgrpc.meta.database.models import Backup
-from cloudgrpc.meta.files.models import Entry, Rewind, Share, ShareName
-from cloudgrpc.meta.files.share_names import RESERVED_US
+from cloudgrpc.meta.files.models import Entry, Rewind
 from cloudgrpc.meta.links.models import Link, LinkDownload
 from cloudgrpc.meta.models import DATABASE, Cluster, Lease
 from cloudgrpc.meta.nodes.models import Invite, Node
 from cloudgrpc.meta.payments.models import Countdown, Payment, Plan, StorageGrant
 from cloudgrpc.meta.photos.models import WantedCopy
 from cloudgrpc.meta.replication.models import AuditRange, Chunk, Stray
+from cloudgrpc.meta.sharing.models import Share, ShareName
+from cloudgrpc.meta.sharing.share_names import RESERVED_US
 from cloudgrpc.meta.transfers.models import Upload
 from cloudgrpc.meta.webdav.models import DavLock
 

@@ -20,11 +20,11 @@ from cloudgrpc.meta.database import restoring
 from cloudgrpc.meta.db import locked, now, rows
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files import tree
-from cloudgrpc.meta.files.models import Share
 from cloudgrpc.meta.links import reports
 from cloudgrpc.meta.links.links import described
 from cloudgrpc.meta.links.models import AlbumMember, Link
 from cloudgrpc.meta.models import Cluster
+from cloudgrpc.meta.sharing.models import Share
 
 if TYPE_CHECKING:
     from collections.abc import Mapping

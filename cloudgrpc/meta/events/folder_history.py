@@ -16,8 +16,9 @@ from cloudgrpc.meta.events.history import Happening
 from cloudgrpc.meta.events.models import Event
 from cloudgrpc.meta.files import tree
 from cloudgrpc.meta.files.ancestry import Ancestry
-from cloudgrpc.meta.files.models import Entry, Share
+from cloudgrpc.meta.files.models import Entry
 from cloudgrpc.meta.prepared import records
+from cloudgrpc.meta.sharing.models import Share
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

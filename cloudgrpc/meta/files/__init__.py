@@ -1,1 +1,1 @@
-"""Store the metadata of files and folders: versions, trash, sharing and search."""
+"""Store the metadata of files and folders: versions, trash, rewind and search."""

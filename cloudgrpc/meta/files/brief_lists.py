@@ -1,4 +1,4 @@
-"""List a folder with only what `ls` shows of each file. Plain rows cost a third of what `files.page` builds."""
+"""List a folder with only what `ls` shows of each file. Plain rows cost a third of what `folder_lists.page` builds."""
 
 from __future__ import annotations
 
@@ -8,12 +8,12 @@ from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.core.files.paths import name_key
 from cloudgrpc.meta import prepared
-from cloudgrpc.meta.files import files
+from cloudgrpc.meta.files import descriptions, folder_lists
 from cloudgrpc.meta.files.models import Entry, Version
 from cloudgrpc.text.collation import sort_key
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.files.files import Folder
+    from cloudgrpc.meta.files.descriptions import Folder
     from cloudgrpc.meta.files.tree import Person
 
 BriefFile = tuple[str, str, int, int, int | None, str, int]  # the columns of `_files`
@@ -23,24 +23,26 @@ BriefFile = tuple[str, str, int, int, int | None, str, int]  # the columns of `_
 class BriefPage:
     folders: list[Folder]
     files: list[BriefFile]
-    last: tuple[str, str, str] | None  # this and the next are as in `files.Page`
+    last: tuple[str, str, str] | None  # this and the next are as in `folder_lists.Page`
     rename_count: int = 0
 
 
 def page(
     person: Person, folder_id: str, after: tuple[str, str, str] | None, limit: int, *, is_natural: bool = False
 ) -> BriefPage:
-    """Do as `files.page` without the trash. Raises: Missing."""
+    """Do as `folder_lists.page` without the trash. Raises: Missing."""
     found = _page(person, folder_id, after, limit, is_natural)
     return (
-        replace(found, rename_count=files.rename_count(folder_id or person.root_id)) if after or found.last else found
+        replace(found, rename_count=folder_lists.rename_count(folder_id or person.root_id))
+        if after or found.last
+        else found
     )
 
 
 def _page(
     person: Person, folder_id: str, after: tuple[str, str, str] | None, limit: int, is_natural: bool
 ) -> BriefPage:
-    first = files.page(
+    first = folder_lists.page(
         person, folder_id, with_trash=False, after=after, limit=limit, kinds=("folder",), is_natural=is_natural
     )
     if first.last:
@@ -59,11 +61,13 @@ def _page(
 
 @functools.cache
 def _files(is_natural: bool) -> prepared.Query[[str, str, int], list[BriefFile]]:
-    order = files.order_column(is_natural=is_natural)
+    order = folder_lists.order_column(is_natural=is_natural)
 
     @prepared.rows(BriefFile)
     def build(folder_id: str, key: str, limit: int) -> Any:
-        query = Entry.select(Entry.entry_id, Entry.name, Version.size_bytes, Entry.modified_at, files.MODIFIED_NS)
+        query = Entry.select(
+            Entry.entry_id, Entry.name, Version.size_bytes, Entry.modified_at, descriptions.MODIFIED_NS
+        )
         query = query.select_extend(Version.link_target, Version.is_foreign)
         query = query.join(Version, on=(Entry.version_id == Version.version_id))
         return query.where(Entry.parent == folder_id, Entry.kind == "file", order > key).order_by(order).limit(limit)

@@ -13,12 +13,13 @@ from cloudgrpc.errors import FolderCycle, FolderNotEmpty, Missing, NameTaken, Ot
 from cloudgrpc.meta.accounts import quota
 from cloudgrpc.meta.db import now, prefer_indexes, rows
 from cloudgrpc.meta.events import events
-from cloudgrpc.meta.files import former_states, item_counts, shared_versions, totals, tree
-from cloudgrpc.meta.files.files import Folder
+from cloudgrpc.meta.files import former_states, item_counts, totals, tree
+from cloudgrpc.meta.files.descriptions import Folder
 from cloudgrpc.meta.files.models import Entry, Version
 from cloudgrpc.meta.files.names import name_columns
 from cloudgrpc.meta.models import new_id
 from cloudgrpc.meta.photos import media
+from cloudgrpc.meta.sharing import shared_versions
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -13,7 +13,8 @@ from cloudgrpc.meta import prepared
 from cloudgrpc.meta.encryption import sealing
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files import tree
-from cloudgrpc.meta.files.models import Entry, Share, Version
+from cloudgrpc.meta.files.models import Entry, Version
+from cloudgrpc.meta.sharing.models import Share
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

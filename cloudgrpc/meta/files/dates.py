@@ -12,7 +12,7 @@ from cloudgrpc.meta.files import digests
 from cloudgrpc.meta.files.models import Entry, Version
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.files.files import File
+    from cloudgrpc.meta.files.descriptions import File
     from cloudgrpc.meta.files.tree import Person
 
 

@@ -20,8 +20,9 @@ from cloudgrpc.errors import FolderCycle, InvalidField, Missing, NotInTrash, Pat
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.db import now
-from cloudgrpc.meta.files import changes, holds, mass_changes, shared_versions, trash, tree, versions
+from cloudgrpc.meta.files import changes, holds, mass_changes, trash, tree, versions
 from cloudgrpc.meta.files.models import Entry, FormerState, Rewind, Version
+from cloudgrpc.meta.sharing import shared_versions
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -11,8 +11,9 @@ from cloudgrpc.meta import prepared
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.encryption import sealing
 from cloudgrpc.meta.files import digests, tree
-from cloudgrpc.meta.files.models import Entry, ScratchFile, Share, Version
+from cloudgrpc.meta.files.models import Entry, ScratchFile, Version
 from cloudgrpc.meta.links.models import AlbumMember, Link
+from cloudgrpc.meta.sharing.models import Share
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -10,7 +10,7 @@ from peewee import JOIN, SQL, NodeList, fn
 from cloudgrpc.core.paging import how_many_fit
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.db import prefer_indexes, rows
-from cloudgrpc.meta.files import favourites, files, tree
+from cloudgrpc.meta.files import descriptions, favourites, files, tree
 from cloudgrpc.meta.files.ancestry import Ancestry
 from cloudgrpc.meta.files.models import Entry, Version
 
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
     from cloudgrpc.core.files.name_patterns import NamePattern
-    from cloudgrpc.meta.files.files import File, Folder
+    from cloudgrpc.meta.files.descriptions import File, Folder
     from cloudgrpc.meta.files.tree import Person, Reached
 
 Dated = tuple[int, str, str, str]  # a moment, the ID, the parent and the name
@@ -173,7 +173,7 @@ def _condition(wanted: SearchFilter) -> Any:
     if wanted.larger_than is not None:
         condition &= Version.size_bytes > wanted.larger_than
     if wanted.newer_than is not None:
-        condition &= fn.COALESCE(files.MODIFIED_NS / 1000, Entry.modified_at) > wanted.newer_than
+        condition &= fn.COALESCE(descriptions.MODIFIED_NS / 1000, Entry.modified_at) > wanted.newer_than
     return condition
 
 
@@ -183,20 +183,20 @@ def _views(
     found = []
     for batch in tree.batches(entry_ids):
         listed = (_listed if with_digests else _listed_briefly)(batch)
-        folders, found_files = files.views(listed, person, is_own=is_own)
+        folders, found_files = descriptions.views(listed, person, is_own=is_own)
         found += [Found(folder, paths[folder.folder_id]) for folder in folders]
         found += [Found(file, paths[file.file_id]) for file in found_files]
     return found
 
 
-@prepared.rows(files.Listed)
+@prepared.rows(descriptions.Listed)
 def _listed(ids: Sequence[str]) -> Any:
-    return files.listed().where(Entry.entry_id.in_(ids))
+    return descriptions.listed().where(Entry.entry_id.in_(ids))
 
 
-@prepared.rows(files.Listed)
+@prepared.rows(descriptions.Listed)
 def _listed_briefly(ids: Sequence[str]) -> Any:
-    return files.listed(with_digests=False).where(Entry.entry_id.in_(ids))
+    return descriptions.listed(with_digests=False).where(Entry.entry_id.in_(ids))
 
 
 # The index entry_account has all these columns.

@@ -13,13 +13,15 @@ from typing import TYPE_CHECKING, Any
 
 from peewee import Value, fn
 
+from cloudgrpc.core.sharing.consent import ACCEPTED, WAITING
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.files import tree
-from cloudgrpc.meta.files.models import ACCEPTED, WAITING, Entry, EntryChange, Share, ShareName, Version
-from cloudgrpc.meta.files.share_names import owner_folder
+from cloudgrpc.meta.files.models import Entry, EntryChange, Version
 from cloudgrpc.meta.models import Cluster
+from cloudgrpc.meta.sharing.models import Share, ShareName
+from cloudgrpc.meta.sharing.share_names import owner_folder
 
 if TYPE_CHECKING:
     from cloudgrpc.meta.files.tree import Person

@@ -28,16 +28,17 @@ from cloudgrpc.meta import prepared
 from cloudgrpc.meta.clock.confirmed import confirmed_now
 from cloudgrpc.meta.db import rows
 from cloudgrpc.meta.events import events
-from cloudgrpc.meta.files import changes, former_states, mass_changes, shared_trash, shared_versions, tree
+from cloudgrpc.meta.files import changes, former_states, mass_changes, tree
 from cloudgrpc.meta.files.models import Entry, Version
 from cloudgrpc.meta.files.names import name_columns
 from cloudgrpc.meta.prepared import records
+from cloudgrpc.meta.sharing import shared_trash, shared_versions
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-    from cloudgrpc.meta.files.shared_trash import Origin
     from cloudgrpc.meta.files.tree import Limits, Person, Reached
+    from cloudgrpc.meta.sharing.shared_trash import Origin
 
 
 @dataclass(frozen=True)

@@ -28,8 +28,9 @@ from cloudgrpc.errors import (
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.db import is_postgres, locked, now, rows
-from cloudgrpc.meta.files.models import Entry, Share, Version
+from cloudgrpc.meta.files.models import Entry, Version
 from cloudgrpc.meta.links.models import AlbumMember
+from cloudgrpc.meta.sharing.models import Share
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence

@@ -21,12 +21,13 @@ from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.db import now, rows
 from cloudgrpc.meta.encryption import sealing
 from cloudgrpc.meta.events import events
-from cloudgrpc.meta.files import authors, auto_free, digests, former_states, holds, shared_versions, tree
+from cloudgrpc.meta.files import authors, auto_free, digests, former_states, holds, tree
 from cloudgrpc.meta.files.changes import check_version, discard, reach_to_change, record
 from cloudgrpc.meta.files.models import Entry, Version
 from cloudgrpc.meta.files.new_versions import Twin, add_copies
 from cloudgrpc.meta.models import new_id
 from cloudgrpc.meta.photos import media
+from cloudgrpc.meta.sharing import shared_versions
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

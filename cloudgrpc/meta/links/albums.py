@@ -15,7 +15,7 @@ from cloudgrpc.core.accounts import items
 from cloudgrpc.errors import AlbumFull, AlbumUnknown, InvalidField, TooManyAlbums
 from cloudgrpc.meta.accounts import quota
 from cloudgrpc.meta.db import now, rows
-from cloudgrpc.meta.files import files, tree
+from cloudgrpc.meta.files import descriptions, tree
 from cloudgrpc.meta.files.ancestry import Ancestry
 from cloudgrpc.meta.files.models import Entry, Version
 from cloudgrpc.meta.files.searching import Found
@@ -26,7 +26,7 @@ from cloudgrpc.meta.photos.models import Media
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from cloudgrpc.meta.files.files import File
+    from cloudgrpc.meta.files.descriptions import File
     from cloudgrpc.meta.files.tree import Person
 
 MAX_MEMBERS = 10_000  # of one album, whose link adds them all up for its page
@@ -186,11 +186,11 @@ def _live_folders(album: Album, folder_ids: Sequence[str | None]) -> dict[str, s
     return {one: "".join(f"/{name}" for name in names) for one, names in found.items() if names is not None}
 
 
-def _entries(person: Person, entry_ids: Sequence[str]) -> dict[str, File | files.Folder]:
-    found: dict[str, File | files.Folder] = {}
+def _entries(person: Person, entry_ids: Sequence[str]) -> dict[str, File | descriptions.Folder]:
+    found: dict[str, File | descriptions.Folder] = {}
     for batch in tree.batches(entry_ids):
-        query = files.listed(with_digests=False).where(Entry.entry_id.in_(batch))
-        folders, its_files = files.views(list(query), person, is_own=bool(person.email))
+        query = descriptions.listed(with_digests=False).where(Entry.entry_id.in_(batch))
+        folders, its_files = descriptions.views(list(query), person, is_own=bool(person.email))
         found |= {one.folder_id: one for one in folders}
         found |= {one.file_id: one for one in its_files}
     return found
@@ -222,6 +222,6 @@ def _listed(person: Person, albums: Sequence[Album]) -> list[ListedAlbum]:
     covers = {album_id: member_id(album_id, number) or "" for album_id, number in firsts.items()}
     entries = _entries(person, list(covers.values()))
     for album_id, entry_id in covers.items():
-        if isinstance(cover := entries.get(entry_id), files.File):
+        if isinstance(cover := entries.get(entry_id), descriptions.File):
             found[album_id].cover = cover
     return list(found.values())

@@ -6,8 +6,8 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from cloudgrpc.errors import ContentTakenDown, Missing
-from cloudgrpc.meta.files import files
-from cloudgrpc.meta.files.files import File, Folder
+from cloudgrpc.meta.files import descriptions, files
+from cloudgrpc.meta.files.descriptions import File, Folder
 from cloudgrpc.meta.files.models import Entry
 from cloudgrpc.meta.links import albums, takedowns
 from cloudgrpc.text.collation import sort_key
@@ -78,7 +78,7 @@ def neighbour(guest: Guest, names: Sequence[str], file: File, *, backwards: bool
     if not file.parent_id:
         return ""
     key = sort_key(file.name)
-    query = files.listed(with_digests=False).where(
+    query = descriptions.listed(with_digests=False).where(
         Entry.parent == file.parent_id,
         Entry.kind == "file",
         Entry.sort_key < key if backwards else Entry.sort_key > key,

@@ -6,13 +6,15 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from cloudgrpc.core.files.link_terms import JOINS
+from cloudgrpc.core.sharing.consent import ACCEPTED
 from cloudgrpc.errors import LinkEnded, Missing
 from cloudgrpc.meta.db import now
-from cloudgrpc.meta.files import contacts, sharing, tree
-from cloudgrpc.meta.files.models import ACCEPTED, Share
+from cloudgrpc.meta.files import tree
 from cloudgrpc.meta.links import takedowns
 from cloudgrpc.meta.links.links import state_of, with_owners
 from cloudgrpc.meta.links.models import Link
+from cloudgrpc.meta.sharing import contacts, sharing
+from cloudgrpc.meta.sharing.models import Share
 
 if TYPE_CHECKING:
     from cloudgrpc.meta.files.tree import Person

@@ -31,8 +31,8 @@ if TYPE_CHECKING:
 
     from cloudgrpc.core.files.link_terms import LinkPolicy
     from cloudgrpc.core.nodes.peers import Visitor
-    from cloudgrpc.meta.files.sharing import Place
     from cloudgrpc.meta.files.tree import Person
+    from cloudgrpc.meta.sharing.sharing import Place
 
     Chosen = Mapping[str, Any]  # some fields of LinkTerms
 

@@ -21,8 +21,9 @@ from cloudgrpc.meta.clock.confirmed import confirmed_now
 from cloudgrpc.meta.db import locked, now, rows
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files import changes, holds, past, tree
-from cloudgrpc.meta.files.models import Entry, Share, Version
+from cloudgrpc.meta.files.models import Entry, Version
 from cloudgrpc.meta.payments.models import Countdown, Payment
+from cloudgrpc.meta.sharing.models import Share
 
 if TYPE_CHECKING:
     from collections.abc import Mapping

@@ -11,7 +11,7 @@ from cloudgrpc.core.photos.media import POSITIONS
 from cloudgrpc.errors import Missing
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.database.restore_mode import is_read_only
-from cloudgrpc.meta.files import files, purging, tree
+from cloudgrpc.meta.files import chunk_lists, files, purging, tree
 from cloudgrpc.meta.files.models import Extent
 from cloudgrpc.meta.photos import thumbnails
 from cloudgrpc.meta.photos.models import Media
@@ -20,7 +20,8 @@ from cloudgrpc.meta.replication.models import Copy
 if TYPE_CHECKING:
     from cloudgrpc.core.encryption.sealing import Seal
     from cloudgrpc.core.photos.media import Size
-    from cloudgrpc.meta.files.files import File, Piece
+    from cloudgrpc.meta.files.chunk_lists import Piece
+    from cloudgrpc.meta.files.descriptions import File
     from cloudgrpc.meta.files.tree import Person
 
 PAGE = 1_000  # pictures that one round examines
@@ -47,10 +48,10 @@ def find_of_file(person: Person, file_id: str, version: int, size: Size) -> tupl
 
 
 def find(version_id: str, size: Size, seal: Seal | None = None) -> Found:
-    """`seal`: as for `files.pieces`. Raises: KeyDamaged."""
+    """`seal`: as for `chunk_lists.pieces`. Raises: KeyDamaged."""
     # The state first: if the pictures are stored in between, they are found.
     owner_id, state = _state(version_id) or ("", "")
-    for piece in files.pieces(version_id, POSITIONS[size] - 1, 1, seal):
+    for piece in chunk_lists.pieces(version_id, POSITIONS[size] - 1, 1, seal):
         return Found(piece, owner_id, is_waiting=False)
     return Found(thumbnails.read(version_id) if size == "thumbnail" else None, owner_id, state == "waiting")
 

@@ -17,7 +17,7 @@ from cloudgrpc.meta.photos import live_photos
 from cloudgrpc.meta.photos.models import Media
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.files.files import File
+    from cloudgrpc.meta.files.descriptions import File
     from cloudgrpc.meta.files.searching import Found
     from cloudgrpc.meta.files.tree import Person, Reached
 

@@ -14,7 +14,7 @@ from cloudgrpc.core.replication.spread import lacking
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.db import locked, now, rows
 from cloudgrpc.meta.events import events
-from cloudgrpc.meta.files.files import Holder
+from cloudgrpc.meta.files.chunk_lists import Holder
 from cloudgrpc.meta.nodes.models import Node
 from cloudgrpc.meta.prepared import records
 from cloudgrpc.meta.replication import audit, spread

@@ -307,7 +307,7 @@ def _write(checked: Sequence[_Checked], keep: int) -> dict[str, Answer]:
         sizes[one.upload.owner_id] += one.upload.size_bytes
     for owner_id, size_bytes in sizes.items():
         quota.settle(owner_id, size_bytes)
-    devices.note_stored([one.upload for one in checked], moment)
+    devices.note_stored([_stored_file(one.upload) for one in checked], moment)
     began_at = min((one.upload.created_at for one in checked), default=moment)
     has_vacated = cache(lambda key_id: vacated_names.has_any(key_id, began_at))
     answers = {one.upload.upload_id: _settle(one, *added[one.upload.upload_id], has_vacated) for one in checked}
@@ -322,6 +322,17 @@ def _write(checked: Sequence[_Checked], keep: int) -> dict[str, Answer]:
         if one.upload.credit_bytes and one.upload.claim.is_by_owner:
             auto_free.repay(one.upload, one.upload.owner_id, one.target.owner_path)
     return answers
+
+
+def _stored_file(upload: OpenUpload) -> devices.StoredFile:
+    is_from_device = upload.key is not None and upload.key.is_for_device
+    return devices.StoredFile(
+        account_id=upload.account_id,
+        device_key_id=upload.key_id if is_from_device else "",
+        name=upload.name,
+        mime_type=upload.mime_type,
+        was_missing=upload.was_missing,
+    )
 
 
 def _add_version(checked: _Checked, moment: int) -> tuple[str, int]:

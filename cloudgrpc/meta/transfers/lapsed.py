@@ -20,8 +20,8 @@ from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.clock.confirmed import confirmed_now, is_confirmed
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.files import tree
-from cloudgrpc.meta.files.models import Share
 from cloudgrpc.meta.links import visits
+from cloudgrpc.meta.sharing.models import Share
 from cloudgrpc.meta.transfers import uploads
 from cloudgrpc.meta.transfers.models import Upload
 from cloudgrpc.meta.webdav import locks

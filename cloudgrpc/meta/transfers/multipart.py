@@ -24,7 +24,7 @@ from cloudgrpc.meta.accounts import quota
 from cloudgrpc.meta.db import locked, now
 from cloudgrpc.meta.encryption import sealing
 from cloudgrpc.meta.files import tree
-from cloudgrpc.meta.files.files import Holder, Piece
+from cloudgrpc.meta.files.chunk_lists import Holder, Piece
 from cloudgrpc.meta.models import new_id
 from cloudgrpc.meta.nodes.models import Node
 from cloudgrpc.meta.replication import unused

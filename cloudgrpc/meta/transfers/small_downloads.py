@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING, Any
 from cloudgrpc.core.files.paths import name_key
 from cloudgrpc.errors import Missing
 from cloudgrpc.meta import prepared
-from cloudgrpc.meta.files import files, tree
-from cloudgrpc.meta.files.files import File, Holder, Piece
+from cloudgrpc.meta.files import descriptions, files, tree
+from cloudgrpc.meta.files.chunk_lists import Holder, Piece
 from cloudgrpc.meta.files.models import Entry, Extent
 from cloudgrpc.meta.replication.models import Chunk, Copy
 
@@ -17,12 +17,13 @@ if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
     from cloudgrpc.core.encryption.sealing import Seal
+    from cloudgrpc.meta.files.descriptions import File
     from cloudgrpc.meta.files.tree import Person
 
 
-@prepared.rows(files.Listed)
+@prepared.rows(descriptions.Listed)
 def _entries(ids: Sequence[str]) -> Any:
-    return files.listed().where(Entry.entry_id.in_(ids))
+    return descriptions.listed().where(Entry.entry_id.in_(ids))
 
 
 @prepared.rows(tuple[str, str, int, str, int, str, str])
@@ -55,7 +56,7 @@ def find(person: Person, file_ids: Sequence[str]) -> list[tuple[File, Piece | No
     for file_id in file_ids:
         row = rows.get(file_id)
         if row and row["kind"] == "file" and row["parent"] in readable:
-            found.append(files.unsealed(row, person))
+            found.append(descriptions.unsealed(row, person))
         else:  # shared without its folder, or to be refused
             found.append(files.find_file(person, file_id))
     pieces = _first_chunks({file.version_id: file.seal for file in found})

@@ -15,8 +15,8 @@ from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.db import locked, now
 from cloudgrpc.meta.encryption import sealing
+from cloudgrpc.meta.files.chunk_lists import Holder, Piece
 from cloudgrpc.meta.files.digests import sender_id
-from cloudgrpc.meta.files.files import Holder, Piece
 from cloudgrpc.meta.files.tree import key_id_of
 from cloudgrpc.meta.replication import unused
 from cloudgrpc.meta.transfers import beginning, committing, uploads

@@ -11,7 +11,7 @@ from cloudgrpc.errors import Missing
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.files import checksums, favourites, tree
-from cloudgrpc.meta.files.files import File
+from cloudgrpc.meta.files.descriptions import File
 from cloudgrpc.meta.files.models import Entry
 from cloudgrpc.meta.links.models import Link
 from cloudgrpc.meta.webdav import places, reading

@@ -10,7 +10,7 @@ from cloudgrpc.core.webdav.conditions import ETAG_DIGITS, NO_CONDITIONS, State
 from cloudgrpc.core.webdav.locks import may_add_or_remove, may_write
 from cloudgrpc.errors import ConditionFailed, DavRefused, PathLocked
 from cloudgrpc.meta.files import dates, files
-from cloudgrpc.meta.files.files import File
+from cloudgrpc.meta.files.descriptions import File
 from cloudgrpc.meta.webdav import locks
 from cloudgrpc.meta.webdav.places import locate
 
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
     from cloudgrpc.core.webdav.conditions import Names
     from cloudgrpc.core.webdav.locks import Lock
-    from cloudgrpc.meta.files.files import Folder
+    from cloudgrpc.meta.files.descriptions import Folder
     from cloudgrpc.meta.webdav.places import DavRequest, Place
 
 APP_TIMES_S = range(1, (1 << 32) - 1)  # the desktop app refuses a file with another time

@@ -14,16 +14,17 @@ from cloudgrpc.core.webdav.conditions import NO_CONDITIONS
 from cloudgrpc.core.webdav.locks import lock_path
 from cloudgrpc.errors import DavRefused, Missing, ParentMissing, ShareEnded
 from cloudgrpc.meta.db import is_postgres, now
-from cloudgrpc.meta.files import ended_shares, share_names, stamps, tree
-from cloudgrpc.meta.files.share_names import SHARED
+from cloudgrpc.meta.files import stamps, tree
+from cloudgrpc.meta.sharing import ended_shares, share_names
+from cloudgrpc.meta.sharing.share_names import SHARED
 from cloudgrpc.meta.webdav import shared_files
 
 if TYPE_CHECKING:
     from cloudgrpc.core.webdav.conditions import Conditions, Names
     from cloudgrpc.meta.accounts.accounts import Caller
-    from cloudgrpc.meta.files.ended_shares import Ended
     from cloudgrpc.meta.files.stamps import Received
     from cloudgrpc.meta.files.tree import Reached
+    from cloudgrpc.meta.sharing.ended_shares import Ended
 
 VIRTUAL = "it belongs to the list of what others share with you"
 

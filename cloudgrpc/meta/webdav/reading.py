@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING
 from cloudgrpc.core.files.mime_types import UNKNOWN_TYPE
 from cloudgrpc.core.files.paths import name_key
 from cloudgrpc.errors import Missing, NameTaken
-from cloudgrpc.meta.files import files, past, stamps, tree, versions
-from cloudgrpc.meta.files.files import File, Folder
+from cloudgrpc.meta.files import chunk_lists, files, folder_lists, past, stamps, storage_use, tree, versions
+from cloudgrpc.meta.files.descriptions import File, Folder
 from cloudgrpc.meta.webdav import locks, places, properties, shared_files
 from cloudgrpc.meta.webdav.checks import check_conditions, check_spelling, check_unlocked
 from cloudgrpc.meta.webdav.places import Members, Place, locate
@@ -22,9 +22,10 @@ if TYPE_CHECKING:
     from cloudgrpc.core.webdav.conditions import Names
     from cloudgrpc.core.webdav.locks import Lock
     from cloudgrpc.meta.accounts.accounts import Caller
-    from cloudgrpc.meta.files.ended_shares import Ended
-    from cloudgrpc.meta.files.files import Piece, StorageUsage
+    from cloudgrpc.meta.files.chunk_lists import Piece
+    from cloudgrpc.meta.files.storage_use import StorageUsage
     from cloudgrpc.meta.files.tree import Reached
+    from cloudgrpc.meta.sharing.ended_shares import Ended
     from cloudgrpc.meta.webdav.places import DavRequest
 
 ENTRIES_PER_PAGE = 1000
@@ -81,7 +82,7 @@ def find(request: DavRequest, *, with_usage: bool) -> tuple[Place, Resource]:
     place = _existing(request)
     resource = resource_at(request.person, place, is_by_app=request.is_by_app)
     if with_usage and place.entry and place.entry.is_folder and place.entry.is_own:
-        resource = replace(resource, usage=files.storage_usage(place.drive_id))
+        resource = replace(resource, usage=storage_use.storage_usage(place.drive_id))
     return place, resource
 
 
@@ -105,7 +106,7 @@ def content(request: DavRequest) -> tuple[File, list[Piece]] | None:
     if entry is None or entry.is_folder:
         return None
     file = files.readable(entry, request.person)
-    return file, files.pieces(file.version_id, -1, 1, file.seal)
+    return file, chunk_lists.pieces(file.version_id, -1, 1, file.seal)
 
 
 def upload_target(request: DavRequest) -> UploadTarget | None:
@@ -132,7 +133,7 @@ def target_at(request: DavRequest, place: Place) -> UploadTarget:
 
 def upload_limit(person: Caller, target: UploadTarget, keep: int) -> int:
     """Return how many bytes an upload may have."""
-    usage = files.storage_usage(target.drive_id)
+    usage = storage_use.storage_usage(target.drive_id)
     freed = 0 if target.is_new else versions.freed_by_next(target.drive_id, target.parent_id, person, keep)
     newest_bytes, all_bytes = past.replaceable(None if target.is_new else target.parent_id)
     kept_bytes = usage.kept_bytes - (newest_bytes if usage.auto_free else all_bytes)
@@ -181,7 +182,7 @@ def _pages(
 
     after = None
     while True:
-        page = files.page(
+        page = folder_lists.page(
             person, folder.entry_id, with_trash=False, after=after, limit=ENTRIES_PER_PAGE, with_digests=with_digests
         )
         dead = properties.of_each([*(one.folder_id for one in page.folders), *(one.file_id for one in page.files)])

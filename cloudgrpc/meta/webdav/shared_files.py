@@ -13,7 +13,8 @@ from cloudgrpc.core.files.saves import MOMENT_US
 from cloudgrpc.core.files.temporary_names import is_temporary, locked_name
 from cloudgrpc.meta.db import now, rows
 from cloudgrpc.meta.files import changes, tree, vacated_names
-from cloudgrpc.meta.files.models import Entry, Share
+from cloudgrpc.meta.files.models import Entry
+from cloudgrpc.meta.sharing.models import Share
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping

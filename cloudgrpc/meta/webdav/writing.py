@@ -13,10 +13,11 @@ from cloudgrpc.core.files.mime_types import UNKNOWN_TYPE
 from cloudgrpc.core.transfers.content import Content
 from cloudgrpc.core.webdav.conditions import NO_CONDITIONS
 from cloudgrpc.errors import ConditionFailed, DavRefused, LockUnknown, NameTaken, PathLocked
-from cloudgrpc.meta.files import changes, copying, favourites, files, saves, share_names, stamps, vacated_names
+from cloudgrpc.meta.files import changes, copying, favourites, files, saves, stamps, vacated_names
 from cloudgrpc.meta.files.attributes import set_attributes
 from cloudgrpc.meta.files.models import Version
 from cloudgrpc.meta.models import new_id
+from cloudgrpc.meta.sharing import share_names
 from cloudgrpc.meta.transfers import beginning, committing, uploads
 from cloudgrpc.meta.webdav import locks, properties, shared_files
 from cloudgrpc.meta.webdav.app_reading import Written, written

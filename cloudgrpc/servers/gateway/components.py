@@ -34,7 +34,6 @@ from cloudgrpc.actions.events.trimming import Trimming
 from cloudgrpc.actions.files.files import Files, limits_of
 from cloudgrpc.actions.files.rewinds import Rewinds
 from cloudgrpc.actions.files.searching import Searching
-from cloudgrpc.actions.files.sharing import Sharing
 from cloudgrpc.actions.files.trash import Trash
 from cloudgrpc.actions.files.versions import Versions
 from cloudgrpc.actions.links.albums import Albums
@@ -79,6 +78,7 @@ from cloudgrpc.actions.replication.reclaiming import Reclaiming
 from cloudgrpc.actions.replication.repair import Repair
 from cloudgrpc.actions.replication.scrub import Scrub
 from cloudgrpc.actions.replication.surplus_copies import SurplusCopies
+from cloudgrpc.actions.sharing.sharing import Sharing
 from cloudgrpc.actions.transfers.archiving import Archiving
 from cloudgrpc.actions.transfers.budget import Budget
 from cloudgrpc.actions.transfers.cache_upkeep import CacheUpkeep

@@ -7,7 +7,16 @@ from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.core.files.name_patterns import NamePattern
 from cloudgrpc.meta import schema
-from cloudgrpc.meta.files import auto_free, brief_lists, changes, favourites, files, mass_changes, searching
+from cloudgrpc.meta.files import (
+    auto_free,
+    brief_lists,
+    changes,
+    favourites,
+    folder_lists,
+    mass_changes,
+    searching,
+    storage_use,
+)
 from cloudgrpc.meta.files.searching import SearchFilter
 from cloudgrpc.meta.models import new_id
 from cloudgrpc.meta.photos import timeline
@@ -69,12 +78,12 @@ def calls(person: Caller, page: int) -> dict[str, Callable[[], object]]:
     """Return the database's part of each call by its name. `page`: the number of entries that a list asks for."""
     named = SearchFilter(NamePattern("recu", "name"), "", "", None, None)
     return {
-        "list": partial(files.page, person, "", with_trash=False, after=None, limit=page, is_natural=True),
+        "list": partial(folder_lists.page, person, "", with_trash=False, after=None, limit=page, is_natural=True),
         "ls": partial(brief_lists.page, person, "", None, page, is_natural=True),
         "recent files": partial(searching.recent, person, None, page),
         SEARCH: partial(searching.search, person, "", named, "", page),
-        "storage": lambda: (files.storage_usage(person.account_id), mass_changes.reported(person)),
-        "storage by type": partial(files.usage, person),
+        "storage": lambda: (storage_use.storage_usage(person.account_id), mass_changes.reported(person)),
+        "storage by type": partial(storage_use.usage, person),
         "months of photos": partial(timeline.months, person, PhotoFilter()),
         "photos": partial(timeline.page, person, PhotoFilter(), None, page),
         "favourite photos": partial(timeline.page, person, PhotoFilter(only_favourites=True), None, page),

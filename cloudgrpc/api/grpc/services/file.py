@@ -20,7 +20,7 @@ from cloudgrpc.pb import cloud_storage_pb2 as pb
 if TYPE_CHECKING:
     from cloudgrpc.actions.files.files import Files
     from cloudgrpc.actions.files.searching import Searching
-    from cloudgrpc.actions.files.sharing import Sharing
+    from cloudgrpc.actions.sharing.sharing import Sharing
     from cloudgrpc.actions.transfers.downloads import Downloads
     from cloudgrpc.actions.transfers.small_downloads import SmallDownloads
     from cloudgrpc.actions.transfers.small_uploads import SmallUploads

@@ -9,14 +9,14 @@ from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, Attributes
 from cloudgrpc.core.photos import dates
 from cloudgrpc.core.units import rfc3339
 from cloudgrpc.errors import Missing, ShareUnknown
-from cloudgrpc.meta.files.files import File, Folder
+from cloudgrpc.meta.files.descriptions import File, Folder
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
     from cloudgrpc.core.photos.media import MediaInfo
     from cloudgrpc.meta.files.brief_lists import BriefPage
     from cloudgrpc.meta.files.searching import Found
-    from cloudgrpc.meta.files.sharing import WithMe
+    from cloudgrpc.meta.sharing.sharing import WithMe
 
 ENTRY_ID = re.compile(r"[0-9a-f]{32}\Z")
 

@@ -11,9 +11,9 @@ from cloudgrpc.core.units import rfc3339
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
-    from cloudgrpc.actions.files.sharing import Sharing
     from cloudgrpc.actions.links.albums import Albums
     from cloudgrpc.actions.links.links import Links
+    from cloudgrpc.actions.sharing.sharing import Sharing
     from cloudgrpc.meta.accounts.accounts import Caller
 
 

@@ -12,7 +12,7 @@ from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
     from cloudgrpc.meta.accounts.accounts import Caller
-    from cloudgrpc.meta.files.files import File
+    from cloudgrpc.meta.files.descriptions import File
     from cloudgrpc.meta.transfers.uploads import Answer
 
 

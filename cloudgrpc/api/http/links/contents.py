@@ -14,7 +14,7 @@ from cloudgrpc.api.http.zip_downloads import ALL, ZipDownload
 from cloudgrpc.core.files.link_terms import archive_name
 from cloudgrpc.core.transfers.preconditions import file_etags
 from cloudgrpc.errors import Missing, PositionStays
-from cloudgrpc.meta.files.files import File
+from cloudgrpc.meta.files.descriptions import File
 from cloudgrpc.meta.links.albums import MAX_MEMBERS
 
 if TYPE_CHECKING:
@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from cloudgrpc.api.http.conversions import Conversions
     from cloudgrpc.api.http.http_calls import HttpCalls
     from cloudgrpc.core.photos.media import Size
-    from cloudgrpc.meta.files.files import Folder
+    from cloudgrpc.meta.files.descriptions import Folder
 
 VERSION_DIGITS = 8  # of its ID, as the templates write them
 

@@ -18,7 +18,7 @@ from cloudgrpc.api.http.static_files import STATIC, StaticFiles
 from cloudgrpc.core.files.link_addresses import PATH
 from cloudgrpc.core.files.mime_types import usual_type
 from cloudgrpc.errors import ContentTakenDown, LinkEnded, LinkLocked, LinkPasswordWrong, LinkUsedUp, TooManyTries
-from cloudgrpc.meta.files.files import Folder
+from cloudgrpc.meta.files.descriptions import Folder
 from cloudgrpc.meta.links.contents import Item
 from cloudgrpc.text.letters import as_seen
 
@@ -33,7 +33,7 @@ if TYPE_CHECKING:
     from cloudgrpc.actions.links.visits import Visit, Visits
     from cloudgrpc.api.http.links.contents import LinkContents
     from cloudgrpc.errors import CloudError
-    from cloudgrpc.meta.files.files import File
+    from cloudgrpc.meta.files.descriptions import File
 
 ROWS = 200
 TEXT_BYTES = 64 << 10

@@ -37,7 +37,7 @@ from cloudgrpc.core.files.link_addresses import PATH
 from cloudgrpc.core.files.link_downloads import ARCHIVE, Portion
 from cloudgrpc.core.photos.media import POSITIONS
 from cloudgrpc.errors import InvalidField, LinkEnded, LinkLocked, Missing
-from cloudgrpc.meta.files.files import Folder
+from cloudgrpc.meta.files.descriptions import Folder
 
 if TYPE_CHECKING:
     from starlette.types import Message, Receive, Scope, Send

@@ -14,6 +14,7 @@ from cloudgrpc.core.accounts.mail_order import WITHOUT_STORAGE, Rank
 from cloudgrpc.core.accounts.notices import Shared
 from cloudgrpc.core.accounts.rate_limit import per_day
 from cloudgrpc.core.paging import how_many_fit
+from cloudgrpc.core.sharing.consent import ACCEPTED, BLOCKED, WAITING
 from cloudgrpc.core.units import rfc3339
 from cloudgrpc.errors import InvalidField, ShareUnknown, TooManyShares
 from cloudgrpc.meta import prepared
@@ -22,18 +23,20 @@ from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.clock.confirmed import confirmed_now
 from cloudgrpc.meta.db import now, rows
 from cloudgrpc.meta.events import events
-from cloudgrpc.meta.files import contacts, ended_shares, share_names, stamps, tree
+from cloudgrpc.meta.files import stamps, tree
 from cloudgrpc.meta.files.ancestry import Ancestry
 from cloudgrpc.meta.files.changes import reach_to_change, record
-from cloudgrpc.meta.files.models import ACCEPTED, BLOCKED, WAITING, Entry, Share, Version
+from cloudgrpc.meta.files.models import Entry, Version
 from cloudgrpc.meta.models import new_id
 from cloudgrpc.meta.prepared import records
+from cloudgrpc.meta.sharing import contacts, ended_shares, share_names
+from cloudgrpc.meta.sharing.models import Share
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from cloudgrpc.meta.files.ended_shares import Ended
     from cloudgrpc.meta.files.tree import Person, Reached
+    from cloudgrpc.meta.sharing.ended_shares import Ended
 
 Place = tuple[int, str]  # creation time and ID of the last share on a page, after which the next page begins
 

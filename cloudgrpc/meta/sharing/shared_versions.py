@@ -12,7 +12,8 @@ from cloudgrpc.core.files.retention import first_since
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.files import tree
-from cloudgrpc.meta.files.models import Entry, Share, Version
+from cloudgrpc.meta.files.models import Entry, Version
+from cloudgrpc.meta.sharing.models import Share
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -9,20 +9,21 @@ from typing import TYPE_CHECKING
 from cloudgrpc.actions.files.files import MAX_PAGE_SIZE, MAX_WHOLE_LIST
 from cloudgrpc.actions.page_tokens import read_token, write_token
 from cloudgrpc.core import faults, units
-from cloudgrpc.core.accounts import address_lists, otp
+from cloudgrpc.core.accounts import otp
 from cloudgrpc.core.event_kinds import ALLOWED
 from cloudgrpc.core.paging import check_page_size
+from cloudgrpc.core.sharing import address_lists
+from cloudgrpc.core.sharing.consent import ACCEPTED, WAITING
 from cloudgrpc.errors import InvalidField, ListTooLong
-from cloudgrpc.meta.files import contacts, ended_shares, share_names, sharing
-from cloudgrpc.meta.files.models import ACCEPTED, WAITING
-from cloudgrpc.meta.files.sharing import Terms
+from cloudgrpc.meta.sharing import contacts, ended_shares, share_names, sharing
+from cloudgrpc.meta.sharing.sharing import Terms
 from cloudgrpc.meta.transfers import lapsed
 
 if TYPE_CHECKING:
     from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.files.ended_shares import Ended
-    from cloudgrpc.meta.files.sharing import Mine, Place, WithMe
     from cloudgrpc.meta.files.tree import Person, Reached
+    from cloudgrpc.meta.sharing.ended_shares import Ended
+    from cloudgrpc.meta.sharing.sharing import Mine, Place, WithMe
 
 log = logging.getLogger(__name__)
 

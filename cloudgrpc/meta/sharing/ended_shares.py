@@ -13,14 +13,16 @@ from peewee import fn
 
 from cloudgrpc.core.accounts.notices import ShareEnded
 from cloudgrpc.core.clock import DAY_US
+from cloudgrpc.core.sharing.consent import ACCEPTED
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts import notices
 from cloudgrpc.meta.accounts.models import AccessKey, Account
 from cloudgrpc.meta.clock.confirmed import confirmed_now
 from cloudgrpc.meta.db import now, rows
 from cloudgrpc.meta.files import stamps, tree
-from cloudgrpc.meta.files.models import ACCEPTED, Entry, Share, ShareName
-from cloudgrpc.meta.files.share_names import owner_folder
+from cloudgrpc.meta.files.models import Entry
+from cloudgrpc.meta.sharing.models import Share, ShareName
+from cloudgrpc.meta.sharing.share_names import owner_folder
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator

@@ -12,13 +12,15 @@ from peewee import fn
 
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.files.paths import free_name, loose_key, name_key, without_controls
+from cloudgrpc.core.sharing.consent import ACCEPTED
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.clock.confirmed import confirmed_now
 from cloudgrpc.meta.db import now, rows
 from cloudgrpc.meta.files import tree
 from cloudgrpc.meta.files.ancestry import Ancestry
-from cloudgrpc.meta.files.models import ACCEPTED, Contact, Entry, Share, ShareName
+from cloudgrpc.meta.files.models import Entry
+from cloudgrpc.meta.sharing.models import Contact, Share, ShareName
 
 if TYPE_CHECKING:
     from collections.abc import Callable

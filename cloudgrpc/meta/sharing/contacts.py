@@ -4,10 +4,11 @@ from __future__ import annotations
 
 from typing import Any
 
+from cloudgrpc.core.sharing.consent import ACCEPTED, BLOCKED, WAITING
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.db import rows
-from cloudgrpc.meta.files import ended_shares
-from cloudgrpc.meta.files.models import ACCEPTED, BLOCKED, WAITING, Contact, Share
+from cloudgrpc.meta.sharing import ended_shares
+from cloudgrpc.meta.sharing.models import Contact, Share
 
 
 def consent(email: str, owner_email: str) -> str:

@@ -1,0 +1,1 @@
+"""Shares of files and folders between people."""

@@ -1,0 +1,315 @@
+"""Describe files and folders as clients see them: the one query for their columns, and its conversion to records.
+
+Lookups, lists and searches add their own conditions to the query `listed`, and convert its rows here.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING, Any, NotRequired
+
+from peewee import JOIN, Case, fn
+
+from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, Attributes
+from cloudgrpc.core.transfers import chunking
+from cloudgrpc.meta import prepared
+from cloudgrpc.meta.db import now
+from cloudgrpc.meta.encryption import sealing
+from cloudgrpc.meta.files import authors, digests, favourites, stamps
+from cloudgrpc.meta.files.models import IS_CONTENT, Entry, Extent, Version
+from cloudgrpc.meta.links.models import Link
+from cloudgrpc.meta.photos import media
+from cloudgrpc.meta.photos.models import Media
+from cloudgrpc.meta.sharing.models import Share
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    import peewee
+
+    from cloudgrpc.core.encryption.sealing import Seal
+    from cloudgrpc.core.photos.media import MediaInfo
+    from cloudgrpc.meta.files.tree import Person, Reached
+
+
+MODIFIED_NS = fn.COALESCE(Version.modified_ns, Entry.modified_ns)  # of a file or a folder
+
+
+IS_NEWEST = Entry.version_id == Version.version_id
+
+
+@dataclass(slots=True)  # frozen, it would take five times as long to create, which long lists notice
+class File:
+    """A file with its newest version or the requested one. Times are microseconds since 1970."""
+
+    file_id: str
+    parent_id: str  # "" if the person may not see the parent
+    name: str
+    size_bytes: int
+    mime_type: str
+    digest: str  # "" if the person must not rely on it
+    version: int
+    created_at: int
+    modified_at: int
+    is_trashed: bool
+    is_shared: bool
+    version_id: str
+    chunk_count: int = 0
+    seal: Seal | None = field(default=None, repr=False, compare=False)  # None if not encrypted or not needed
+    attributes: Attributes = NO_ATTRIBUTES
+    claimed_digest: str = ""  # in place of `digest`: another person's claim, which can only make a download fail
+    is_favourite: bool = False
+    media: MediaInfo | None = None  # of a picture, video or PDF
+    entry_number: int = 0
+    made_by: str = ""  # see `authors.shown`
+
+
+@dataclass(frozen=True)
+class Folder:
+    folder_id: str
+    parent_id: str  # "" for the root folder, or if the person may not see the parent
+    name: str
+    created_at: int
+    modified_at: int
+    file_count: int = 0
+    folder_count: int = 0
+    is_trashed: bool = False
+    is_shared: bool = False
+    is_favourite: bool = False
+    attributes: Attributes = NO_ATTRIBUTES
+    entry_number: int = 0
+    size_bytes: int = 0  # of the newest versions of all files below it
+    stamp: str = ""  # changes with anything in or below it
+
+
+class Listed(media.Columns):
+    """A row of `listed`. For a folder, the columns of the version are None."""
+
+    entry_id: str
+    parent: str | None
+    kind: str
+    name: str
+    created_at: int
+    modified_at: int
+    trashed_at: int | None
+    entry_number: int
+    stamp: int
+    fingerprint: str | None
+    total_bytes: int
+    version_id: str
+    number: int
+    size_bytes: int
+    mime_type: str
+    modified_ns: int | None
+    mode: int | None
+    link_target: str | None
+    creation_s: int | None
+    made_by: str
+    is_foreign: bool
+    owner_id: str
+    digest: NotRequired[str]  # this and the next three come only `with_digests`
+    claimed_by: NotRequired[str]
+    wrapped_key: NotRequired[str]
+    owners_key: NotRequired[str]
+    name_key: NotRequired[str]  # this or the next is the order of a page
+    sort_key: NotRequired[str]
+    is_favourite: NotRequired[bool]  # added by `mark_favourites`
+
+
+def listed(*, with_digests: bool = True) -> Any:
+    """Return a query for files and folders with the columns that `views` needs. The caller adds conditions."""
+    return with_version(IS_NEWEST, JOIN.LEFT_OUTER, with_digests=with_digests)
+
+
+def with_version(version: peewee.Expression, join: str = JOIN.INNER, *, with_digests: bool = True) -> Any:
+    sealed = (
+        Version.digest,
+        Version.claimed_by,
+        Version.wrapped_key,
+        sealing.owners_key(Entry.account).alias("owners_key"),
+    )
+    return (
+        Entry.select(
+            Entry.entry_id,
+            Entry.parent.alias("parent"),
+            Entry.kind,
+            Entry.name,
+            Entry.created_at,
+            Entry.modified_at,
+            Entry.trashed_at,
+            Entry.entry_number,
+            Entry.stamp,
+            Case(Entry.kind, [("folder", stamps.FINGERPRINT)]).alias("fingerprint"),
+            Entry.total_bytes,
+            Version.version_id,
+            Version.number,
+            Version.size_bytes,
+            Version.mime_type,
+            MODIFIED_NS.alias("modified_ns"),
+            fn.COALESCE(Version.mode, Entry.mode).alias("mode"),
+            Version.link_target,
+            Version.creation_s,
+            Version.made_by,
+            fn.COALESCE(Version.is_foreign, Entry.is_foreign).alias("is_foreign"),
+            Entry.account.alias("owner_id"),
+            *media.COLUMNS,
+            *(sealed if with_digests else ()),
+        )
+        .join(Version, join, on=version)
+        .join(Media, JOIN.LEFT_OUTER, on=(Media.version == Version.version_id))
+        .dicts()
+    )
+
+
+def views(found: Sequence[Listed], person: Person | None, *, is_own: bool) -> tuple[list[Folder], list[File]]:
+    """Convert rows of the query `listed` to folders and files.
+
+    `is_own` says that the person owns them. Only the owner may see whether they are shared.
+    """
+    folder_ids = [row["entry_id"] for row in found if row["kind"] == "folder"]
+    counts = child_counts(folder_ids)
+    shared = _shared_ids([row["entry_id"] for row in found]) if is_own else set()
+    mark_favourites(found, person)
+    return (
+        [folder_of(row, counts, shared, person) for row in found if row["kind"] == "folder"],
+        [file_to_list(row, shared, person) for row in found if row["kind"] == "file"],
+    )
+
+
+def unsealed(row: Listed, person: Person, *, is_top: bool = False) -> File:
+    """Return a row of `listed` as `files.readable` does. The caller must have checked the access."""
+    seal = sealing.seal_of(row["owners_key"], row["wrapped_key"])
+    count = chunking.chunk_count(row["size_bytes"])
+    return file_to_list(row, set(), person, is_top=is_top, chunk_count=count, seal=seal)
+
+
+def file_to_read(row: Listed, shared: set[str], person: Person, *, is_top: bool = False) -> File:
+    """Return a file whose content can be read, with its seal. Raises: MasterKeyMissing, KeyDamaged, Missing."""
+    seal = sealing.seal_of(row["owners_key"], row["wrapped_key"])
+    return file_to_list(row, shared, person, is_top=is_top, chunk_count=count_chunks(row["version_id"]), seal=seal)
+
+
+def file_to_list(
+    row: Listed,
+    shared: set[str],
+    person: Person | None,
+    *,
+    is_top: bool = False,
+    chunk_count: int = 0,
+    seal: Seal | None = None,
+) -> File:
+    """Return a file for a list, which needs no `seal`."""
+    digest = row.get("digest", "")
+    if seal:
+        digest = seal.open_digest(digest)
+    elif digest:
+        digest = sealing.listed_digest(row["owners_key"], row["wrapped_key"], digest)
+    is_trusted = digests.is_trusted(row.get("claimed_by", ""), person)
+    return File(
+        file_id=row["entry_id"],
+        parent_id=_parent(row, is_top=is_top),
+        name=row["name"],
+        size_bytes=row["size_bytes"],
+        mime_type=row["mime_type"],
+        digest=digest if is_trusted else "",
+        claimed_digest="" if is_trusted else digest,
+        version=row["number"],
+        created_at=row["created_at"],
+        modified_at=row["modified_at"],
+        is_trashed=row["trashed_at"] is not None,
+        is_shared=row["entry_id"] in shared,
+        is_favourite=row.get("is_favourite", False),
+        version_id=row["version_id"],
+        chunk_count=chunk_count,
+        seal=seal,
+        attributes=_attributes(row, person),
+        media=media.info(row),
+        made_by=authors.shown(row["made_by"], person),
+        entry_number=row["entry_number"],
+    )
+
+
+def folder_of(
+    row: Listed,
+    counts: dict[tuple[str, str], int],
+    shared: set[str],
+    person: Person | None,
+    *,
+    is_top: bool = False,
+) -> Folder:
+    return Folder(
+        folder_id=row["entry_id"],
+        parent_id=_parent(row, is_top=is_top),
+        name=row["name"],
+        created_at=row["created_at"],
+        modified_at=row["modified_at"],
+        attributes=_attributes(row, person),
+        entry_number=row["entry_number"],
+        size_bytes=row["total_bytes"],
+        stamp=stamps.digest(row["fingerprint"], row["entry_id"], row["stamp"], person and person.account_id),
+        file_count=counts.get((row["entry_id"], "file"), 0),
+        folder_count=counts.get((row["entry_id"], "folder"), 0),
+        is_trashed=row["trashed_at"] is not None,
+        is_shared=row["entry_id"] in shared,
+        is_favourite=row.get("is_favourite", False),
+    )
+
+
+def mark_favourites(found: Sequence[Listed], person: Person | None) -> None:
+    marked = favourites.among(person, [row["entry_id"] for row in found])
+    for row in found:
+        row["is_favourite"] = row["entry_id"] in marked
+
+
+@prepared.number
+def count_chunks(version_id: str) -> Any:
+    return Extent.select(fn.COUNT(Extent.position)).where(Extent.version == version_id, IS_CONTENT)
+
+
+def child_counts(folder_ids: Sequence[str]) -> dict[tuple[str, str], int]:
+    """Count what lies directly in folders, by the folder's ID and the kind of entry."""
+    return {(parent_id, kind): count for parent_id, kind, count in _count_children(folder_ids)}
+
+
+def own_shared(entry: Reached) -> set[str]:
+    """Return what `_shared_ids` does for one entry, or nothing if the person does not own it."""
+    return {entry.entry_id} if entry.is_own and _shared(entry.entry_id, now()) else set()
+
+
+def _attributes(row: Listed, person: Person | None) -> Attributes:
+    # The visitor of a link has the owner's ID, but no address.
+    is_owner = person is not None and person.email != "" and person.account_id == row["owner_id"]
+    is_foreign = row["is_foreign"] or not is_owner
+    return Attributes(row["modified_ns"], row["mode"], row["link_target"] or "", is_foreign, row["creation_s"])
+
+
+def _parent(row: Listed, *, is_top: bool) -> str:
+    return "" if is_top else row["parent"] or ""
+
+
+def _shared_ids(entry_ids: Sequence[str]) -> set[str]:
+    """Return the IDs of those entries that are shared now, with somebody or by a public link."""
+    return set(_shared_of(now(), entry_ids))
+
+
+@prepared.exists
+def _shared(entry_id: str, moment: int) -> Any:
+    return _lasting(Share, [entry_id], moment) + _lasting(Link, [entry_id], moment)
+
+
+@prepared.rows(str)
+def _shared_of(moment: int, ids: Sequence[str]) -> Any:
+    return _lasting(Share, ids, moment) + _lasting(Link, ids, moment)
+
+
+def _lasting(table: type[Share | Link], entry_ids: Sequence[str], moment: int) -> Any:
+    is_lasting = table.until_at.is_null() | (table.until_at > moment)
+    if table is Link:
+        is_lasting &= Link.album.is_null()
+    return table.select(table.entry).where(table.entry.in_(entry_ids) & is_lasting)
+
+
+@prepared.rows(tuple[str, str, int])
+def _count_children(ids: Sequence[str]) -> Any:
+    query = Entry.select(Entry.parent, Entry.kind, fn.COUNT(Entry.entry_id))
+    return query.where(Entry.parent.in_(ids)).group_by(Entry.parent, Entry.kind)

@@ -1,0 +1,103 @@
+"""List the contents of a folder in pages. Each page begins after the last key of the one before (keyset pagination)."""
+
+from __future__ import annotations
+
+import functools
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Any, Literal
+
+from cloudgrpc.core.files import paths
+from cloudgrpc.meta import prepared
+from cloudgrpc.meta.files import descriptions, tree
+from cloudgrpc.meta.files.descriptions import File, Folder, Listed
+from cloudgrpc.meta.files.models import Entry
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from cloudgrpc.meta.files.tree import Person
+
+    _PageQuery = prepared.Query[[str, str, str, str, int], list[Listed]]
+
+KINDS = ("folder", "file")  # lists show all folders first
+
+
+@dataclass(frozen=True)
+class Page:
+    folders: list[Folder]
+    files: list[File]
+    last: tuple[str, str, str] | None  # kind, key and ID of the last entry; None if no page follows
+    rename_count: int = 0  # of the folder; 0 if the list has only one page
+
+
+def page(
+    person: Person,
+    folder_id: str,
+    *,
+    with_trash: bool,
+    after: tuple[str, str, str] | None,
+    limit: int,
+    prefix: str = "",
+    with_digests: bool = True,
+    kinds: Sequence[str] = KINDS,
+    is_natural: bool = False,
+) -> Page:
+    """Return up to `limit` entries of a folder whose names begin with `prefix`. Folders come first, sorted by name.
+
+    With `with_trash`, the folder's owner also gets the entries that were moved from it to the trash. `after` is
+    `Page.last` of the previous page, or None for the first page. Decrypting the digests takes most of the time.
+    `is_natural`: sort as people do, and not by code points. It allows no `prefix`.
+
+    Raises: Missing.
+    """
+    folder = tree.reach_folder(person, folder_id)
+    places = [False, True] if with_trash and folder.is_own and not tree.is_confined(person) else [False]
+    start = paths.name_key(prefix)
+    order: Literal["sort_key", "name_key"] = "sort_key" if is_natural else "name_key"
+    found: list[Listed] = []
+    for kind in kinds[KINDS.index(after[0]) if after else 0 :]:
+        key, entry_id = max((start, ""), after[1:]) if after and after[0] == kind else (start, "")
+        bounds = folder.entry_id, key, entry_id, start + "\U0010ffff", limit + 1 - len(found)
+        # Each kind and each place has its own query. An index then returns the rows in order, so that few are read.
+        queries = (_of_kind(kind, in_trash, bool(prefix), with_digests, is_natural) for in_trash in places)
+        rows_of_kind = [row for query in queries for row in query(*bounds)]
+        found += sorted(rows_of_kind, key=lambda row: (row[order], row["entry_id"]))
+        if len(found) > limit:
+            break
+    more = len(found) > limit
+    found = found[:limit]
+    return Page(
+        *descriptions.views(found, person, is_own=folder.is_own),
+        last=(found[-1]["kind"], found[-1][order], found[-1]["entry_id"]) if more else None,
+        rename_count=rename_count(folder.entry_id) if more or after else 0,
+    )
+
+
+def order_column(*, is_natural: bool) -> Any:
+    return Entry.sort_key if is_natural else Entry.name_key
+
+
+@prepared.number
+def rename_count(folder_id: str) -> Any:
+    return Entry.select(Entry.rename_count).where(Entry.entry_id == folder_id)
+
+
+@functools.cache
+def _of_kind(kind: str, in_trash: bool, has_end: bool, with_digests: bool, is_natural: bool) -> _PageQuery:
+    """Return a query for a folder's entries of one kind in the order of their names, after `key` and `entry_id`."""
+
+    @prepared.rows(Listed)
+    def build(folder_id: str, key: str, entry_id: str, end: str, limit: int) -> Any:
+        order = order_column(is_natural=is_natural)
+        is_trashed = (Entry.trashed_from_id == folder_id) & Entry.trashed_at.is_null(False)
+        query = descriptions.listed(with_digests=with_digests).where(
+            Entry.kind == kind,
+            is_trashed if in_trash else Entry.parent == folder_id,
+            order >= key,  # apart from the next condition, so that the database can use an index
+            (order > key) | (Entry.entry_id > entry_id),
+        )
+        if has_end:
+            query = query.where(Entry.name_key < end)
+        return query.select_extend(order).order_by(order, Entry.entry_id).limit(limit)
+
+    return build

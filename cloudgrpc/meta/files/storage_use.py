@@ -1,0 +1,84 @@
+"""Report how much of an account's quota is used, and by what."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Any
+
+from peewee import fn
+
+from cloudgrpc.meta import prepared
+from cloudgrpc.meta.accounts.models import Account
+from cloudgrpc.meta.db import prefer_indexes
+from cloudgrpc.meta.files import totals, tree
+from cloudgrpc.meta.files.models import Entry
+
+if TYPE_CHECKING:
+    from cloudgrpc.meta.files.tree import Person
+
+
+@dataclass(frozen=True)
+class StorageUsage:
+    """An account's quota, and how much of it is used."""
+
+    allocated_bytes: int
+    used_bytes: int  # including what open uploads have reserved
+    auto_free: bool = False
+    freeable_bytes: int = 0  # the part of used_bytes that the owner's uploads may take; 0 without auto_free
+
+    @property
+    def kept_bytes(self) -> int:
+        """Return the used storage that does not yield to the owner's uploads."""
+        return self.used_bytes - self.freeable_bytes
+
+
+@dataclass(frozen=True)
+class Usage:
+    """The use of an account's storage. Live files and folders are those outside the trash."""
+
+    by_type: dict[str, int]  # bytes by MIME type
+    total_files: int  # only live files
+    total_folders: int  # only live folders, without the root folder
+    live_bytes: int
+    trash_bytes: int
+    version_bytes: int  # older versions of live files
+    reserved_bytes: int
+
+
+def storage_usage(account_id: str) -> StorageUsage:
+    """Return the account's quota and how much of it is used."""
+    account = Account.get_by_id(account_id)
+    freeable_bytes = account.used_bytes - _live_bytes(account.root_id) if account.auto_free else 0
+    return StorageUsage(
+        account.quota_bytes, account.used_bytes + account.reserved_bytes, account.auto_free, freeable_bytes
+    )
+
+
+def usage(person: Person) -> Usage:
+    """Return the use of the account's storage. This reads the trash, or for the key of one folder all that is in it."""
+    prefer_indexes()
+    if tree.is_confined(person):
+        everything = totals.within([person.root_id])
+        trash = totals.Totals()
+        reserved_bytes = 0
+    else:
+        everything = totals.kept(person.account_id)
+        trash = totals.of_trash(person.account_id)
+        reserved_bytes = Account.get_by_id(person.account_id).reserved_bytes
+    live = everything.counts - trash.counts
+    live_bytes = _live_bytes(person.root_id)
+    return Usage(
+        by_type={name: everything.sizes[totals.TYPE, name] for name in everything.names(totals.TYPE)},
+        total_files=live[totals.ENTRY, "file"],
+        total_folders=max(0, live[totals.ENTRY, "folder"] - 1),  # the root folder does not count
+        live_bytes=live_bytes,
+        trash_bytes=trash.size_bytes,
+        version_bytes=everything.size_bytes - trash.size_bytes - live_bytes,
+        reserved_bytes=reserved_bytes,
+    )
+
+
+@prepared.number
+def _live_bytes(folder_id: str) -> Any:
+    """Return the size of the newest versions below a folder, without the changes of the running transaction."""
+    return Entry.select(fn.MAX(Entry.total_bytes)).where(Entry.entry_id == folder_id)
