@@ -245,23 +245,33 @@ def library() -> str:
 
 def rpcs() -> str:
     """Return the kinds of callers, and each service's RPCs with their rules. The words are the proto's comments."""
-    from cloudgrpc.network.rpc_rules import rules
-    from cloudgrpc.pb.cloud_storage_pb2 import Rule
-
     proto = PROTO.read_text(encoding="utf-8")
     kinds = [(f"`{name}`", words) for name, words in re.findall(r"(?m)^    ([A-Z_]+) = \d+;  // (.*)", proto)]
     parts = [_table(("callers or effect", "meaning"), kinds)]
     for service, body in re.findall(r"(?ms)^service (\w+) \{$(.*?)^\}", proto):
-        rows = []
-        for comment, name in re.findall(r"((?:  //.*\n)*)  rpc (\w+)", body):
-            rule = rules()[f"{service}/{name}"]
-            condition = f" (the next role with `{rule.next_role_with}`)" if rule.next_role_with else ""
-            words = re.sub(r"^ *Added(: |, )", "", comment.replace("  //", ""))
-            callers = Rule.Callers.Name(rule.callers) + condition
-            effect = Rule.Effect.Name(rule.effect)
-            rows.append((f"`{name}`", callers, effect, words.strip()[:1].upper() + words.strip()[1:]))
-        parts += [f"### {service}", _table(("RPC", "callers", "effect", "purpose"), rows)]
+        parts.append(f"### {service}")
+        # Split the service before each of its headings. A small service has none.
+        for group in re.split(r"(?m)^(?=  // --- )", body.strip("\n")):
+            if heading := re.match(r"  // --- (.*) ---", group):
+                parts.append(f"**{heading[1]}**")
+            if group:
+                parts.append(_rpc_table(service, group))
     return "\n\n".join(parts)
+
+
+def _rpc_table(service: str, declarations: str) -> str:
+    from cloudgrpc.network.rpc_rules import rules
+    from cloudgrpc.pb.cloud_storage_pb2 import Rule
+
+    rows = []
+    for comment, name in re.findall(r"((?:  //.*\n)*)  rpc (\w+)", declarations):
+        rule = rules()[f"{service}/{name}"]
+        condition = f" (the next role with `{rule.next_role_with}`)" if rule.next_role_with else ""
+        words = re.sub(r"^ *Added(: |, )", "", comment.replace("  //", "")).strip()
+        callers = Rule.Callers.Name(rule.callers) + condition
+        effect = Rule.Effect.Name(rule.effect)
+        rows.append((f"`{name}`", callers, effect, words[:1].upper() + words[1:]))
+    return _table(("RPC", "callers", "effect", "purpose"), rows)
 
 
 def _table(titles: tuple[str, ...], rows: Sequence[tuple[str, ...]]) -> str:

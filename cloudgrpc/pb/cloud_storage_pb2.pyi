@@ -9,6 +9,8 @@ and the RPCs and messages marked "Added", are this project's extensions.
 A failed call returns a gRPC status with a readable message. The trailing metadata "cloudgrpc-error" has the error's
 stable code. So success = true in every reply that arrives.
 
+Each service is followed by its messages. In a large service, the RPCs stand under headings, which the manual repeats.
+
 Times are RFC 3339 in UTC. An empty folder ID means the root folder. Sizes are in bytes.
 """
 

@@ -27,6 +27,7 @@ if _version_not_supported:
 
 class AuthServiceStub:
     """Sign-in, the account, its sessions and its access keys.
+    --- Signing in ---
     """
 
     def __init__(self, channel):
@@ -159,6 +160,7 @@ class AuthServiceStub:
 
 class AuthServiceServicer:
     """Sign-in, the account, its sessions and its access keys.
+    --- Signing in ---
     """
 
     def SendOTP(self, request, context):
@@ -197,7 +199,9 @@ class AuthServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def BeginPasskey(self, request, context):
-        """Added: get a challenge for signing in with a passkey. Login takes the answer.
+        """--- Passkeys ---
+
+        Added: get a challenge for signing in with a passkey. Login takes the answer.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -225,7 +229,9 @@ class AuthServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def WhoAmI(self, request, context):
-        """Added: return the account that a session belongs to.
+        """--- Sessions ---
+
+        Added: return the account that a session belongs to.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -246,7 +252,9 @@ class AuthServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def ChangeName(self, request, context):
-        """Added: change the caller's name.
+        """--- The account ---
+
+        Added: change the caller's name.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -295,7 +303,9 @@ class AuthServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def AddAccessKey(self, request, context):
-        """Added: create a key that a program sends in place of a session token. It opens only files.
+        """--- Access keys and sync apps ---
+
+        Added: create a key that a program sends in place of a session token. It opens only files.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -462,6 +472,7 @@ def add_AuthServiceServicer_to_server(servicer, server):
  # This class is part of an EXPERIMENTAL API.
 class AuthService:
     """Sign-in, the account, its sessions and its access keys.
+    --- Signing in ---
     """
 
     @staticmethod
@@ -1115,6 +1126,7 @@ class AuthService:
 
 class FileServiceStub:
     """Files and folders, in the caller's drive and in shares.
+    --- Uploads and downloads ---
     """
 
     def __init__(self, channel):
@@ -1133,40 +1145,45 @@ class FileServiceStub:
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.DownloadFileRequest.SerializeToString,
                 response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.DownloadFileResponse.FromString,
                 _registered_method=True)
+        self.UploadFiles = channel.unary_unary(
+                '/cloudstorage.FileService/UploadFiles',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.UploadFilesRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.UploadFilesResponse.FromString,
+                _registered_method=True)
+        self.DownloadFiles = channel.unary_unary(
+                '/cloudstorage.FileService/DownloadFiles',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.DownloadFilesRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.DownloadFilesResponse.FromString,
+                _registered_method=True)
         self.ListFiles = channel.unary_unary(
                 '/cloudstorage.FileService/ListFiles',
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListFilesRequest.SerializeToString,
                 response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListFilesResponse.FromString,
-                _registered_method=True)
-        self.DeleteFile = channel.unary_unary(
-                '/cloudstorage.FileService/DeleteFile',
-                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.DeleteFileRequest.SerializeToString,
-                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.DeleteFileResponse.FromString,
                 _registered_method=True)
         self.GetFileMetadata = channel.unary_unary(
                 '/cloudstorage.FileService/GetFileMetadata',
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.FileMetadataRequest.SerializeToString,
                 response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.FileMetadataResponse.FromString,
                 _registered_method=True)
-        self.CreateFolder = channel.unary_unary(
-                '/cloudstorage.FileService/CreateFolder',
-                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.CreateFolderRequest.SerializeToString,
-                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.CreateFolderResponse.FromString,
-                _registered_method=True)
-        self.ShareFile = channel.unary_unary(
-                '/cloudstorage.FileService/ShareFile',
-                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ShareFileRequest.SerializeToString,
-                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ShareFileResponse.FromString,
-                _registered_method=True)
-        self.GetSharedFiles = channel.unary_unary(
-                '/cloudstorage.FileService/GetSharedFiles',
-                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetSharedFilesRequest.SerializeToString,
-                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetSharedFilesResponse.FromString,
-                _registered_method=True)
         self.ResolvePath = channel.unary_unary(
                 '/cloudstorage.FileService/ResolvePath',
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ResolvePathRequest.SerializeToString,
                 response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ResolvePathResponse.FromString,
+                _registered_method=True)
+        self.SearchFiles = channel.unary_unary(
+                '/cloudstorage.FileService/SearchFiles',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.SearchFilesRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.SearchFilesResponse.FromString,
+                _registered_method=True)
+        self.ListRecentFiles = channel.unary_unary(
+                '/cloudstorage.FileService/ListRecentFiles',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListRecentFilesRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListRecentFilesResponse.FromString,
+                _registered_method=True)
+        self.CreateFolder = channel.unary_unary(
+                '/cloudstorage.FileService/CreateFolder',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.CreateFolderRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.CreateFolderResponse.FromString,
                 _registered_method=True)
         self.MoveFile = channel.unary_unary(
                 '/cloudstorage.FileService/MoveFile',
@@ -1183,15 +1200,30 @@ class FileServiceStub:
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.CopyFileRequest.SerializeToString,
                 response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.CopyFileResponse.FromString,
                 _registered_method=True)
+        self.DeleteFile = channel.unary_unary(
+                '/cloudstorage.FileService/DeleteFile',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.DeleteFileRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.DeleteFileResponse.FromString,
+                _registered_method=True)
         self.DeleteFolder = channel.unary_unary(
                 '/cloudstorage.FileService/DeleteFolder',
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.DeleteFolderRequest.SerializeToString,
                 response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.DeleteFolderResponse.FromString,
                 _registered_method=True)
-        self.SearchFiles = channel.unary_unary(
-                '/cloudstorage.FileService/SearchFiles',
-                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.SearchFilesRequest.SerializeToString,
-                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.SearchFilesResponse.FromString,
+        self.SetAttributes = channel.unary_unary(
+                '/cloudstorage.FileService/SetAttributes',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.SetAttributesRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.SetAttributesResponse.FromString,
+                _registered_method=True)
+        self.ShareFile = channel.unary_unary(
+                '/cloudstorage.FileService/ShareFile',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ShareFileRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ShareFileResponse.FromString,
+                _registered_method=True)
+        self.GetSharedFiles = channel.unary_unary(
+                '/cloudstorage.FileService/GetSharedFiles',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetSharedFilesRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetSharedFilesResponse.FromString,
                 _registered_method=True)
         self.ListPhotoMonths = channel.unary_unary(
                 '/cloudstorage.FileService/ListPhotoMonths',
@@ -1208,11 +1240,6 @@ class FileServiceStub:
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.SetPhotoDateRequest.SerializeToString,
                 response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.SetPhotoDateResponse.FromString,
                 _registered_method=True)
-        self.ListRecentFiles = channel.unary_unary(
-                '/cloudstorage.FileService/ListRecentFiles',
-                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListRecentFilesRequest.SerializeToString,
-                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListRecentFilesResponse.FromString,
-                _registered_method=True)
         self.ListFavourites = channel.unary_unary(
                 '/cloudstorage.FileService/ListFavourites',
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListFavouritesRequest.SerializeToString,
@@ -1223,25 +1250,11 @@ class FileServiceStub:
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.SetFavouriteRequest.SerializeToString,
                 response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.SetFavouriteResponse.FromString,
                 _registered_method=True)
-        self.UploadFiles = channel.unary_unary(
-                '/cloudstorage.FileService/UploadFiles',
-                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.UploadFilesRequest.SerializeToString,
-                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.UploadFilesResponse.FromString,
-                _registered_method=True)
-        self.DownloadFiles = channel.unary_unary(
-                '/cloudstorage.FileService/DownloadFiles',
-                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.DownloadFilesRequest.SerializeToString,
-                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.DownloadFilesResponse.FromString,
-                _registered_method=True)
-        self.SetAttributes = channel.unary_unary(
-                '/cloudstorage.FileService/SetAttributes',
-                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.SetAttributesRequest.SerializeToString,
-                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.SetAttributesResponse.FromString,
-                _registered_method=True)
 
 
 class FileServiceServicer:
     """Files and folders, in the caller's drive and in shares.
+    --- Uploads and downloads ---
     """
 
     def UploadFile(self, request_iterator, context):
@@ -1258,15 +1271,24 @@ class FileServiceServicer:
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
-    def ListFiles(self, request, context):
-        """List the files and folders that lie directly in a folder.
+    def UploadFiles(self, request, context):
+        """Added: upload many small files in one call. Each file succeeds or fails separately.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
-    def DeleteFile(self, request, context):
-        """Move a file or folder to the trash, or delete it permanently.
+    def DownloadFiles(self, request, context):
+        """Added: download the newest versions of many small files in one call.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def ListFiles(self, request, context):
+        """--- Finding files ---
+
+        List the files and folders that lie directly in a folder.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -1279,29 +1301,31 @@ class FileServiceServicer:
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
-    def CreateFolder(self, request, context):
-        """Create a folder in an existing one.
-        """
-        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
-        context.set_details('Method not implemented!')
-        raise NotImplementedError('Method not implemented!')
-
-    def ShareFile(self, request, context):
-        """Let another person read or change a file or folder.
-        """
-        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
-        context.set_details('Method not implemented!')
-        raise NotImplementedError('Method not implemented!')
-
-    def GetSharedFiles(self, request, context):
-        """List what others share with the caller.
-        """
-        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
-        context.set_details('Method not implemented!')
-        raise NotImplementedError('Method not implemented!')
-
     def ResolvePath(self, request, context):
         """Added: return the file or folder at a path such as /photos/2026/a.jpg or with an ID, and its location.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def SearchFiles(self, request, context):
+        """Added: find files and folders at any depth below a folder. The trash is not searched.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def ListRecentFiles(self, request, context):
+        """Added: list the caller's own files by modified_at, the newest first, without checksums.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def CreateFolder(self, request, context):
+        """--- Changing files and folders ---
+
+        Create a folder in an existing one.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -1331,6 +1355,13 @@ class FileServiceServicer:
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
+    def DeleteFile(self, request, context):
+        """Move a file or folder to the trash, or delete it permanently.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
     def DeleteFolder(self, request, context):
         """Added: delete a folder. Unlike DeleteFile, this can refuse a folder that is not empty.
         """
@@ -1338,15 +1369,33 @@ class FileServiceServicer:
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
-    def SearchFiles(self, request, context):
-        """Added: find files and folders at any depth below a folder. The trash is not searched.
+    def SetAttributes(self, request, context):
+        """Added: change the time or mode of a folder, or of a file's newest version. This adds no version.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def ShareFile(self, request, context):
+        """--- Sharing, which SharingService continues ---
+
+        Let another person read or change a file or folder.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def GetSharedFiles(self, request, context):
+        """List what others share with the caller.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def ListPhotoMonths(self, request, context):
-        """Added: count the pictures and videos at any depth below a folder, by the month in which they were taken.
+        """--- Photos ---
+
+        Added: count the pictures and videos at any depth below a folder, by the month in which they were taken.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -1366,15 +1415,10 @@ class FileServiceServicer:
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
-    def ListRecentFiles(self, request, context):
-        """Added: list the caller's own files by modified_at, the newest first, without checksums.
-        """
-        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
-        context.set_details('Method not implemented!')
-        raise NotImplementedError('Method not implemented!')
-
     def ListFavourites(self, request, context):
-        """Added: list the caller's favourites, unsorted. Those in the trash or in an ended share are left out.
+        """--- Favourites ---
+
+        Added: list the caller's favourites, unsorted. Those in the trash or in an ended share are left out.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -1382,27 +1426,6 @@ class FileServiceServicer:
 
     def SetFavourite(self, request, context):
         """Added: mark a file or folder that the caller can read as a favourite, or remove the mark. Nobody else sees it.
-        """
-        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
-        context.set_details('Method not implemented!')
-        raise NotImplementedError('Method not implemented!')
-
-    def UploadFiles(self, request, context):
-        """Added: upload many small files in one call. Each file succeeds or fails separately.
-        """
-        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
-        context.set_details('Method not implemented!')
-        raise NotImplementedError('Method not implemented!')
-
-    def DownloadFiles(self, request, context):
-        """Added: download the newest versions of many small files in one call.
-        """
-        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
-        context.set_details('Method not implemented!')
-        raise NotImplementedError('Method not implemented!')
-
-    def SetAttributes(self, request, context):
-        """Added: change the time or mode of a folder, or of a file's newest version. This adds no version.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -1421,40 +1444,45 @@ def add_FileServiceServicer_to_server(servicer, server):
                     request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.DownloadFileRequest.FromString,
                     response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.DownloadFileResponse.SerializeToString,
             ),
+            'UploadFiles': grpc.unary_unary_rpc_method_handler(
+                    servicer.UploadFiles,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.UploadFilesRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.UploadFilesResponse.SerializeToString,
+            ),
+            'DownloadFiles': grpc.unary_unary_rpc_method_handler(
+                    servicer.DownloadFiles,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.DownloadFilesRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.DownloadFilesResponse.SerializeToString,
+            ),
             'ListFiles': grpc.unary_unary_rpc_method_handler(
                     servicer.ListFiles,
                     request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListFilesRequest.FromString,
                     response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListFilesResponse.SerializeToString,
-            ),
-            'DeleteFile': grpc.unary_unary_rpc_method_handler(
-                    servicer.DeleteFile,
-                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.DeleteFileRequest.FromString,
-                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.DeleteFileResponse.SerializeToString,
             ),
             'GetFileMetadata': grpc.unary_unary_rpc_method_handler(
                     servicer.GetFileMetadata,
                     request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.FileMetadataRequest.FromString,
                     response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.FileMetadataResponse.SerializeToString,
             ),
-            'CreateFolder': grpc.unary_unary_rpc_method_handler(
-                    servicer.CreateFolder,
-                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.CreateFolderRequest.FromString,
-                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.CreateFolderResponse.SerializeToString,
-            ),
-            'ShareFile': grpc.unary_unary_rpc_method_handler(
-                    servicer.ShareFile,
-                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ShareFileRequest.FromString,
-                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ShareFileResponse.SerializeToString,
-            ),
-            'GetSharedFiles': grpc.unary_unary_rpc_method_handler(
-                    servicer.GetSharedFiles,
-                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetSharedFilesRequest.FromString,
-                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetSharedFilesResponse.SerializeToString,
-            ),
             'ResolvePath': grpc.unary_unary_rpc_method_handler(
                     servicer.ResolvePath,
                     request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ResolvePathRequest.FromString,
                     response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ResolvePathResponse.SerializeToString,
+            ),
+            'SearchFiles': grpc.unary_unary_rpc_method_handler(
+                    servicer.SearchFiles,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.SearchFilesRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.SearchFilesResponse.SerializeToString,
+            ),
+            'ListRecentFiles': grpc.unary_unary_rpc_method_handler(
+                    servicer.ListRecentFiles,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListRecentFilesRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListRecentFilesResponse.SerializeToString,
+            ),
+            'CreateFolder': grpc.unary_unary_rpc_method_handler(
+                    servicer.CreateFolder,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.CreateFolderRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.CreateFolderResponse.SerializeToString,
             ),
             'MoveFile': grpc.unary_unary_rpc_method_handler(
                     servicer.MoveFile,
@@ -1471,15 +1499,30 @@ def add_FileServiceServicer_to_server(servicer, server):
                     request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.CopyFileRequest.FromString,
                     response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.CopyFileResponse.SerializeToString,
             ),
+            'DeleteFile': grpc.unary_unary_rpc_method_handler(
+                    servicer.DeleteFile,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.DeleteFileRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.DeleteFileResponse.SerializeToString,
+            ),
             'DeleteFolder': grpc.unary_unary_rpc_method_handler(
                     servicer.DeleteFolder,
                     request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.DeleteFolderRequest.FromString,
                     response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.DeleteFolderResponse.SerializeToString,
             ),
-            'SearchFiles': grpc.unary_unary_rpc_method_handler(
-                    servicer.SearchFiles,
-                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.SearchFilesRequest.FromString,
-                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.SearchFilesResponse.SerializeToString,
+            'SetAttributes': grpc.unary_unary_rpc_method_handler(
+                    servicer.SetAttributes,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.SetAttributesRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.SetAttributesResponse.SerializeToString,
+            ),
+            'ShareFile': grpc.unary_unary_rpc_method_handler(
+                    servicer.ShareFile,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ShareFileRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ShareFileResponse.SerializeToString,
+            ),
+            'GetSharedFiles': grpc.unary_unary_rpc_method_handler(
+                    servicer.GetSharedFiles,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetSharedFilesRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetSharedFilesResponse.SerializeToString,
             ),
             'ListPhotoMonths': grpc.unary_unary_rpc_method_handler(
                     servicer.ListPhotoMonths,
@@ -1496,11 +1539,6 @@ def add_FileServiceServicer_to_server(servicer, server):
                     request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.SetPhotoDateRequest.FromString,
                     response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.SetPhotoDateResponse.SerializeToString,
             ),
-            'ListRecentFiles': grpc.unary_unary_rpc_method_handler(
-                    servicer.ListRecentFiles,
-                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListRecentFilesRequest.FromString,
-                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListRecentFilesResponse.SerializeToString,
-            ),
             'ListFavourites': grpc.unary_unary_rpc_method_handler(
                     servicer.ListFavourites,
                     request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListFavouritesRequest.FromString,
@@ -1510,21 +1548,6 @@ def add_FileServiceServicer_to_server(servicer, server):
                     servicer.SetFavourite,
                     request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.SetFavouriteRequest.FromString,
                     response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.SetFavouriteResponse.SerializeToString,
-            ),
-            'UploadFiles': grpc.unary_unary_rpc_method_handler(
-                    servicer.UploadFiles,
-                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.UploadFilesRequest.FromString,
-                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.UploadFilesResponse.SerializeToString,
-            ),
-            'DownloadFiles': grpc.unary_unary_rpc_method_handler(
-                    servicer.DownloadFiles,
-                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.DownloadFilesRequest.FromString,
-                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.DownloadFilesResponse.SerializeToString,
-            ),
-            'SetAttributes': grpc.unary_unary_rpc_method_handler(
-                    servicer.SetAttributes,
-                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.SetAttributesRequest.FromString,
-                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.SetAttributesResponse.SerializeToString,
             ),
     }
     generic_handler = grpc.method_handlers_generic_handler(
@@ -1536,6 +1559,7 @@ def add_FileServiceServicer_to_server(servicer, server):
  # This class is part of an EXPERIMENTAL API.
 class FileService:
     """Files and folders, in the caller's drive and in shares.
+    --- Uploads and downloads ---
     """
 
     @staticmethod
@@ -1593,6 +1617,60 @@ class FileService:
             _registered_method=True)
 
     @staticmethod
+    def UploadFiles(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.FileService/UploadFiles',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.UploadFilesRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.UploadFilesResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def DownloadFiles(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.FileService/DownloadFiles',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.DownloadFilesRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.DownloadFilesResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
     def ListFiles(request,
             target,
             options=(),
@@ -1609,33 +1687,6 @@ class FileService:
             '/cloudstorage.FileService/ListFiles',
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListFilesRequest.SerializeToString,
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListFilesResponse.FromString,
-            options,
-            channel_credentials,
-            insecure,
-            call_credentials,
-            compression,
-            wait_for_ready,
-            timeout,
-            metadata,
-            _registered_method=True)
-
-    @staticmethod
-    def DeleteFile(request,
-            target,
-            options=(),
-            channel_credentials=None,
-            call_credentials=None,
-            insecure=False,
-            compression=None,
-            wait_for_ready=None,
-            timeout=None,
-            metadata=None):
-        return grpc.experimental.unary_unary(
-            request,
-            target,
-            '/cloudstorage.FileService/DeleteFile',
-            cloudgrpc_dot_pb_dot_cloud__storage__pb2.DeleteFileRequest.SerializeToString,
-            cloudgrpc_dot_pb_dot_cloud__storage__pb2.DeleteFileResponse.FromString,
             options,
             channel_credentials,
             insecure,
@@ -1674,87 +1725,6 @@ class FileService:
             _registered_method=True)
 
     @staticmethod
-    def CreateFolder(request,
-            target,
-            options=(),
-            channel_credentials=None,
-            call_credentials=None,
-            insecure=False,
-            compression=None,
-            wait_for_ready=None,
-            timeout=None,
-            metadata=None):
-        return grpc.experimental.unary_unary(
-            request,
-            target,
-            '/cloudstorage.FileService/CreateFolder',
-            cloudgrpc_dot_pb_dot_cloud__storage__pb2.CreateFolderRequest.SerializeToString,
-            cloudgrpc_dot_pb_dot_cloud__storage__pb2.CreateFolderResponse.FromString,
-            options,
-            channel_credentials,
-            insecure,
-            call_credentials,
-            compression,
-            wait_for_ready,
-            timeout,
-            metadata,
-            _registered_method=True)
-
-    @staticmethod
-    def ShareFile(request,
-            target,
-            options=(),
-            channel_credentials=None,
-            call_credentials=None,
-            insecure=False,
-            compression=None,
-            wait_for_ready=None,
-            timeout=None,
-            metadata=None):
-        return grpc.experimental.unary_unary(
-            request,
-            target,
-            '/cloudstorage.FileService/ShareFile',
-            cloudgrpc_dot_pb_dot_cloud__storage__pb2.ShareFileRequest.SerializeToString,
-            cloudgrpc_dot_pb_dot_cloud__storage__pb2.ShareFileResponse.FromString,
-            options,
-            channel_credentials,
-            insecure,
-            call_credentials,
-            compression,
-            wait_for_ready,
-            timeout,
-            metadata,
-            _registered_method=True)
-
-    @staticmethod
-    def GetSharedFiles(request,
-            target,
-            options=(),
-            channel_credentials=None,
-            call_credentials=None,
-            insecure=False,
-            compression=None,
-            wait_for_ready=None,
-            timeout=None,
-            metadata=None):
-        return grpc.experimental.unary_unary(
-            request,
-            target,
-            '/cloudstorage.FileService/GetSharedFiles',
-            cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetSharedFilesRequest.SerializeToString,
-            cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetSharedFilesResponse.FromString,
-            options,
-            channel_credentials,
-            insecure,
-            call_credentials,
-            compression,
-            wait_for_ready,
-            timeout,
-            metadata,
-            _registered_method=True)
-
-    @staticmethod
     def ResolvePath(request,
             target,
             options=(),
@@ -1771,6 +1741,87 @@ class FileService:
             '/cloudstorage.FileService/ResolvePath',
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.ResolvePathRequest.SerializeToString,
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.ResolvePathResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def SearchFiles(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.FileService/SearchFiles',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.SearchFilesRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.SearchFilesResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def ListRecentFiles(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.FileService/ListRecentFiles',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListRecentFilesRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListRecentFilesResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def CreateFolder(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.FileService/CreateFolder',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.CreateFolderRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.CreateFolderResponse.FromString,
             options,
             channel_credentials,
             insecure,
@@ -1863,6 +1914,33 @@ class FileService:
             _registered_method=True)
 
     @staticmethod
+    def DeleteFile(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.FileService/DeleteFile',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.DeleteFileRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.DeleteFileResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
     def DeleteFolder(request,
             target,
             options=(),
@@ -1890,7 +1968,7 @@ class FileService:
             _registered_method=True)
 
     @staticmethod
-    def SearchFiles(request,
+    def SetAttributes(request,
             target,
             options=(),
             channel_credentials=None,
@@ -1903,9 +1981,63 @@ class FileService:
         return grpc.experimental.unary_unary(
             request,
             target,
-            '/cloudstorage.FileService/SearchFiles',
-            cloudgrpc_dot_pb_dot_cloud__storage__pb2.SearchFilesRequest.SerializeToString,
-            cloudgrpc_dot_pb_dot_cloud__storage__pb2.SearchFilesResponse.FromString,
+            '/cloudstorage.FileService/SetAttributes',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.SetAttributesRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.SetAttributesResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def ShareFile(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.FileService/ShareFile',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.ShareFileRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.ShareFileResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def GetSharedFiles(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.FileService/GetSharedFiles',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetSharedFilesRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetSharedFilesResponse.FromString,
             options,
             channel_credentials,
             insecure,
@@ -1998,33 +2130,6 @@ class FileService:
             _registered_method=True)
 
     @staticmethod
-    def ListRecentFiles(request,
-            target,
-            options=(),
-            channel_credentials=None,
-            call_credentials=None,
-            insecure=False,
-            compression=None,
-            wait_for_ready=None,
-            timeout=None,
-            metadata=None):
-        return grpc.experimental.unary_unary(
-            request,
-            target,
-            '/cloudstorage.FileService/ListRecentFiles',
-            cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListRecentFilesRequest.SerializeToString,
-            cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListRecentFilesResponse.FromString,
-            options,
-            channel_credentials,
-            insecure,
-            call_credentials,
-            compression,
-            wait_for_ready,
-            timeout,
-            metadata,
-            _registered_method=True)
-
-    @staticmethod
     def ListFavourites(request,
             target,
             options=(),
@@ -2078,90 +2183,10 @@ class FileService:
             metadata,
             _registered_method=True)
 
-    @staticmethod
-    def UploadFiles(request,
-            target,
-            options=(),
-            channel_credentials=None,
-            call_credentials=None,
-            insecure=False,
-            compression=None,
-            wait_for_ready=None,
-            timeout=None,
-            metadata=None):
-        return grpc.experimental.unary_unary(
-            request,
-            target,
-            '/cloudstorage.FileService/UploadFiles',
-            cloudgrpc_dot_pb_dot_cloud__storage__pb2.UploadFilesRequest.SerializeToString,
-            cloudgrpc_dot_pb_dot_cloud__storage__pb2.UploadFilesResponse.FromString,
-            options,
-            channel_credentials,
-            insecure,
-            call_credentials,
-            compression,
-            wait_for_ready,
-            timeout,
-            metadata,
-            _registered_method=True)
-
-    @staticmethod
-    def DownloadFiles(request,
-            target,
-            options=(),
-            channel_credentials=None,
-            call_credentials=None,
-            insecure=False,
-            compression=None,
-            wait_for_ready=None,
-            timeout=None,
-            metadata=None):
-        return grpc.experimental.unary_unary(
-            request,
-            target,
-            '/cloudstorage.FileService/DownloadFiles',
-            cloudgrpc_dot_pb_dot_cloud__storage__pb2.DownloadFilesRequest.SerializeToString,
-            cloudgrpc_dot_pb_dot_cloud__storage__pb2.DownloadFilesResponse.FromString,
-            options,
-            channel_credentials,
-            insecure,
-            call_credentials,
-            compression,
-            wait_for_ready,
-            timeout,
-            metadata,
-            _registered_method=True)
-
-    @staticmethod
-    def SetAttributes(request,
-            target,
-            options=(),
-            channel_credentials=None,
-            call_credentials=None,
-            insecure=False,
-            compression=None,
-            wait_for_ready=None,
-            timeout=None,
-            metadata=None):
-        return grpc.experimental.unary_unary(
-            request,
-            target,
-            '/cloudstorage.FileService/SetAttributes',
-            cloudgrpc_dot_pb_dot_cloud__storage__pb2.SetAttributesRequest.SerializeToString,
-            cloudgrpc_dot_pb_dot_cloud__storage__pb2.SetAttributesResponse.FromString,
-            options,
-            channel_credentials,
-            insecure,
-            call_credentials,
-            compression,
-            wait_for_ready,
-            timeout,
-            metadata,
-            _registered_method=True)
-
 
 class HistoryServiceStub:
     """Added: the trash, older versions of files, and the history of events.
+    --- Notices ---
     """
 
     def __init__(self, channel):
@@ -2205,6 +2230,11 @@ class HistoryServiceStub:
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.RestoreSinceRequest.SerializeToString,
                 response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.RestoreSinceResponse.FromString,
                 _registered_method=True)
+        self.EmptyTrash = channel.unary_unary(
+                '/cloudstorage.HistoryService/EmptyTrash',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.EmptyTrashRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.EmptyTrashResponse.FromString,
+                _registered_method=True)
         self.PreviewRewind = channel.unary_unary(
                 '/cloudstorage.HistoryService/PreviewRewind',
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.PreviewRewindRequest.SerializeToString,
@@ -2219,11 +2249,6 @@ class HistoryServiceStub:
                 '/cloudstorage.HistoryService/DismissMassChange',
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.DismissMassChangeRequest.SerializeToString,
                 response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.DismissMassChangeResponse.FromString,
-                _registered_method=True)
-        self.EmptyTrash = channel.unary_unary(
-                '/cloudstorage.HistoryService/EmptyTrash',
-                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.EmptyTrashRequest.SerializeToString,
-                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.EmptyTrashResponse.FromString,
                 _registered_method=True)
         self.ListVersions = channel.unary_unary(
                 '/cloudstorage.HistoryService/ListVersions',
@@ -2254,6 +2279,7 @@ class HistoryServiceStub:
 
 class HistoryServiceServicer:
     """Added: the trash, older versions of files, and the history of events.
+    --- Notices ---
     """
 
     def ListNotices(self, request, context):
@@ -2285,7 +2311,9 @@ class HistoryServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def ListTrash(self, request, context):
-        """List the trash, the most recently deleted first.
+        """--- The trash ---
+
+        List the trash, the most recently deleted first.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -2305,8 +2333,17 @@ class HistoryServiceServicer:
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
+    def EmptyTrash(self, request, context):
+        """Permanently delete everything in the trash.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
     def PreviewRewind(self, request, context):
-        """Show what Rewind would change, and what it cannot bring back.
+        """--- Rewind ---
+
+        Show what Rewind would change, and what it cannot bring back.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -2326,15 +2363,10 @@ class HistoryServiceServicer:
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
-    def EmptyTrash(self, request, context):
-        """Permanently delete everything in the trash.
-        """
-        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
-        context.set_details('Method not implemented!')
-        raise NotImplementedError('Method not implemented!')
-
     def ListVersions(self, request, context):
-        """List the versions of a file, the newest first.
+        """--- Versions and the history of changes ---
+
+        List the versions of a file, the newest first.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -2406,6 +2438,11 @@ def add_HistoryServiceServicer_to_server(servicer, server):
                     request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.RestoreSinceRequest.FromString,
                     response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.RestoreSinceResponse.SerializeToString,
             ),
+            'EmptyTrash': grpc.unary_unary_rpc_method_handler(
+                    servicer.EmptyTrash,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.EmptyTrashRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.EmptyTrashResponse.SerializeToString,
+            ),
             'PreviewRewind': grpc.unary_unary_rpc_method_handler(
                     servicer.PreviewRewind,
                     request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.PreviewRewindRequest.FromString,
@@ -2420,11 +2457,6 @@ def add_HistoryServiceServicer_to_server(servicer, server):
                     servicer.DismissMassChange,
                     request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.DismissMassChangeRequest.FromString,
                     response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.DismissMassChangeResponse.SerializeToString,
-            ),
-            'EmptyTrash': grpc.unary_unary_rpc_method_handler(
-                    servicer.EmptyTrash,
-                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.EmptyTrashRequest.FromString,
-                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.EmptyTrashResponse.SerializeToString,
             ),
             'ListVersions': grpc.unary_unary_rpc_method_handler(
                     servicer.ListVersions,
@@ -2461,6 +2493,7 @@ def add_HistoryServiceServicer_to_server(servicer, server):
  # This class is part of an EXPERIMENTAL API.
 class HistoryService:
     """Added: the trash, older versions of files, and the history of events.
+    --- Notices ---
     """
 
     @staticmethod
@@ -2653,6 +2686,33 @@ class HistoryService:
             _registered_method=True)
 
     @staticmethod
+    def EmptyTrash(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.HistoryService/EmptyTrash',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.EmptyTrashRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.EmptyTrashResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
     def PreviewRewind(request,
             target,
             options=(),
@@ -2723,33 +2783,6 @@ class HistoryService:
             '/cloudstorage.HistoryService/DismissMassChange',
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.DismissMassChangeRequest.SerializeToString,
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.DismissMassChangeResponse.FromString,
-            options,
-            channel_credentials,
-            insecure,
-            call_credentials,
-            compression,
-            wait_for_ready,
-            timeout,
-            metadata,
-            _registered_method=True)
-
-    @staticmethod
-    def EmptyTrash(request,
-            target,
-            options=(),
-            channel_credentials=None,
-            call_credentials=None,
-            insecure=False,
-            compression=None,
-            wait_for_ready=None,
-            timeout=None,
-            metadata=None):
-        return grpc.experimental.unary_unary(
-            request,
-            target,
-            '/cloudstorage.HistoryService/EmptyTrash',
-            cloudgrpc_dot_pb_dot_cloud__storage__pb2.EmptyTrashRequest.SerializeToString,
-            cloudgrpc_dot_pb_dot_cloud__storage__pb2.EmptyTrashResponse.FromString,
             options,
             channel_credentials,
             insecure,
@@ -2898,6 +2931,7 @@ class HistoryService:
 
 class SharingServiceStub:
     """Added: manage shares. See also ShareFile and GetSharedFiles in FileService.
+    --- Giving shares ---
     """
 
     def __init__(self, channel):
@@ -2916,6 +2950,11 @@ class SharingServiceStub:
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ShareWithListRequest.SerializeToString,
                 response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ShareWithListResponse.FromString,
                 _registered_method=True)
+        self.UnshareFile = channel.unary_unary(
+                '/cloudstorage.SharingService/UnshareFile',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.UnshareFileRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.UnshareFileResponse.FromString,
+                _registered_method=True)
         self.GetInvitation = channel.unary_unary(
                 '/cloudstorage.SharingService/GetInvitation',
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetInvitationRequest.SerializeToString,
@@ -2925,11 +2964,6 @@ class SharingServiceStub:
                 '/cloudstorage.SharingService/JoinFolder',
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.JoinFolderRequest.SerializeToString,
                 response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.JoinFolderResponse.FromString,
-                _registered_method=True)
-        self.UnshareFile = channel.unary_unary(
-                '/cloudstorage.SharingService/UnshareFile',
-                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.UnshareFileRequest.SerializeToString,
-                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.UnshareFileResponse.FromString,
                 _registered_method=True)
         self.AnswerShares = channel.unary_unary(
                 '/cloudstorage.SharingService/AnswerShares',
@@ -3005,6 +3039,7 @@ class SharingServiceStub:
 
 class SharingServiceServicer:
     """Added: manage shares. See also ShareFile and GetSharedFiles in FileService.
+    --- Giving shares ---
     """
 
     def ListShares(self, request, context):
@@ -3021,8 +3056,17 @@ class SharingServiceServicer:
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
+    def UnshareFile(self, request, context):
+        """End a share that the caller gave or received.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
     def GetInvitation(self, request, context):
-        """Return what an invitation link offers. CreateLink makes one.
+        """--- Receiving shares ---
+
+        Return what an invitation link offers. CreateLink makes one.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -3030,13 +3074,6 @@ class SharingServiceServicer:
 
     def JoinFolder(self, request, context):
         """Accept an invitation link. The caller gets a share, which stays when the link ends.
-        """
-        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
-        context.set_details('Method not implemented!')
-        raise NotImplementedError('Method not implemented!')
-
-    def UnshareFile(self, request, context):
-        """End a share that the caller gave or received.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -3078,7 +3115,9 @@ class SharingServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def CreateLink(self, request, context):
-        """Create a public link to a file or folder of the caller. Anyone who has its address can open it in a browser.
+        """--- Public links ---
+
+        Create a public link to a file or folder of the caller. Anyone who has its address can open it in a browser.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -3106,7 +3145,9 @@ class SharingServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def CreateAlbum(self, request, context):
-        """Collect own files and folders under a name. Nothing is copied.
+        """--- Albums ---
+
+        Collect own files and folders under a name. Nothing is copied.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -3153,6 +3194,11 @@ def add_SharingServiceServicer_to_server(servicer, server):
                     request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ShareWithListRequest.FromString,
                     response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ShareWithListResponse.SerializeToString,
             ),
+            'UnshareFile': grpc.unary_unary_rpc_method_handler(
+                    servicer.UnshareFile,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.UnshareFileRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.UnshareFileResponse.SerializeToString,
+            ),
             'GetInvitation': grpc.unary_unary_rpc_method_handler(
                     servicer.GetInvitation,
                     request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetInvitationRequest.FromString,
@@ -3162,11 +3208,6 @@ def add_SharingServiceServicer_to_server(servicer, server):
                     servicer.JoinFolder,
                     request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.JoinFolderRequest.FromString,
                     response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.JoinFolderResponse.SerializeToString,
-            ),
-            'UnshareFile': grpc.unary_unary_rpc_method_handler(
-                    servicer.UnshareFile,
-                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.UnshareFileRequest.FromString,
-                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.UnshareFileResponse.SerializeToString,
             ),
             'AnswerShares': grpc.unary_unary_rpc_method_handler(
                     servicer.AnswerShares,
@@ -3248,6 +3289,7 @@ def add_SharingServiceServicer_to_server(servicer, server):
  # This class is part of an EXPERIMENTAL API.
 class SharingService:
     """Added: manage shares. See also ShareFile and GetSharedFiles in FileService.
+    --- Giving shares ---
     """
 
     @staticmethod
@@ -3305,6 +3347,33 @@ class SharingService:
             _registered_method=True)
 
     @staticmethod
+    def UnshareFile(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.SharingService/UnshareFile',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.UnshareFileRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.UnshareFileResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
     def GetInvitation(request,
             target,
             options=(),
@@ -3348,33 +3417,6 @@ class SharingService:
             '/cloudstorage.SharingService/JoinFolder',
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.JoinFolderRequest.SerializeToString,
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.JoinFolderResponse.FromString,
-            options,
-            channel_credentials,
-            insecure,
-            call_credentials,
-            compression,
-            wait_for_ready,
-            timeout,
-            metadata,
-            _registered_method=True)
-
-    @staticmethod
-    def UnshareFile(request,
-            target,
-            options=(),
-            channel_credentials=None,
-            call_credentials=None,
-            insecure=False,
-            compression=None,
-            wait_for_ready=None,
-            timeout=None,
-            metadata=None):
-        return grpc.experimental.unary_unary(
-            request,
-            target,
-            '/cloudstorage.SharingService/UnshareFile',
-            cloudgrpc_dot_pb_dot_cloud__storage__pb2.UnshareFileRequest.SerializeToString,
-            cloudgrpc_dot_pb_dot_cloud__storage__pb2.UnshareFileResponse.FromString,
             options,
             channel_credentials,
             insecure,
@@ -3766,6 +3808,7 @@ class SharingService:
 
 class UploadServiceStub:
     """Added: uploads that can be interrupted and resumed, also through another gateway.
+    --- Resumable uploads ---
     """
 
     def __init__(self, channel):
@@ -3828,6 +3871,7 @@ class UploadServiceStub:
 
 class UploadServiceServicer:
     """Added: uploads that can be interrupted and resumed, also through another gateway.
+    --- Resumable uploads ---
     """
 
     def BeginUpload(self, request, context):
@@ -3873,7 +3917,9 @@ class UploadServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def FindContents(self, request, context):
-        """Tell which contents the caller's own drive has, so that CopyContent is worth a try.
+        """--- Content that the drive has already ---
+
+        Tell which contents the caller's own drive has, so that CopyContent is worth a try.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -3963,6 +4009,7 @@ def add_UploadServiceServicer_to_server(servicer, server):
  # This class is part of an EXPERIMENTAL API.
 class UploadService:
     """Added: uploads that can be interrupted and resumed, also through another gateway.
+    --- Resumable uploads ---
     """
 
     @staticmethod
@@ -4402,6 +4449,7 @@ class StorageService:
 
 class PaymentServiceStub:
     """Buying storage by mobile money or with a voucher.
+    --- Buying storage ---
     """
 
     def __init__(self, channel):
@@ -4449,6 +4497,7 @@ class PaymentServiceStub:
 
 class PaymentServiceServicer:
     """Buying storage by mobile money or with a voucher.
+    --- Buying storage ---
     """
 
     def GetStorageTiers(self, request, context):
@@ -4487,7 +4536,9 @@ class PaymentServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def PreviewVoucher(self, request, context):
-        """Show what redeeming a voucher would do.
+        """--- Vouchers ---
+
+        Show what redeeming a voucher would do.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -4548,6 +4599,7 @@ def add_PaymentServiceServicer_to_server(servicer, server):
  # This class is part of an EXPERIMENTAL API.
 class PaymentService:
     """Buying storage by mobile money or with a voucher.
+    --- Buying storage ---
     """
 
     @staticmethod
@@ -4742,6 +4794,7 @@ class PaymentService:
 
 class NodeServiceStub:
     """Calls between gateways and nodes. Each side serves some of them.
+    --- Calls from a node to a gateway ---
     """
 
     def __init__(self, channel):
@@ -4829,6 +4882,7 @@ class NodeServiceStub:
 
 class NodeServiceServicer:
     """Calls between gateways and nodes. Each side serves some of them.
+    --- Calls from a node to a gateway ---
     """
 
     def RegisterNode(self, request, context):
@@ -4861,7 +4915,9 @@ class NodeServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def StoreChunk(self, request, context):
-        """Served by a node: store one chunk durably.
+        """--- Calls to a node ---
+
+        Served by a node: store one chunk durably.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -5025,6 +5081,7 @@ def add_NodeServiceServicer_to_server(servicer, server):
  # This class is part of an EXPERIMENTAL API.
 class NodeService:
     """Calls between gateways and nodes. Each side serves some of them.
+    --- Calls from a node to a gateway ---
     """
 
     @staticmethod
@@ -5511,6 +5568,7 @@ class JoinService:
 
 class AdminServiceStub:
     """Operating the cluster. Every request has an admin key.
+    --- Monitoring ---
     """
 
     def __init__(self, channel):
@@ -5808,6 +5866,7 @@ class AdminServiceStub:
 
 class AdminServiceServicer:
     """Operating the cluster. Every request has an admin key.
+    --- Monitoring ---
     """
 
     def GetSystemStatus(self, request, context):
@@ -5846,7 +5905,9 @@ class AdminServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def ListPayments(self, request, context):
-        """List the payments of all accounts, the newest first.
+        """--- Payments ---
+
+        List the payments of all accounts, the newest first.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -5902,7 +5963,9 @@ class AdminServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def CreateVouchers(self, request, context):
-        """Create codes that are each worth a tier. Only this reply contains the codes.
+        """--- Vouchers and sales ---
+
+        Create codes that are each worth a tier. Only this reply contains the codes.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -5930,7 +5993,9 @@ class AdminServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def SetQuota(self, request, context):
-        """Change the quota of an account.
+        """--- Accounts and invitations ---
+
+        Change the quota of an account.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -5986,7 +6051,9 @@ class AdminServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def GetSite(self, request, context):
-        """Return who may join, how the drive presents itself, and the prices.
+        """--- The site ---
+
+        Return who may join, how the drive presents itself, and the prices.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -6007,7 +6074,9 @@ class AdminServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def AddUserKey(self, request, context):
-        """Create an access key for a service account, which is one that nobody has signed in to.
+        """--- Access keys of users ---
+
+        Create an access key for a service account, which is one that nobody has signed in to.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -6028,7 +6097,9 @@ class AdminServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def ListAllLinks(self, request, context):
-        """List public links without their addresses, the newest first.
+        """--- Public links and reports ---
+
+        List public links without their addresses, the newest first.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -6056,7 +6127,9 @@ class AdminServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def ChangeNode(self, request, context):
-        """Limit a node's capacity, or trust it again after it failed proofs.
+        """--- Nodes and maintenance ---
+
+        Limit a node's capacity, or trust it again after it failed proofs.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -6119,7 +6192,9 @@ class AdminServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def BackupMetadata(self, request, context):
-        """Back up the complete metadata as a consistent snapshot.
+        """--- Backups and restores ---
+
+        Back up the complete metadata as a consistent snapshot.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -6161,7 +6236,9 @@ class AdminServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def AddAdminKey(self, request, context):
-        """Create another admin key, with a name and a role.
+        """--- Admin keys and master keys ---
+
+        Create another admin key, with a name and a role.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -6189,7 +6266,9 @@ class AdminServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def InviteNode(self, request, context):
-        """Create a code that lets one machine join as this node. It is valid once, for 15 minutes.
+        """--- Certificates of nodes ---
+
+        Create a code that lets one machine join as this node. It is valid once, for 15 minutes.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -6507,6 +6586,7 @@ def add_AdminServiceServicer_to_server(servicer, server):
  # This class is part of an EXPERIMENTAL API.
 class AdminService:
     """Operating the cluster. Every request has an admin key.
+    --- Monitoring ---
     """
 
     @staticmethod

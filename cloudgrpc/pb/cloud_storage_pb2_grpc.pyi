@@ -9,6 +9,8 @@ and the RPCs and messages marked "Added", are this project's extensions.
 A failed call returns a gRPC status with a readable message. The trailing metadata "cloudgrpc-error" has the error's
 stable code. So success = true in every reply that arrives.
 
+Each service is followed by its messages. In a large service, the RPCs stand under headings, which the manual repeats.
+
 Times are RFC 3339 in UTC. An empty folder ID means the root folder. Sizes are in bytes.
 """
 
@@ -36,7 +38,9 @@ GRPC_GENERATED_VERSION: str
 GRPC_VERSION: str
 
 class AuthServiceStub:
-    """Sign-in, the account, its sessions and its access keys."""
+    """Sign-in, the account, its sessions and its access keys.
+    --- Signing in ---
+    """
 
     @_typing.overload
     def __new__(cls, channel: _grpc.Channel) -> _Self: ...
@@ -53,7 +57,10 @@ class AuthServiceStub:
     Logout: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.LogoutRequest, _cloud_storage_pb2.LogoutResponse]
     """End the caller's session."""
     BeginPasskey: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.BeginPasskeyRequest, _cloud_storage_pb2.BeginPasskeyResponse]
-    """Added: get a challenge for signing in with a passkey. Login takes the answer."""
+    """--- Passkeys ---
+
+    Added: get a challenge for signing in with a passkey. Login takes the answer.
+    """
     ListPasskeys: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListPasskeysRequest, _cloud_storage_pb2.ListPasskeysResponse]
     """Added: list the caller's passkeys, the newest first."""
     AddPasskey: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.AddPasskeyRequest, _cloud_storage_pb2.AddPasskeyResponse]
@@ -61,13 +68,19 @@ class AuthServiceStub:
     RemovePasskey: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.RemovePasskeyRequest, _cloud_storage_pb2.RemovePasskeyResponse]
     """Added: remove a passkey if the caller has it, and end the other sessions that it has opened."""
     WhoAmI: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.WhoAmIRequest, _cloud_storage_pb2.WhoAmIResponse]
-    """Added: return the account that a session belongs to."""
+    """--- Sessions ---
+
+    Added: return the account that a session belongs to.
+    """
     ListSessions: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListSessionsRequest, _cloud_storage_pb2.ListSessionsResponse]
     """Added: list the caller's sessions."""
     EndSession: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.EndSessionRequest, _cloud_storage_pb2.EndSessionResponse]
     """Added: end one session, or all except the current one, and their passkeys."""
     ChangeName: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ChangeNameRequest, _cloud_storage_pb2.ChangeNameResponse]
-    """Added: change the caller's name."""
+    """--- The account ---
+
+    Added: change the caller's name.
+    """
     GetTerms: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetTermsRequest, _cloud_storage_pb2.TermsResponse]
     """Return the terms and the privacy notice in force."""
     AcceptTerms: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.AcceptTermsRequest, _cloud_storage_pb2.AcceptTermsResponse]
@@ -81,7 +94,10 @@ class AuthServiceStub:
     ChangeEmail: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ChangeEmailRequest, _cloud_storage_pb2.ChangeEmailResponse]
     """Added: move the account to another address, and end its other sessions. This needs a verified code for both."""
     AddAccessKey: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.AddAccessKeyRequest, _cloud_storage_pb2.AddAccessKeyResponse]
-    """Added: create a key that a program sends in place of a session token. It opens only files."""
+    """--- Access keys and sync apps ---
+
+    Added: create a key that a program sends in place of a session token. It opens only files.
+    """
     ListAccessKeys: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListAccessKeysRequest, _cloud_storage_pb2.ListAccessKeysResponse]
     """Added: list the caller's access keys, the newest first."""
     EndAccessKey: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.EndAccessKeyRequest, _cloud_storage_pb2.EndAccessKeyResponse]
@@ -93,7 +109,9 @@ class AuthServiceStub:
 
 @_typing.type_check_only
 class AuthServiceAsyncStub(AuthServiceStub):
-    """Sign-in, the account, its sessions and its access keys."""
+    """Sign-in, the account, its sessions and its access keys.
+    --- Signing in ---
+    """
 
     def __init__(self, channel: _aio.Channel) -> None: ...
     SendOTP: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.SendOTPRequest, _cloud_storage_pb2.SendOTPResponse]  # type: ignore[assignment]
@@ -107,7 +125,10 @@ class AuthServiceAsyncStub(AuthServiceStub):
     Logout: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.LogoutRequest, _cloud_storage_pb2.LogoutResponse]  # type: ignore[assignment]
     """End the caller's session."""
     BeginPasskey: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.BeginPasskeyRequest, _cloud_storage_pb2.BeginPasskeyResponse]  # type: ignore[assignment]
-    """Added: get a challenge for signing in with a passkey. Login takes the answer."""
+    """--- Passkeys ---
+
+    Added: get a challenge for signing in with a passkey. Login takes the answer.
+    """
     ListPasskeys: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListPasskeysRequest, _cloud_storage_pb2.ListPasskeysResponse]  # type: ignore[assignment]
     """Added: list the caller's passkeys, the newest first."""
     AddPasskey: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.AddPasskeyRequest, _cloud_storage_pb2.AddPasskeyResponse]  # type: ignore[assignment]
@@ -115,13 +136,19 @@ class AuthServiceAsyncStub(AuthServiceStub):
     RemovePasskey: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.RemovePasskeyRequest, _cloud_storage_pb2.RemovePasskeyResponse]  # type: ignore[assignment]
     """Added: remove a passkey if the caller has it, and end the other sessions that it has opened."""
     WhoAmI: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.WhoAmIRequest, _cloud_storage_pb2.WhoAmIResponse]  # type: ignore[assignment]
-    """Added: return the account that a session belongs to."""
+    """--- Sessions ---
+
+    Added: return the account that a session belongs to.
+    """
     ListSessions: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListSessionsRequest, _cloud_storage_pb2.ListSessionsResponse]  # type: ignore[assignment]
     """Added: list the caller's sessions."""
     EndSession: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.EndSessionRequest, _cloud_storage_pb2.EndSessionResponse]  # type: ignore[assignment]
     """Added: end one session, or all except the current one, and their passkeys."""
     ChangeName: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ChangeNameRequest, _cloud_storage_pb2.ChangeNameResponse]  # type: ignore[assignment]
-    """Added: change the caller's name."""
+    """--- The account ---
+
+    Added: change the caller's name.
+    """
     GetTerms: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetTermsRequest, _cloud_storage_pb2.TermsResponse]  # type: ignore[assignment]
     """Return the terms and the privacy notice in force."""
     AcceptTerms: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.AcceptTermsRequest, _cloud_storage_pb2.AcceptTermsResponse]  # type: ignore[assignment]
@@ -135,7 +162,10 @@ class AuthServiceAsyncStub(AuthServiceStub):
     ChangeEmail: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ChangeEmailRequest, _cloud_storage_pb2.ChangeEmailResponse]  # type: ignore[assignment]
     """Added: move the account to another address, and end its other sessions. This needs a verified code for both."""
     AddAccessKey: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.AddAccessKeyRequest, _cloud_storage_pb2.AddAccessKeyResponse]  # type: ignore[assignment]
-    """Added: create a key that a program sends in place of a session token. It opens only files."""
+    """--- Access keys and sync apps ---
+
+    Added: create a key that a program sends in place of a session token. It opens only files.
+    """
     ListAccessKeys: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListAccessKeysRequest, _cloud_storage_pb2.ListAccessKeysResponse]  # type: ignore[assignment]
     """Added: list the caller's access keys, the newest first."""
     EndAccessKey: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.EndAccessKeyRequest, _cloud_storage_pb2.EndAccessKeyResponse]  # type: ignore[assignment]
@@ -146,7 +176,9 @@ class AuthServiceAsyncStub(AuthServiceStub):
     """Added: give that app an access key for the whole drive."""
 
 class AuthServiceServicer(metaclass=_abc_1.ABCMeta):
-    """Sign-in, the account, its sessions and its access keys."""
+    """Sign-in, the account, its sessions and its access keys.
+    --- Signing in ---
+    """
 
     @_abc_1.abstractmethod
     def SendOTP(
@@ -194,7 +226,10 @@ class AuthServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.BeginPasskeyRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.BeginPasskeyResponse, _abc.Awaitable[_cloud_storage_pb2.BeginPasskeyResponse]]:
-        """Added: get a challenge for signing in with a passkey. Login takes the answer."""
+        """--- Passkeys ---
+
+        Added: get a challenge for signing in with a passkey. Login takes the answer.
+        """
 
     @_abc_1.abstractmethod
     def ListPasskeys(
@@ -226,7 +261,10 @@ class AuthServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.WhoAmIRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.WhoAmIResponse, _abc.Awaitable[_cloud_storage_pb2.WhoAmIResponse]]:
-        """Added: return the account that a session belongs to."""
+        """--- Sessions ---
+
+        Added: return the account that a session belongs to.
+        """
 
     @_abc_1.abstractmethod
     def ListSessions(
@@ -250,7 +288,10 @@ class AuthServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.ChangeNameRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.ChangeNameResponse, _abc.Awaitable[_cloud_storage_pb2.ChangeNameResponse]]:
-        """Added: change the caller's name."""
+        """--- The account ---
+
+        Added: change the caller's name.
+        """
 
     @_abc_1.abstractmethod
     def GetTerms(
@@ -306,7 +347,10 @@ class AuthServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.AddAccessKeyRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.AddAccessKeyResponse, _abc.Awaitable[_cloud_storage_pb2.AddAccessKeyResponse]]:
-        """Added: create a key that a program sends in place of a session token. It opens only files."""
+        """--- Access keys and sync apps ---
+
+        Added: create a key that a program sends in place of a session token. It opens only files.
+        """
 
     @_abc_1.abstractmethod
     def ListAccessKeys(
@@ -343,7 +387,9 @@ class AuthServiceServicer(metaclass=_abc_1.ABCMeta):
 def add_AuthServiceServicer_to_server(servicer: AuthServiceServicer, server: _typing.Union[_grpc.Server, _aio.Server]) -> None: ...
 
 class FileServiceStub:
-    """Files and folders, in the caller's drive and in shares."""
+    """Files and folders, in the caller's drive and in shares.
+    --- Uploads and downloads ---
+    """
 
     @_typing.overload
     def __new__(cls, channel: _grpc.Channel) -> _Self: ...
@@ -353,20 +399,28 @@ class FileServiceStub:
     """Upload a file in one stream. An existing file of that name gets a new version and keeps its ID."""
     DownloadFile: _grpc.UnaryStreamMultiCallable[_cloud_storage_pb2.DownloadFileRequest, _cloud_storage_pb2.DownloadFileResponse]
     """Download a version of a file, or a part of it."""
+    UploadFiles: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.UploadFilesRequest, _cloud_storage_pb2.UploadFilesResponse]
+    """Added: upload many small files in one call. Each file succeeds or fails separately."""
+    DownloadFiles: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.DownloadFilesRequest, _cloud_storage_pb2.DownloadFilesResponse]
+    """Added: download the newest versions of many small files in one call."""
     ListFiles: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListFilesRequest, _cloud_storage_pb2.ListFilesResponse]
-    """List the files and folders that lie directly in a folder."""
-    DeleteFile: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.DeleteFileRequest, _cloud_storage_pb2.DeleteFileResponse]
-    """Move a file or folder to the trash, or delete it permanently."""
+    """--- Finding files ---
+
+    List the files and folders that lie directly in a folder.
+    """
     GetFileMetadata: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.FileMetadataRequest, _cloud_storage_pb2.FileMetadataResponse]
     """Describe a file and its newest version."""
-    CreateFolder: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.CreateFolderRequest, _cloud_storage_pb2.CreateFolderResponse]
-    """Create a folder in an existing one."""
-    ShareFile: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ShareFileRequest, _cloud_storage_pb2.ShareFileResponse]
-    """Let another person read or change a file or folder."""
-    GetSharedFiles: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetSharedFilesRequest, _cloud_storage_pb2.GetSharedFilesResponse]
-    """List what others share with the caller."""
     ResolvePath: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ResolvePathRequest, _cloud_storage_pb2.ResolvePathResponse]
     """Added: return the file or folder at a path such as /photos/2026/a.jpg or with an ID, and its location."""
+    SearchFiles: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.SearchFilesRequest, _cloud_storage_pb2.SearchFilesResponse]
+    """Added: find files and folders at any depth below a folder. The trash is not searched."""
+    ListRecentFiles: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListRecentFilesRequest, _cloud_storage_pb2.ListRecentFilesResponse]
+    """Added: list the caller's own files by modified_at, the newest first, without checksums."""
+    CreateFolder: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.CreateFolderRequest, _cloud_storage_pb2.CreateFolderResponse]
+    """--- Changing files and folders ---
+
+    Create a folder in an existing one.
+    """
     MoveFile: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.MoveFileRequest, _cloud_storage_pb2.MoveFileResponse]
     """Added: move a file or folder to another folder, with the same or a new name. Its versions and shares are kept.
     With an access key, a move, copy or upload to a name that the key has just vacated continues the old file, as editors
@@ -378,52 +432,69 @@ class FileServiceStub:
     """Added: copy a file's newest version, or a folder with its contents. This transfers no file data. The copy counts
     toward the quota.
     """
+    DeleteFile: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.DeleteFileRequest, _cloud_storage_pb2.DeleteFileResponse]
+    """Move a file or folder to the trash, or delete it permanently."""
     DeleteFolder: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.DeleteFolderRequest, _cloud_storage_pb2.DeleteFolderResponse]
     """Added: delete a folder. Unlike DeleteFile, this can refuse a folder that is not empty."""
-    SearchFiles: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.SearchFilesRequest, _cloud_storage_pb2.SearchFilesResponse]
-    """Added: find files and folders at any depth below a folder. The trash is not searched."""
+    SetAttributes: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.SetAttributesRequest, _cloud_storage_pb2.SetAttributesResponse]
+    """Added: change the time or mode of a folder, or of a file's newest version. This adds no version."""
+    ShareFile: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ShareFileRequest, _cloud_storage_pb2.ShareFileResponse]
+    """--- Sharing, which SharingService continues ---
+
+    Let another person read or change a file or folder.
+    """
+    GetSharedFiles: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetSharedFilesRequest, _cloud_storage_pb2.GetSharedFilesResponse]
+    """List what others share with the caller."""
     ListPhotoMonths: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListPhotoMonthsRequest, _cloud_storage_pb2.ListPhotoMonthsResponse]
-    """Added: count the pictures and videos at any depth below a folder, by the month in which they were taken."""
+    """--- Photos ---
+
+    Added: count the pictures and videos at any depth below a folder, by the month in which they were taken.
+    """
     ListPhotos: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListPhotosRequest, _cloud_storage_pb2.ListPhotosResponse]
     """Added: list these pictures and videos by the date when they were taken, the newest first, without checksums."""
     SetPhotoDate: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.SetPhotoDateRequest, _cloud_storage_pb2.SetPhotoDateResponse]
     """Added: correct the date when a picture or video was taken. The file stays as it is."""
-    ListRecentFiles: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListRecentFilesRequest, _cloud_storage_pb2.ListRecentFilesResponse]
-    """Added: list the caller's own files by modified_at, the newest first, without checksums."""
     ListFavourites: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListFavouritesRequest, _cloud_storage_pb2.ListFavouritesResponse]
-    """Added: list the caller's favourites, unsorted. Those in the trash or in an ended share are left out."""
+    """--- Favourites ---
+
+    Added: list the caller's favourites, unsorted. Those in the trash or in an ended share are left out.
+    """
     SetFavourite: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.SetFavouriteRequest, _cloud_storage_pb2.SetFavouriteResponse]
     """Added: mark a file or folder that the caller can read as a favourite, or remove the mark. Nobody else sees it."""
-    UploadFiles: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.UploadFilesRequest, _cloud_storage_pb2.UploadFilesResponse]
-    """Added: upload many small files in one call. Each file succeeds or fails separately."""
-    DownloadFiles: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.DownloadFilesRequest, _cloud_storage_pb2.DownloadFilesResponse]
-    """Added: download the newest versions of many small files in one call."""
-    SetAttributes: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.SetAttributesRequest, _cloud_storage_pb2.SetAttributesResponse]
-    """Added: change the time or mode of a folder, or of a file's newest version. This adds no version."""
 
 @_typing.type_check_only
 class FileServiceAsyncStub(FileServiceStub):
-    """Files and folders, in the caller's drive and in shares."""
+    """Files and folders, in the caller's drive and in shares.
+    --- Uploads and downloads ---
+    """
 
     def __init__(self, channel: _aio.Channel) -> None: ...
     UploadFile: _aio.StreamUnaryMultiCallable[_cloud_storage_pb2.UploadFileRequest, _cloud_storage_pb2.UploadFileResponse]  # type: ignore[assignment]
     """Upload a file in one stream. An existing file of that name gets a new version and keeps its ID."""
     DownloadFile: _aio.UnaryStreamMultiCallable[_cloud_storage_pb2.DownloadFileRequest, _cloud_storage_pb2.DownloadFileResponse]  # type: ignore[assignment]
     """Download a version of a file, or a part of it."""
+    UploadFiles: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.UploadFilesRequest, _cloud_storage_pb2.UploadFilesResponse]  # type: ignore[assignment]
+    """Added: upload many small files in one call. Each file succeeds or fails separately."""
+    DownloadFiles: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.DownloadFilesRequest, _cloud_storage_pb2.DownloadFilesResponse]  # type: ignore[assignment]
+    """Added: download the newest versions of many small files in one call."""
     ListFiles: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListFilesRequest, _cloud_storage_pb2.ListFilesResponse]  # type: ignore[assignment]
-    """List the files and folders that lie directly in a folder."""
-    DeleteFile: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.DeleteFileRequest, _cloud_storage_pb2.DeleteFileResponse]  # type: ignore[assignment]
-    """Move a file or folder to the trash, or delete it permanently."""
+    """--- Finding files ---
+
+    List the files and folders that lie directly in a folder.
+    """
     GetFileMetadata: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.FileMetadataRequest, _cloud_storage_pb2.FileMetadataResponse]  # type: ignore[assignment]
     """Describe a file and its newest version."""
-    CreateFolder: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.CreateFolderRequest, _cloud_storage_pb2.CreateFolderResponse]  # type: ignore[assignment]
-    """Create a folder in an existing one."""
-    ShareFile: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ShareFileRequest, _cloud_storage_pb2.ShareFileResponse]  # type: ignore[assignment]
-    """Let another person read or change a file or folder."""
-    GetSharedFiles: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetSharedFilesRequest, _cloud_storage_pb2.GetSharedFilesResponse]  # type: ignore[assignment]
-    """List what others share with the caller."""
     ResolvePath: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ResolvePathRequest, _cloud_storage_pb2.ResolvePathResponse]  # type: ignore[assignment]
     """Added: return the file or folder at a path such as /photos/2026/a.jpg or with an ID, and its location."""
+    SearchFiles: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.SearchFilesRequest, _cloud_storage_pb2.SearchFilesResponse]  # type: ignore[assignment]
+    """Added: find files and folders at any depth below a folder. The trash is not searched."""
+    ListRecentFiles: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListRecentFilesRequest, _cloud_storage_pb2.ListRecentFilesResponse]  # type: ignore[assignment]
+    """Added: list the caller's own files by modified_at, the newest first, without checksums."""
+    CreateFolder: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.CreateFolderRequest, _cloud_storage_pb2.CreateFolderResponse]  # type: ignore[assignment]
+    """--- Changing files and folders ---
+
+    Create a folder in an existing one.
+    """
     MoveFile: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.MoveFileRequest, _cloud_storage_pb2.MoveFileResponse]  # type: ignore[assignment]
     """Added: move a file or folder to another folder, with the same or a new name. Its versions and shares are kept.
     With an access key, a move, copy or upload to a name that the key has just vacated continues the old file, as editors
@@ -435,31 +506,40 @@ class FileServiceAsyncStub(FileServiceStub):
     """Added: copy a file's newest version, or a folder with its contents. This transfers no file data. The copy counts
     toward the quota.
     """
+    DeleteFile: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.DeleteFileRequest, _cloud_storage_pb2.DeleteFileResponse]  # type: ignore[assignment]
+    """Move a file or folder to the trash, or delete it permanently."""
     DeleteFolder: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.DeleteFolderRequest, _cloud_storage_pb2.DeleteFolderResponse]  # type: ignore[assignment]
     """Added: delete a folder. Unlike DeleteFile, this can refuse a folder that is not empty."""
-    SearchFiles: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.SearchFilesRequest, _cloud_storage_pb2.SearchFilesResponse]  # type: ignore[assignment]
-    """Added: find files and folders at any depth below a folder. The trash is not searched."""
+    SetAttributes: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.SetAttributesRequest, _cloud_storage_pb2.SetAttributesResponse]  # type: ignore[assignment]
+    """Added: change the time or mode of a folder, or of a file's newest version. This adds no version."""
+    ShareFile: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ShareFileRequest, _cloud_storage_pb2.ShareFileResponse]  # type: ignore[assignment]
+    """--- Sharing, which SharingService continues ---
+
+    Let another person read or change a file or folder.
+    """
+    GetSharedFiles: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetSharedFilesRequest, _cloud_storage_pb2.GetSharedFilesResponse]  # type: ignore[assignment]
+    """List what others share with the caller."""
     ListPhotoMonths: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListPhotoMonthsRequest, _cloud_storage_pb2.ListPhotoMonthsResponse]  # type: ignore[assignment]
-    """Added: count the pictures and videos at any depth below a folder, by the month in which they were taken."""
+    """--- Photos ---
+
+    Added: count the pictures and videos at any depth below a folder, by the month in which they were taken.
+    """
     ListPhotos: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListPhotosRequest, _cloud_storage_pb2.ListPhotosResponse]  # type: ignore[assignment]
     """Added: list these pictures and videos by the date when they were taken, the newest first, without checksums."""
     SetPhotoDate: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.SetPhotoDateRequest, _cloud_storage_pb2.SetPhotoDateResponse]  # type: ignore[assignment]
     """Added: correct the date when a picture or video was taken. The file stays as it is."""
-    ListRecentFiles: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListRecentFilesRequest, _cloud_storage_pb2.ListRecentFilesResponse]  # type: ignore[assignment]
-    """Added: list the caller's own files by modified_at, the newest first, without checksums."""
     ListFavourites: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListFavouritesRequest, _cloud_storage_pb2.ListFavouritesResponse]  # type: ignore[assignment]
-    """Added: list the caller's favourites, unsorted. Those in the trash or in an ended share are left out."""
+    """--- Favourites ---
+
+    Added: list the caller's favourites, unsorted. Those in the trash or in an ended share are left out.
+    """
     SetFavourite: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.SetFavouriteRequest, _cloud_storage_pb2.SetFavouriteResponse]  # type: ignore[assignment]
     """Added: mark a file or folder that the caller can read as a favourite, or remove the mark. Nobody else sees it."""
-    UploadFiles: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.UploadFilesRequest, _cloud_storage_pb2.UploadFilesResponse]  # type: ignore[assignment]
-    """Added: upload many small files in one call. Each file succeeds or fails separately."""
-    DownloadFiles: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.DownloadFilesRequest, _cloud_storage_pb2.DownloadFilesResponse]  # type: ignore[assignment]
-    """Added: download the newest versions of many small files in one call."""
-    SetAttributes: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.SetAttributesRequest, _cloud_storage_pb2.SetAttributesResponse]  # type: ignore[assignment]
-    """Added: change the time or mode of a folder, or of a file's newest version. This adds no version."""
 
 class FileServiceServicer(metaclass=_abc_1.ABCMeta):
-    """Files and folders, in the caller's drive and in shares."""
+    """Files and folders, in the caller's drive and in shares.
+    --- Uploads and downloads ---
+    """
 
     @_abc_1.abstractmethod
     def UploadFile(
@@ -478,20 +558,31 @@ class FileServiceServicer(metaclass=_abc_1.ABCMeta):
         """Download a version of a file, or a part of it."""
 
     @_abc_1.abstractmethod
+    def UploadFiles(
+        self,
+        request: _cloud_storage_pb2.UploadFilesRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.UploadFilesResponse, _abc.Awaitable[_cloud_storage_pb2.UploadFilesResponse]]:
+        """Added: upload many small files in one call. Each file succeeds or fails separately."""
+
+    @_abc_1.abstractmethod
+    def DownloadFiles(
+        self,
+        request: _cloud_storage_pb2.DownloadFilesRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.DownloadFilesResponse, _abc.Awaitable[_cloud_storage_pb2.DownloadFilesResponse]]:
+        """Added: download the newest versions of many small files in one call."""
+
+    @_abc_1.abstractmethod
     def ListFiles(
         self,
         request: _cloud_storage_pb2.ListFilesRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.ListFilesResponse, _abc.Awaitable[_cloud_storage_pb2.ListFilesResponse]]:
-        """List the files and folders that lie directly in a folder."""
+        """--- Finding files ---
 
-    @_abc_1.abstractmethod
-    def DeleteFile(
-        self,
-        request: _cloud_storage_pb2.DeleteFileRequest,
-        context: _ServicerContext,
-    ) -> _typing.Union[_cloud_storage_pb2.DeleteFileResponse, _abc.Awaitable[_cloud_storage_pb2.DeleteFileResponse]]:
-        """Move a file or folder to the trash, or delete it permanently."""
+        List the files and folders that lie directly in a folder.
+        """
 
     @_abc_1.abstractmethod
     def GetFileMetadata(
@@ -502,36 +593,39 @@ class FileServiceServicer(metaclass=_abc_1.ABCMeta):
         """Describe a file and its newest version."""
 
     @_abc_1.abstractmethod
-    def CreateFolder(
-        self,
-        request: _cloud_storage_pb2.CreateFolderRequest,
-        context: _ServicerContext,
-    ) -> _typing.Union[_cloud_storage_pb2.CreateFolderResponse, _abc.Awaitable[_cloud_storage_pb2.CreateFolderResponse]]:
-        """Create a folder in an existing one."""
-
-    @_abc_1.abstractmethod
-    def ShareFile(
-        self,
-        request: _cloud_storage_pb2.ShareFileRequest,
-        context: _ServicerContext,
-    ) -> _typing.Union[_cloud_storage_pb2.ShareFileResponse, _abc.Awaitable[_cloud_storage_pb2.ShareFileResponse]]:
-        """Let another person read or change a file or folder."""
-
-    @_abc_1.abstractmethod
-    def GetSharedFiles(
-        self,
-        request: _cloud_storage_pb2.GetSharedFilesRequest,
-        context: _ServicerContext,
-    ) -> _typing.Union[_cloud_storage_pb2.GetSharedFilesResponse, _abc.Awaitable[_cloud_storage_pb2.GetSharedFilesResponse]]:
-        """List what others share with the caller."""
-
-    @_abc_1.abstractmethod
     def ResolvePath(
         self,
         request: _cloud_storage_pb2.ResolvePathRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.ResolvePathResponse, _abc.Awaitable[_cloud_storage_pb2.ResolvePathResponse]]:
         """Added: return the file or folder at a path such as /photos/2026/a.jpg or with an ID, and its location."""
+
+    @_abc_1.abstractmethod
+    def SearchFiles(
+        self,
+        request: _cloud_storage_pb2.SearchFilesRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.SearchFilesResponse, _abc.Awaitable[_cloud_storage_pb2.SearchFilesResponse]]:
+        """Added: find files and folders at any depth below a folder. The trash is not searched."""
+
+    @_abc_1.abstractmethod
+    def ListRecentFiles(
+        self,
+        request: _cloud_storage_pb2.ListRecentFilesRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.ListRecentFilesResponse, _abc.Awaitable[_cloud_storage_pb2.ListRecentFilesResponse]]:
+        """Added: list the caller's own files by modified_at, the newest first, without checksums."""
+
+    @_abc_1.abstractmethod
+    def CreateFolder(
+        self,
+        request: _cloud_storage_pb2.CreateFolderRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.CreateFolderResponse, _abc.Awaitable[_cloud_storage_pb2.CreateFolderResponse]]:
+        """--- Changing files and folders ---
+
+        Create a folder in an existing one.
+        """
 
     @_abc_1.abstractmethod
     def MoveFile(
@@ -563,6 +657,14 @@ class FileServiceServicer(metaclass=_abc_1.ABCMeta):
         """
 
     @_abc_1.abstractmethod
+    def DeleteFile(
+        self,
+        request: _cloud_storage_pb2.DeleteFileRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.DeleteFileResponse, _abc.Awaitable[_cloud_storage_pb2.DeleteFileResponse]]:
+        """Move a file or folder to the trash, or delete it permanently."""
+
+    @_abc_1.abstractmethod
     def DeleteFolder(
         self,
         request: _cloud_storage_pb2.DeleteFolderRequest,
@@ -571,12 +673,31 @@ class FileServiceServicer(metaclass=_abc_1.ABCMeta):
         """Added: delete a folder. Unlike DeleteFile, this can refuse a folder that is not empty."""
 
     @_abc_1.abstractmethod
-    def SearchFiles(
+    def SetAttributes(
         self,
-        request: _cloud_storage_pb2.SearchFilesRequest,
+        request: _cloud_storage_pb2.SetAttributesRequest,
         context: _ServicerContext,
-    ) -> _typing.Union[_cloud_storage_pb2.SearchFilesResponse, _abc.Awaitable[_cloud_storage_pb2.SearchFilesResponse]]:
-        """Added: find files and folders at any depth below a folder. The trash is not searched."""
+    ) -> _typing.Union[_cloud_storage_pb2.SetAttributesResponse, _abc.Awaitable[_cloud_storage_pb2.SetAttributesResponse]]:
+        """Added: change the time or mode of a folder, or of a file's newest version. This adds no version."""
+
+    @_abc_1.abstractmethod
+    def ShareFile(
+        self,
+        request: _cloud_storage_pb2.ShareFileRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.ShareFileResponse, _abc.Awaitable[_cloud_storage_pb2.ShareFileResponse]]:
+        """--- Sharing, which SharingService continues ---
+
+        Let another person read or change a file or folder.
+        """
+
+    @_abc_1.abstractmethod
+    def GetSharedFiles(
+        self,
+        request: _cloud_storage_pb2.GetSharedFilesRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.GetSharedFilesResponse, _abc.Awaitable[_cloud_storage_pb2.GetSharedFilesResponse]]:
+        """List what others share with the caller."""
 
     @_abc_1.abstractmethod
     def ListPhotoMonths(
@@ -584,7 +705,10 @@ class FileServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.ListPhotoMonthsRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.ListPhotoMonthsResponse, _abc.Awaitable[_cloud_storage_pb2.ListPhotoMonthsResponse]]:
-        """Added: count the pictures and videos at any depth below a folder, by the month in which they were taken."""
+        """--- Photos ---
+
+        Added: count the pictures and videos at any depth below a folder, by the month in which they were taken.
+        """
 
     @_abc_1.abstractmethod
     def ListPhotos(
@@ -603,20 +727,15 @@ class FileServiceServicer(metaclass=_abc_1.ABCMeta):
         """Added: correct the date when a picture or video was taken. The file stays as it is."""
 
     @_abc_1.abstractmethod
-    def ListRecentFiles(
-        self,
-        request: _cloud_storage_pb2.ListRecentFilesRequest,
-        context: _ServicerContext,
-    ) -> _typing.Union[_cloud_storage_pb2.ListRecentFilesResponse, _abc.Awaitable[_cloud_storage_pb2.ListRecentFilesResponse]]:
-        """Added: list the caller's own files by modified_at, the newest first, without checksums."""
-
-    @_abc_1.abstractmethod
     def ListFavourites(
         self,
         request: _cloud_storage_pb2.ListFavouritesRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.ListFavouritesResponse, _abc.Awaitable[_cloud_storage_pb2.ListFavouritesResponse]]:
-        """Added: list the caller's favourites, unsorted. Those in the trash or in an ended share are left out."""
+        """--- Favourites ---
+
+        Added: list the caller's favourites, unsorted. Those in the trash or in an ended share are left out.
+        """
 
     @_abc_1.abstractmethod
     def SetFavourite(
@@ -626,34 +745,12 @@ class FileServiceServicer(metaclass=_abc_1.ABCMeta):
     ) -> _typing.Union[_cloud_storage_pb2.SetFavouriteResponse, _abc.Awaitable[_cloud_storage_pb2.SetFavouriteResponse]]:
         """Added: mark a file or folder that the caller can read as a favourite, or remove the mark. Nobody else sees it."""
 
-    @_abc_1.abstractmethod
-    def UploadFiles(
-        self,
-        request: _cloud_storage_pb2.UploadFilesRequest,
-        context: _ServicerContext,
-    ) -> _typing.Union[_cloud_storage_pb2.UploadFilesResponse, _abc.Awaitable[_cloud_storage_pb2.UploadFilesResponse]]:
-        """Added: upload many small files in one call. Each file succeeds or fails separately."""
-
-    @_abc_1.abstractmethod
-    def DownloadFiles(
-        self,
-        request: _cloud_storage_pb2.DownloadFilesRequest,
-        context: _ServicerContext,
-    ) -> _typing.Union[_cloud_storage_pb2.DownloadFilesResponse, _abc.Awaitable[_cloud_storage_pb2.DownloadFilesResponse]]:
-        """Added: download the newest versions of many small files in one call."""
-
-    @_abc_1.abstractmethod
-    def SetAttributes(
-        self,
-        request: _cloud_storage_pb2.SetAttributesRequest,
-        context: _ServicerContext,
-    ) -> _typing.Union[_cloud_storage_pb2.SetAttributesResponse, _abc.Awaitable[_cloud_storage_pb2.SetAttributesResponse]]:
-        """Added: change the time or mode of a folder, or of a file's newest version. This adds no version."""
-
 def add_FileServiceServicer_to_server(servicer: FileServiceServicer, server: _typing.Union[_grpc.Server, _aio.Server]) -> None: ...
 
 class HistoryServiceStub:
-    """Added: the trash, older versions of files, and the history of events."""
+    """Added: the trash, older versions of files, and the history of events.
+    --- Notices ---
+    """
 
     @_typing.overload
     def __new__(cls, channel: _grpc.Channel) -> _Self: ...
@@ -668,21 +765,30 @@ class HistoryServiceStub:
     SetShareMails: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.SetShareMailsRequest, _cloud_storage_pb2.SetShareMailsResponse]
     """Stop or allow mails about shares, with the token from such a mail or from ListNotices."""
     ListTrash: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListTrashRequest, _cloud_storage_pb2.ListTrashResponse]
-    """List the trash, the most recently deleted first."""
+    """--- The trash ---
+
+    List the trash, the most recently deleted first.
+    """
     RestoreFile: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.RestoreFileRequest, _cloud_storage_pb2.RestoreFileResponse]
     """Restore a file or folder from the trash to its previous folder or to another one."""
     RestoreSince: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.RestoreSinceRequest, _cloud_storage_pb2.RestoreSinceResponse]
     """Restore everything that was moved to the trash since a moment, as RestoreFile does with make_room."""
+    EmptyTrash: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.EmptyTrashRequest, _cloud_storage_pb2.EmptyTrashResponse]
+    """Permanently delete everything in the trash."""
     PreviewRewind: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.PreviewRewindRequest, _cloud_storage_pb2.PreviewRewindResponse]
-    """Show what Rewind would change, and what it cannot bring back."""
+    """--- Rewind ---
+
+    Show what Rewind would change, and what it cannot bring back.
+    """
     Rewind: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.RewindRequest, _cloud_storage_pb2.RewindResponse]
     """Put one's own folder back to a moment. Repeat the call until is_finished; otherwise the gateway finishes it later."""
     DismissMassChange: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.DismissMassChangeRequest, _cloud_storage_pb2.DismissMassChangeResponse]
     """Say that a MassDeletion was intended, which ends it and the protection of what it replaced."""
-    EmptyTrash: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.EmptyTrashRequest, _cloud_storage_pb2.EmptyTrashResponse]
-    """Permanently delete everything in the trash."""
     ListVersions: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListVersionsRequest, _cloud_storage_pb2.ListVersionsResponse]
-    """List the versions of a file, the newest first."""
+    """--- Versions and the history of changes ---
+
+    List the versions of a file, the newest first.
+    """
     RestoreVersion: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.RestoreVersionRequest, _cloud_storage_pb2.RestoreVersionResponse]
     """Restore an older version by adding its content as a new version. The other versions are kept."""
     DeleteVersion: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.DeleteVersionRequest, _cloud_storage_pb2.DeleteVersionResponse]
@@ -694,7 +800,9 @@ class HistoryServiceStub:
 
 @_typing.type_check_only
 class HistoryServiceAsyncStub(HistoryServiceStub):
-    """Added: the trash, older versions of files, and the history of events."""
+    """Added: the trash, older versions of files, and the history of events.
+    --- Notices ---
+    """
 
     def __init__(self, channel: _aio.Channel) -> None: ...
     ListNotices: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListNoticesRequest, _cloud_storage_pb2.ListNoticesResponse]  # type: ignore[assignment]
@@ -706,21 +814,30 @@ class HistoryServiceAsyncStub(HistoryServiceStub):
     SetShareMails: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.SetShareMailsRequest, _cloud_storage_pb2.SetShareMailsResponse]  # type: ignore[assignment]
     """Stop or allow mails about shares, with the token from such a mail or from ListNotices."""
     ListTrash: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListTrashRequest, _cloud_storage_pb2.ListTrashResponse]  # type: ignore[assignment]
-    """List the trash, the most recently deleted first."""
+    """--- The trash ---
+
+    List the trash, the most recently deleted first.
+    """
     RestoreFile: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.RestoreFileRequest, _cloud_storage_pb2.RestoreFileResponse]  # type: ignore[assignment]
     """Restore a file or folder from the trash to its previous folder or to another one."""
     RestoreSince: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.RestoreSinceRequest, _cloud_storage_pb2.RestoreSinceResponse]  # type: ignore[assignment]
     """Restore everything that was moved to the trash since a moment, as RestoreFile does with make_room."""
+    EmptyTrash: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.EmptyTrashRequest, _cloud_storage_pb2.EmptyTrashResponse]  # type: ignore[assignment]
+    """Permanently delete everything in the trash."""
     PreviewRewind: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.PreviewRewindRequest, _cloud_storage_pb2.PreviewRewindResponse]  # type: ignore[assignment]
-    """Show what Rewind would change, and what it cannot bring back."""
+    """--- Rewind ---
+
+    Show what Rewind would change, and what it cannot bring back.
+    """
     Rewind: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.RewindRequest, _cloud_storage_pb2.RewindResponse]  # type: ignore[assignment]
     """Put one's own folder back to a moment. Repeat the call until is_finished; otherwise the gateway finishes it later."""
     DismissMassChange: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.DismissMassChangeRequest, _cloud_storage_pb2.DismissMassChangeResponse]  # type: ignore[assignment]
     """Say that a MassDeletion was intended, which ends it and the protection of what it replaced."""
-    EmptyTrash: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.EmptyTrashRequest, _cloud_storage_pb2.EmptyTrashResponse]  # type: ignore[assignment]
-    """Permanently delete everything in the trash."""
     ListVersions: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListVersionsRequest, _cloud_storage_pb2.ListVersionsResponse]  # type: ignore[assignment]
-    """List the versions of a file, the newest first."""
+    """--- Versions and the history of changes ---
+
+    List the versions of a file, the newest first.
+    """
     RestoreVersion: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.RestoreVersionRequest, _cloud_storage_pb2.RestoreVersionResponse]  # type: ignore[assignment]
     """Restore an older version by adding its content as a new version. The other versions are kept."""
     DeleteVersion: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.DeleteVersionRequest, _cloud_storage_pb2.DeleteVersionResponse]  # type: ignore[assignment]
@@ -731,7 +848,9 @@ class HistoryServiceAsyncStub(HistoryServiceStub):
     """List the events in the caller's drive and account, and the caller's actions elsewhere, the newest first."""
 
 class HistoryServiceServicer(metaclass=_abc_1.ABCMeta):
-    """Added: the trash, older versions of files, and the history of events."""
+    """Added: the trash, older versions of files, and the history of events.
+    --- Notices ---
+    """
 
     @_abc_1.abstractmethod
     def ListNotices(
@@ -771,7 +890,10 @@ class HistoryServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.ListTrashRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.ListTrashResponse, _abc.Awaitable[_cloud_storage_pb2.ListTrashResponse]]:
-        """List the trash, the most recently deleted first."""
+        """--- The trash ---
+
+        List the trash, the most recently deleted first.
+        """
 
     @_abc_1.abstractmethod
     def RestoreFile(
@@ -790,12 +912,23 @@ class HistoryServiceServicer(metaclass=_abc_1.ABCMeta):
         """Restore everything that was moved to the trash since a moment, as RestoreFile does with make_room."""
 
     @_abc_1.abstractmethod
+    def EmptyTrash(
+        self,
+        request: _cloud_storage_pb2.EmptyTrashRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.EmptyTrashResponse, _abc.Awaitable[_cloud_storage_pb2.EmptyTrashResponse]]:
+        """Permanently delete everything in the trash."""
+
+    @_abc_1.abstractmethod
     def PreviewRewind(
         self,
         request: _cloud_storage_pb2.PreviewRewindRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.PreviewRewindResponse, _abc.Awaitable[_cloud_storage_pb2.PreviewRewindResponse]]:
-        """Show what Rewind would change, and what it cannot bring back."""
+        """--- Rewind ---
+
+        Show what Rewind would change, and what it cannot bring back.
+        """
 
     @_abc_1.abstractmethod
     def Rewind(
@@ -814,20 +947,15 @@ class HistoryServiceServicer(metaclass=_abc_1.ABCMeta):
         """Say that a MassDeletion was intended, which ends it and the protection of what it replaced."""
 
     @_abc_1.abstractmethod
-    def EmptyTrash(
-        self,
-        request: _cloud_storage_pb2.EmptyTrashRequest,
-        context: _ServicerContext,
-    ) -> _typing.Union[_cloud_storage_pb2.EmptyTrashResponse, _abc.Awaitable[_cloud_storage_pb2.EmptyTrashResponse]]:
-        """Permanently delete everything in the trash."""
-
-    @_abc_1.abstractmethod
     def ListVersions(
         self,
         request: _cloud_storage_pb2.ListVersionsRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.ListVersionsResponse, _abc.Awaitable[_cloud_storage_pb2.ListVersionsResponse]]:
-        """List the versions of a file, the newest first."""
+        """--- Versions and the history of changes ---
+
+        List the versions of a file, the newest first.
+        """
 
     @_abc_1.abstractmethod
     def RestoreVersion(
@@ -864,7 +992,9 @@ class HistoryServiceServicer(metaclass=_abc_1.ABCMeta):
 def add_HistoryServiceServicer_to_server(servicer: HistoryServiceServicer, server: _typing.Union[_grpc.Server, _aio.Server]) -> None: ...
 
 class SharingServiceStub:
-    """Added: manage shares. See also ShareFile and GetSharedFiles in FileService."""
+    """Added: manage shares. See also ShareFile and GetSharedFiles in FileService.
+    --- Giving shares ---
+    """
 
     @_typing.overload
     def __new__(cls, channel: _grpc.Channel) -> _Self: ...
@@ -874,12 +1004,15 @@ class SharingServiceStub:
     """List what the caller shares, and with whom."""
     ShareWithList: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ShareWithListRequest, _cloud_storage_pb2.ShareWithListResponse]
     """Do what ShareFile does for all addresses in a pasted text, or after an error for none."""
-    GetInvitation: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetInvitationRequest, _cloud_storage_pb2.GetInvitationResponse]
-    """Return what an invitation link offers. CreateLink makes one."""
-    JoinFolder: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.JoinFolderRequest, _cloud_storage_pb2.JoinFolderResponse]
-    """Accept an invitation link. The caller gets a share, which stays when the link ends."""
     UnshareFile: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.UnshareFileRequest, _cloud_storage_pb2.UnshareFileResponse]
     """End a share that the caller gave or received."""
+    GetInvitation: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetInvitationRequest, _cloud_storage_pb2.GetInvitationResponse]
+    """--- Receiving shares ---
+
+    Return what an invitation link offers. CreateLink makes one.
+    """
+    JoinFolder: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.JoinFolderRequest, _cloud_storage_pb2.JoinFolderResponse]
+    """Accept an invitation link. The caller gets a share, which stays when the link ends."""
     AnswerShares: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.AnswerSharesRequest, _cloud_storage_pb2.AnswerSharesResponse]
     """Accept, decline, block or unblock what one person shares with the caller."""
     ListBlocked: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListBlockedRequest, _cloud_storage_pb2.ListBlockedResponse]
@@ -891,7 +1024,10 @@ class SharingServiceStub:
     OpenShare: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.OpenShareRequest, _cloud_storage_pb2.OpenShareResponse]
     """Return the file or folder of a share token. Only the person that it was shared with can use the token."""
     CreateLink: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.CreateLinkRequest, _cloud_storage_pb2.CreateLinkResponse]
-    """Create a public link to a file or folder of the caller. Anyone who has its address can open it in a browser."""
+    """--- Public links ---
+
+    Create a public link to a file or folder of the caller. Anyone who has its address can open it in a browser.
+    """
     ListLinks: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListLinksRequest, _cloud_storage_pb2.ListLinksResponse]
     """List the caller's public links with their use, the newest first."""
     ChangeLink: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ChangeLinkRequest, _cloud_storage_pb2.ChangeLinkResponse]
@@ -899,7 +1035,10 @@ class SharingServiceStub:
     EndLink: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.EndLinkRequest, _cloud_storage_pb2.EndLinkResponse]
     """End a public link permanently."""
     CreateAlbum: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.CreateAlbumRequest, _cloud_storage_pb2.CreateAlbumResponse]
-    """Collect own files and folders under a name. Nothing is copied."""
+    """--- Albums ---
+
+    Collect own files and folders under a name. Nothing is copied.
+    """
     ListAlbums: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListAlbumsRequest, _cloud_storage_pb2.ListAlbumsResponse]
     """List the caller's albums, the newest first."""
     OpenAlbum: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.OpenAlbumRequest, _cloud_storage_pb2.OpenAlbumResponse]
@@ -911,19 +1050,24 @@ class SharingServiceStub:
 
 @_typing.type_check_only
 class SharingServiceAsyncStub(SharingServiceStub):
-    """Added: manage shares. See also ShareFile and GetSharedFiles in FileService."""
+    """Added: manage shares. See also ShareFile and GetSharedFiles in FileService.
+    --- Giving shares ---
+    """
 
     def __init__(self, channel: _aio.Channel) -> None: ...
     ListShares: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListSharesRequest, _cloud_storage_pb2.ListSharesResponse]  # type: ignore[assignment]
     """List what the caller shares, and with whom."""
     ShareWithList: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ShareWithListRequest, _cloud_storage_pb2.ShareWithListResponse]  # type: ignore[assignment]
     """Do what ShareFile does for all addresses in a pasted text, or after an error for none."""
-    GetInvitation: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetInvitationRequest, _cloud_storage_pb2.GetInvitationResponse]  # type: ignore[assignment]
-    """Return what an invitation link offers. CreateLink makes one."""
-    JoinFolder: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.JoinFolderRequest, _cloud_storage_pb2.JoinFolderResponse]  # type: ignore[assignment]
-    """Accept an invitation link. The caller gets a share, which stays when the link ends."""
     UnshareFile: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.UnshareFileRequest, _cloud_storage_pb2.UnshareFileResponse]  # type: ignore[assignment]
     """End a share that the caller gave or received."""
+    GetInvitation: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetInvitationRequest, _cloud_storage_pb2.GetInvitationResponse]  # type: ignore[assignment]
+    """--- Receiving shares ---
+
+    Return what an invitation link offers. CreateLink makes one.
+    """
+    JoinFolder: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.JoinFolderRequest, _cloud_storage_pb2.JoinFolderResponse]  # type: ignore[assignment]
+    """Accept an invitation link. The caller gets a share, which stays when the link ends."""
     AnswerShares: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.AnswerSharesRequest, _cloud_storage_pb2.AnswerSharesResponse]  # type: ignore[assignment]
     """Accept, decline, block or unblock what one person shares with the caller."""
     ListBlocked: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListBlockedRequest, _cloud_storage_pb2.ListBlockedResponse]  # type: ignore[assignment]
@@ -935,7 +1079,10 @@ class SharingServiceAsyncStub(SharingServiceStub):
     OpenShare: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.OpenShareRequest, _cloud_storage_pb2.OpenShareResponse]  # type: ignore[assignment]
     """Return the file or folder of a share token. Only the person that it was shared with can use the token."""
     CreateLink: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.CreateLinkRequest, _cloud_storage_pb2.CreateLinkResponse]  # type: ignore[assignment]
-    """Create a public link to a file or folder of the caller. Anyone who has its address can open it in a browser."""
+    """--- Public links ---
+
+    Create a public link to a file or folder of the caller. Anyone who has its address can open it in a browser.
+    """
     ListLinks: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListLinksRequest, _cloud_storage_pb2.ListLinksResponse]  # type: ignore[assignment]
     """List the caller's public links with their use, the newest first."""
     ChangeLink: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ChangeLinkRequest, _cloud_storage_pb2.ChangeLinkResponse]  # type: ignore[assignment]
@@ -943,7 +1090,10 @@ class SharingServiceAsyncStub(SharingServiceStub):
     EndLink: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.EndLinkRequest, _cloud_storage_pb2.EndLinkResponse]  # type: ignore[assignment]
     """End a public link permanently."""
     CreateAlbum: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.CreateAlbumRequest, _cloud_storage_pb2.CreateAlbumResponse]  # type: ignore[assignment]
-    """Collect own files and folders under a name. Nothing is copied."""
+    """--- Albums ---
+
+    Collect own files and folders under a name. Nothing is copied.
+    """
     ListAlbums: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListAlbumsRequest, _cloud_storage_pb2.ListAlbumsResponse]  # type: ignore[assignment]
     """List the caller's albums, the newest first."""
     OpenAlbum: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.OpenAlbumRequest, _cloud_storage_pb2.OpenAlbumResponse]  # type: ignore[assignment]
@@ -954,7 +1104,9 @@ class SharingServiceAsyncStub(SharingServiceStub):
     """Delete an album and end its links. Its files stay."""
 
 class SharingServiceServicer(metaclass=_abc_1.ABCMeta):
-    """Added: manage shares. See also ShareFile and GetSharedFiles in FileService."""
+    """Added: manage shares. See also ShareFile and GetSharedFiles in FileService.
+    --- Giving shares ---
+    """
 
     @_abc_1.abstractmethod
     def ListShares(
@@ -973,12 +1125,23 @@ class SharingServiceServicer(metaclass=_abc_1.ABCMeta):
         """Do what ShareFile does for all addresses in a pasted text, or after an error for none."""
 
     @_abc_1.abstractmethod
+    def UnshareFile(
+        self,
+        request: _cloud_storage_pb2.UnshareFileRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.UnshareFileResponse, _abc.Awaitable[_cloud_storage_pb2.UnshareFileResponse]]:
+        """End a share that the caller gave or received."""
+
+    @_abc_1.abstractmethod
     def GetInvitation(
         self,
         request: _cloud_storage_pb2.GetInvitationRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.GetInvitationResponse, _abc.Awaitable[_cloud_storage_pb2.GetInvitationResponse]]:
-        """Return what an invitation link offers. CreateLink makes one."""
+        """--- Receiving shares ---
+
+        Return what an invitation link offers. CreateLink makes one.
+        """
 
     @_abc_1.abstractmethod
     def JoinFolder(
@@ -987,14 +1150,6 @@ class SharingServiceServicer(metaclass=_abc_1.ABCMeta):
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.JoinFolderResponse, _abc.Awaitable[_cloud_storage_pb2.JoinFolderResponse]]:
         """Accept an invitation link. The caller gets a share, which stays when the link ends."""
-
-    @_abc_1.abstractmethod
-    def UnshareFile(
-        self,
-        request: _cloud_storage_pb2.UnshareFileRequest,
-        context: _ServicerContext,
-    ) -> _typing.Union[_cloud_storage_pb2.UnshareFileResponse, _abc.Awaitable[_cloud_storage_pb2.UnshareFileResponse]]:
-        """End a share that the caller gave or received."""
 
     @_abc_1.abstractmethod
     def AnswerShares(
@@ -1042,7 +1197,10 @@ class SharingServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.CreateLinkRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.CreateLinkResponse, _abc.Awaitable[_cloud_storage_pb2.CreateLinkResponse]]:
-        """Create a public link to a file or folder of the caller. Anyone who has its address can open it in a browser."""
+        """--- Public links ---
+
+        Create a public link to a file or folder of the caller. Anyone who has its address can open it in a browser.
+        """
 
     @_abc_1.abstractmethod
     def ListLinks(
@@ -1074,7 +1232,10 @@ class SharingServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.CreateAlbumRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.CreateAlbumResponse, _abc.Awaitable[_cloud_storage_pb2.CreateAlbumResponse]]:
-        """Collect own files and folders under a name. Nothing is copied."""
+        """--- Albums ---
+
+        Collect own files and folders under a name. Nothing is copied.
+        """
 
     @_abc_1.abstractmethod
     def ListAlbums(
@@ -1111,7 +1272,9 @@ class SharingServiceServicer(metaclass=_abc_1.ABCMeta):
 def add_SharingServiceServicer_to_server(servicer: SharingServiceServicer, server: _typing.Union[_grpc.Server, _aio.Server]) -> None: ...
 
 class UploadServiceStub:
-    """Added: uploads that can be interrupted and resumed, also through another gateway."""
+    """Added: uploads that can be interrupted and resumed, also through another gateway.
+    --- Resumable uploads ---
+    """
 
     @_typing.overload
     def __new__(cls, channel: _grpc.Channel) -> _Self: ...
@@ -1130,7 +1293,10 @@ class UploadServiceStub:
     CancelUpload: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.CancelUploadRequest, _cloud_storage_pb2.CancelUploadResponse]
     """Cancel an unfinished upload and delete what was sent. An owner can cancel every upload to their drive."""
     FindContents: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.FindContentsRequest, _cloud_storage_pb2.FindContentsResponse]
-    """Tell which contents the caller's own drive has, so that CopyContent is worth a try."""
+    """--- Content that the drive has already ---
+
+    Tell which contents the caller's own drive has, so that CopyContent is worth a try.
+    """
     CopyContent: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.CopyContentRequest, _cloud_storage_pb2.CopyContentResponse]
     """Upload a file without its bytes, if the caller's own drive has the content and the file goes there, too."""
     CheckBackup: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.CheckBackupRequest, _cloud_storage_pb2.CheckBackupResponse]
@@ -1140,7 +1306,9 @@ class UploadServiceStub:
 
 @_typing.type_check_only
 class UploadServiceAsyncStub(UploadServiceStub):
-    """Added: uploads that can be interrupted and resumed, also through another gateway."""
+    """Added: uploads that can be interrupted and resumed, also through another gateway.
+    --- Resumable uploads ---
+    """
 
     def __init__(self, channel: _aio.Channel) -> None: ...
     BeginUpload: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.BeginUploadRequest, _cloud_storage_pb2.BeginUploadResponse]  # type: ignore[assignment]
@@ -1156,7 +1324,10 @@ class UploadServiceAsyncStub(UploadServiceStub):
     CancelUpload: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.CancelUploadRequest, _cloud_storage_pb2.CancelUploadResponse]  # type: ignore[assignment]
     """Cancel an unfinished upload and delete what was sent. An owner can cancel every upload to their drive."""
     FindContents: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.FindContentsRequest, _cloud_storage_pb2.FindContentsResponse]  # type: ignore[assignment]
-    """Tell which contents the caller's own drive has, so that CopyContent is worth a try."""
+    """--- Content that the drive has already ---
+
+    Tell which contents the caller's own drive has, so that CopyContent is worth a try.
+    """
     CopyContent: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.CopyContentRequest, _cloud_storage_pb2.CopyContentResponse]  # type: ignore[assignment]
     """Upload a file without its bytes, if the caller's own drive has the content and the file goes there, too."""
     CheckBackup: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.CheckBackupRequest, _cloud_storage_pb2.CheckBackupResponse]  # type: ignore[assignment]
@@ -1165,7 +1336,9 @@ class UploadServiceAsyncStub(UploadServiceStub):
     """Remember that files of a device were uploaded, so that CheckBackup knows them by their marks. Needs a session."""
 
 class UploadServiceServicer(metaclass=_abc_1.ABCMeta):
-    """Added: uploads that can be interrupted and resumed, also through another gateway."""
+    """Added: uploads that can be interrupted and resumed, also through another gateway.
+    --- Resumable uploads ---
+    """
 
     @_abc_1.abstractmethod
     def BeginUpload(
@@ -1221,7 +1394,10 @@ class UploadServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.FindContentsRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.FindContentsResponse, _abc.Awaitable[_cloud_storage_pb2.FindContentsResponse]]:
-        """Tell which contents the caller's own drive has, so that CopyContent is worth a try."""
+        """--- Content that the drive has already ---
+
+        Tell which contents the caller's own drive has, so that CopyContent is worth a try.
+        """
 
     @_abc_1.abstractmethod
     def CopyContent(
@@ -1305,7 +1481,9 @@ class StorageServiceServicer(metaclass=_abc_1.ABCMeta):
 def add_StorageServiceServicer_to_server(servicer: StorageServiceServicer, server: _typing.Union[_grpc.Server, _aio.Server]) -> None: ...
 
 class PaymentServiceStub:
-    """Buying storage by mobile money or with a voucher."""
+    """Buying storage by mobile money or with a voucher.
+    --- Buying storage ---
+    """
 
     @_typing.overload
     def __new__(cls, channel: _grpc.Channel) -> _Self: ...
@@ -1322,13 +1500,18 @@ class PaymentServiceStub:
     CancelPayment: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.CancelPaymentRequest, _cloud_storage_pb2.CancelPaymentResponse]
     """Stop waiting for a payment."""
     PreviewVoucher: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.PreviewVoucherRequest, _cloud_storage_pb2.PreviewVoucherResponse]
-    """Show what redeeming a voucher would do."""
+    """--- Vouchers ---
+
+    Show what redeeming a voucher would do.
+    """
     RedeemVoucher: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.RedeemVoucherRequest, _cloud_storage_pb2.RedeemVoucherResponse]
     """Add the storage that a voucher is worth. Repeating it with the same account returns the same payment."""
 
 @_typing.type_check_only
 class PaymentServiceAsyncStub(PaymentServiceStub):
-    """Buying storage by mobile money or with a voucher."""
+    """Buying storage by mobile money or with a voucher.
+    --- Buying storage ---
+    """
 
     def __init__(self, channel: _aio.Channel) -> None: ...
     GetStorageTiers: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetStorageTiersRequest, _cloud_storage_pb2.GetStorageTiersResponse]  # type: ignore[assignment]
@@ -1342,12 +1525,17 @@ class PaymentServiceAsyncStub(PaymentServiceStub):
     CancelPayment: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.CancelPaymentRequest, _cloud_storage_pb2.CancelPaymentResponse]  # type: ignore[assignment]
     """Stop waiting for a payment."""
     PreviewVoucher: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.PreviewVoucherRequest, _cloud_storage_pb2.PreviewVoucherResponse]  # type: ignore[assignment]
-    """Show what redeeming a voucher would do."""
+    """--- Vouchers ---
+
+    Show what redeeming a voucher would do.
+    """
     RedeemVoucher: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.RedeemVoucherRequest, _cloud_storage_pb2.RedeemVoucherResponse]  # type: ignore[assignment]
     """Add the storage that a voucher is worth. Repeating it with the same account returns the same payment."""
 
 class PaymentServiceServicer(metaclass=_abc_1.ABCMeta):
-    """Buying storage by mobile money or with a voucher."""
+    """Buying storage by mobile money or with a voucher.
+    --- Buying storage ---
+    """
 
     @_abc_1.abstractmethod
     def GetStorageTiers(
@@ -1395,7 +1583,10 @@ class PaymentServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.PreviewVoucherRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.PreviewVoucherResponse, _abc.Awaitable[_cloud_storage_pb2.PreviewVoucherResponse]]:
-        """Show what redeeming a voucher would do."""
+        """--- Vouchers ---
+
+        Show what redeeming a voucher would do.
+        """
 
     @_abc_1.abstractmethod
     def RedeemVoucher(
@@ -1408,7 +1599,9 @@ class PaymentServiceServicer(metaclass=_abc_1.ABCMeta):
 def add_PaymentServiceServicer_to_server(servicer: PaymentServiceServicer, server: _typing.Union[_grpc.Server, _aio.Server]) -> None: ...
 
 class NodeServiceStub:
-    """Calls between gateways and nodes. Each side serves some of them."""
+    """Calls between gateways and nodes. Each side serves some of them.
+    --- Calls from a node to a gateway ---
+    """
 
     @_typing.overload
     def __new__(cls, channel: _grpc.Channel) -> _Self: ...
@@ -1425,7 +1618,10 @@ class NodeServiceStub:
     cannot connect to the node. The metadata "cloudgrpc-node" names the node. An unused tunnel ends after five minutes.
     """
     StoreChunk: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.StoreChunkRequest, _cloud_storage_pb2.StoreChunkResponse]
-    """Served by a node: store one chunk durably."""
+    """--- Calls to a node ---
+
+    Served by a node: store one chunk durably.
+    """
     RetrieveChunk: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.RetrieveChunkRequest, _cloud_storage_pb2.RetrieveChunkResponse]
     """Served by a node: read one chunk."""
     DeleteChunk: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.DeleteChunkRequest, _cloud_storage_pb2.DeleteChunkResponse]
@@ -1449,7 +1645,9 @@ class NodeServiceStub:
 
 @_typing.type_check_only
 class NodeServiceAsyncStub(NodeServiceStub):
-    """Calls between gateways and nodes. Each side serves some of them."""
+    """Calls between gateways and nodes. Each side serves some of them.
+    --- Calls from a node to a gateway ---
+    """
 
     def __init__(self, channel: _aio.Channel) -> None: ...
     RegisterNode: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.RegisterNodeRequest, _cloud_storage_pb2.RegisterNodeResponse]  # type: ignore[assignment]
@@ -1463,7 +1661,10 @@ class NodeServiceAsyncStub(NodeServiceStub):
     cannot connect to the node. The metadata "cloudgrpc-node" names the node. An unused tunnel ends after five minutes.
     """
     StoreChunk: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.StoreChunkRequest, _cloud_storage_pb2.StoreChunkResponse]  # type: ignore[assignment]
-    """Served by a node: store one chunk durably."""
+    """--- Calls to a node ---
+
+    Served by a node: store one chunk durably.
+    """
     RetrieveChunk: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.RetrieveChunkRequest, _cloud_storage_pb2.RetrieveChunkResponse]  # type: ignore[assignment]
     """Served by a node: read one chunk."""
     DeleteChunk: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.DeleteChunkRequest, _cloud_storage_pb2.DeleteChunkResponse]  # type: ignore[assignment]
@@ -1486,7 +1687,9 @@ class NodeServiceAsyncStub(NodeServiceStub):
     """Added, served by a node: report the limits that it sets for repair and scrubbing now."""
 
 class NodeServiceServicer(metaclass=_abc_1.ABCMeta):
-    """Calls between gateways and nodes. Each side serves some of them."""
+    """Calls between gateways and nodes. Each side serves some of them.
+    --- Calls from a node to a gateway ---
+    """
 
     @_abc_1.abstractmethod
     def RegisterNode(
@@ -1528,7 +1731,10 @@ class NodeServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.StoreChunkRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.StoreChunkResponse, _abc.Awaitable[_cloud_storage_pb2.StoreChunkResponse]]:
-        """Served by a node: store one chunk durably."""
+        """--- Calls to a node ---
+
+        Served by a node: store one chunk durably.
+        """
 
     @_abc_1.abstractmethod
     def RetrieveChunk(
@@ -1644,7 +1850,9 @@ class JoinServiceServicer(metaclass=_abc_1.ABCMeta):
 def add_JoinServiceServicer_to_server(servicer: JoinServiceServicer, server: _typing.Union[_grpc.Server, _aio.Server]) -> None: ...
 
 class AdminServiceStub:
-    """Operating the cluster. Every request has an admin key."""
+    """Operating the cluster. Every request has an admin key.
+    --- Monitoring ---
+    """
 
     @_typing.overload
     def __new__(cls, channel: _grpc.Channel) -> _Self: ...
@@ -1661,7 +1869,10 @@ class AdminServiceStub:
     GetUserDetails: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.UserDetailsRequest, _cloud_storage_pb2.UserDetailsResponse]
     """Describe one account with its newest files, sessions, payments and events."""
     ListPayments: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListPaymentsRequest, _cloud_storage_pb2.ListPaymentsResponse]
-    """List the payments of all accounts, the newest first."""
+    """--- Payments ---
+
+    List the payments of all accounts, the newest first.
+    """
     GetPaymentTotals: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.PaymentTotalsRequest, _cloud_storage_pb2.PaymentTotalsResponse]
     """Return the number of payments by status, and the revenue."""
     GetPaymentStats: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.PaymentStatsRequest, _cloud_storage_pb2.PaymentStatsResponse]
@@ -1677,7 +1888,10 @@ class AdminServiceStub:
     ClosePayment: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ClosePaymentRequest, _cloud_storage_pb2.ClosePaymentResponse]
     """Close a payment that is not expected to complete. If its money still arrives, it is credited."""
     CreateVouchers: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.CreateVouchersRequest, _cloud_storage_pb2.CreateVouchersResponse]
-    """Create codes that are each worth a tier. Only this reply contains the codes."""
+    """--- Vouchers and sales ---
+
+    Create codes that are each worth a tier. Only this reply contains the codes.
+    """
     ListVouchers: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListVouchersRequest, _cloud_storage_pb2.ListVouchersResponse]
     """List the vouchers without their codes."""
     RevokeVoucher: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.RevokeVoucherRequest, _cloud_storage_pb2.RevokeVoucherResponse]
@@ -1685,7 +1899,10 @@ class AdminServiceStub:
     GetShopReport: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ShopReportRequest, _cloud_storage_pb2.ShopReportResponse]
     """Revenue by month, the plans that end soon, renewals, and free against paid storage."""
     SetQuota: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.SetQuotaRequest, _cloud_storage_pb2.SetQuotaResponse]
-    """Change the quota of an account."""
+    """--- Accounts and invitations ---
+
+    Change the quota of an account.
+    """
     SetUserDisabled: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.SetUserDisabledRequest, _cloud_storage_pb2.SetUserDisabledResponse]
     """Disable an account, or enable it again. Its files are kept."""
     CreateUser: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.CreateUserRequest, _cloud_storage_pb2.CreateUserResponse]
@@ -1701,19 +1918,28 @@ class AdminServiceStub:
     RevokeInvitation: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.RevokeInvitationRequest, _cloud_storage_pb2.RevokeInvitationResponse]
     """Withdraw an invitation."""
     GetSite: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetSiteRequest, _cloud_storage_pb2.SiteResponse]
-    """Return who may join, how the drive presents itself, and the prices."""
+    """--- The site ---
+
+    Return who may join, how the drive presents itself, and the prices.
+    """
     SetSite: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.SetSiteRequest, _cloud_storage_pb2.SetSiteResponse]
     """Change some of these settings for all gateways. They then override the gateways' configuration."""
     Announce: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.AnnounceRequest, _cloud_storage_pb2.AnnounceResponse]
     """Write to all accounts: into their notices at once, and by mail within the daily budget."""
     AddUserKey: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.AddUserKeyRequest, _cloud_storage_pb2.AddUserKeyResponse]
-    """Create an access key for a service account, which is one that nobody has signed in to."""
+    """--- Access keys of users ---
+
+    Create an access key for a service account, which is one that nobody has signed in to.
+    """
     ListUserKeys: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListUserKeysRequest, _cloud_storage_pb2.ListUserKeysResponse]
     """List the access keys of any account."""
     EndUserKey: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.EndUserKeyRequest, _cloud_storage_pb2.EndUserKeyResponse]
     """End an access key of any account."""
     ListAllLinks: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListAllLinksRequest, _cloud_storage_pb2.ListAllLinksResponse]
-    """List public links without their addresses, the newest first."""
+    """--- Public links and reports ---
+
+    List public links without their addresses, the newest first.
+    """
     EndLinks: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.EndLinksRequest, _cloud_storage_pb2.EndLinksResponse]
     """End one public link, or all of an account, permanently."""
     ListReports: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListReportsRequest, _cloud_storage_pb2.ListReportsResponse]
@@ -1721,7 +1947,10 @@ class AdminServiceStub:
     HandleReport: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.HandleReportRequest, _cloud_storage_pb2.HandleReportResponse]
     """Open a reported link, decide about a link, or undo that."""
     ChangeNode: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ChangeNodeRequest, _cloud_storage_pb2.ChangeNodeResponse]
-    """Limit a node's capacity, or trust it again after it failed proofs."""
+    """--- Nodes and maintenance ---
+
+    Limit a node's capacity, or trust it again after it failed proofs.
+    """
     DrainNode: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.DrainNodeRequest, _cloud_storage_pb2.DrainNodeResponse]
     """Drain a node: it gets no new chunks, and its copies move to other nodes. This can be undone."""
     RemoveNode: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.RemoveNodeRequest, _cloud_storage_pb2.RemoveNodeResponse]
@@ -1739,7 +1968,10 @@ class AdminServiceStub:
     CheckCluster: _grpc.UnaryStreamMultiCallable[_cloud_storage_pb2.CheckClusterRequest, _cloud_storage_pb2.CheckClusterResponse]
     """Compare the metadata with the chunks on the nodes, in both directions. Nothing is changed."""
     BackupMetadata: _grpc.UnaryStreamMultiCallable[_cloud_storage_pb2.BackupMetadataRequest, _cloud_storage_pb2.BackupMetadataResponse]
-    """Back up the complete metadata as a consistent snapshot."""
+    """--- Backups and restores ---
+
+    Back up the complete metadata as a consistent snapshot.
+    """
     ListNodeBackups: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListNodeBackupsRequest, _cloud_storage_pb2.ListNodeBackupsResponse]
     """List the backups that the gateway keeps on the nodes, the newest first."""
     RestoreMetadata: _grpc.StreamUnaryMultiCallable[_cloud_storage_pb2.RestoreMetadataRequest, _cloud_storage_pb2.RestoreMetadataResponse]
@@ -1751,7 +1983,10 @@ class AdminServiceStub:
     ReviewRestoredAccess: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ReviewRestoredAccessRequest, _cloud_storage_pb2.ReviewRestoredAccessResponse]
     """List, suspend or resume the links, shares and accounts that a restore brought back."""
     AddAdminKey: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.AddAdminKeyRequest, _cloud_storage_pb2.AddAdminKeyResponse]
-    """Create another admin key, with a name and a role."""
+    """--- Admin keys and master keys ---
+
+    Create another admin key, with a name and a role.
+    """
     ListAdminKeys: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListAdminKeysRequest, _cloud_storage_pb2.ListAdminKeysResponse]
     """List the keys that AddAdminKey has created."""
     RevokeAdminKey: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.RevokeAdminKeyRequest, _cloud_storage_pb2.RevokeAdminKeyResponse]
@@ -1759,7 +1994,10 @@ class AdminServiceStub:
     ListMasterKeys: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListMasterKeysRequest, _cloud_storage_pb2.ListMasterKeysResponse]
     """List the master keys and how many accounts use each one. The keys themselves are never returned."""
     InviteNode: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.InviteNodeRequest, _cloud_storage_pb2.InviteNodeResponse]
-    """Create a code that lets one machine join as this node. It is valid once, for 15 minutes."""
+    """--- Certificates of nodes ---
+
+    Create a code that lets one machine join as this node. It is valid once, for 15 minutes.
+    """
     RevokeNode: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.RevokeNodeRequest, _cloud_storage_pb2.RevokeNodeResponse]
     """Revoke all certificates and join codes of a node."""
     ListCertificates: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListCertificatesRequest, _cloud_storage_pb2.ListCertificatesResponse]
@@ -1767,7 +2005,9 @@ class AdminServiceStub:
 
 @_typing.type_check_only
 class AdminServiceAsyncStub(AdminServiceStub):
-    """Operating the cluster. Every request has an admin key."""
+    """Operating the cluster. Every request has an admin key.
+    --- Monitoring ---
+    """
 
     def __init__(self, channel: _aio.Channel) -> None: ...
     GetSystemStatus: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.SystemStatusRequest, _cloud_storage_pb2.SystemStatusResponse]  # type: ignore[assignment]
@@ -1781,7 +2021,10 @@ class AdminServiceAsyncStub(AdminServiceStub):
     GetUserDetails: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.UserDetailsRequest, _cloud_storage_pb2.UserDetailsResponse]  # type: ignore[assignment]
     """Describe one account with its newest files, sessions, payments and events."""
     ListPayments: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListPaymentsRequest, _cloud_storage_pb2.ListPaymentsResponse]  # type: ignore[assignment]
-    """List the payments of all accounts, the newest first."""
+    """--- Payments ---
+
+    List the payments of all accounts, the newest first.
+    """
     GetPaymentTotals: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.PaymentTotalsRequest, _cloud_storage_pb2.PaymentTotalsResponse]  # type: ignore[assignment]
     """Return the number of payments by status, and the revenue."""
     GetPaymentStats: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.PaymentStatsRequest, _cloud_storage_pb2.PaymentStatsResponse]  # type: ignore[assignment]
@@ -1797,7 +2040,10 @@ class AdminServiceAsyncStub(AdminServiceStub):
     ClosePayment: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ClosePaymentRequest, _cloud_storage_pb2.ClosePaymentResponse]  # type: ignore[assignment]
     """Close a payment that is not expected to complete. If its money still arrives, it is credited."""
     CreateVouchers: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.CreateVouchersRequest, _cloud_storage_pb2.CreateVouchersResponse]  # type: ignore[assignment]
-    """Create codes that are each worth a tier. Only this reply contains the codes."""
+    """--- Vouchers and sales ---
+
+    Create codes that are each worth a tier. Only this reply contains the codes.
+    """
     ListVouchers: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListVouchersRequest, _cloud_storage_pb2.ListVouchersResponse]  # type: ignore[assignment]
     """List the vouchers without their codes."""
     RevokeVoucher: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.RevokeVoucherRequest, _cloud_storage_pb2.RevokeVoucherResponse]  # type: ignore[assignment]
@@ -1805,7 +2051,10 @@ class AdminServiceAsyncStub(AdminServiceStub):
     GetShopReport: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ShopReportRequest, _cloud_storage_pb2.ShopReportResponse]  # type: ignore[assignment]
     """Revenue by month, the plans that end soon, renewals, and free against paid storage."""
     SetQuota: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.SetQuotaRequest, _cloud_storage_pb2.SetQuotaResponse]  # type: ignore[assignment]
-    """Change the quota of an account."""
+    """--- Accounts and invitations ---
+
+    Change the quota of an account.
+    """
     SetUserDisabled: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.SetUserDisabledRequest, _cloud_storage_pb2.SetUserDisabledResponse]  # type: ignore[assignment]
     """Disable an account, or enable it again. Its files are kept."""
     CreateUser: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.CreateUserRequest, _cloud_storage_pb2.CreateUserResponse]  # type: ignore[assignment]
@@ -1821,19 +2070,28 @@ class AdminServiceAsyncStub(AdminServiceStub):
     RevokeInvitation: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.RevokeInvitationRequest, _cloud_storage_pb2.RevokeInvitationResponse]  # type: ignore[assignment]
     """Withdraw an invitation."""
     GetSite: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetSiteRequest, _cloud_storage_pb2.SiteResponse]  # type: ignore[assignment]
-    """Return who may join, how the drive presents itself, and the prices."""
+    """--- The site ---
+
+    Return who may join, how the drive presents itself, and the prices.
+    """
     SetSite: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.SetSiteRequest, _cloud_storage_pb2.SetSiteResponse]  # type: ignore[assignment]
     """Change some of these settings for all gateways. They then override the gateways' configuration."""
     Announce: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.AnnounceRequest, _cloud_storage_pb2.AnnounceResponse]  # type: ignore[assignment]
     """Write to all accounts: into their notices at once, and by mail within the daily budget."""
     AddUserKey: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.AddUserKeyRequest, _cloud_storage_pb2.AddUserKeyResponse]  # type: ignore[assignment]
-    """Create an access key for a service account, which is one that nobody has signed in to."""
+    """--- Access keys of users ---
+
+    Create an access key for a service account, which is one that nobody has signed in to.
+    """
     ListUserKeys: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListUserKeysRequest, _cloud_storage_pb2.ListUserKeysResponse]  # type: ignore[assignment]
     """List the access keys of any account."""
     EndUserKey: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.EndUserKeyRequest, _cloud_storage_pb2.EndUserKeyResponse]  # type: ignore[assignment]
     """End an access key of any account."""
     ListAllLinks: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListAllLinksRequest, _cloud_storage_pb2.ListAllLinksResponse]  # type: ignore[assignment]
-    """List public links without their addresses, the newest first."""
+    """--- Public links and reports ---
+
+    List public links without their addresses, the newest first.
+    """
     EndLinks: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.EndLinksRequest, _cloud_storage_pb2.EndLinksResponse]  # type: ignore[assignment]
     """End one public link, or all of an account, permanently."""
     ListReports: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListReportsRequest, _cloud_storage_pb2.ListReportsResponse]  # type: ignore[assignment]
@@ -1841,7 +2099,10 @@ class AdminServiceAsyncStub(AdminServiceStub):
     HandleReport: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.HandleReportRequest, _cloud_storage_pb2.HandleReportResponse]  # type: ignore[assignment]
     """Open a reported link, decide about a link, or undo that."""
     ChangeNode: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ChangeNodeRequest, _cloud_storage_pb2.ChangeNodeResponse]  # type: ignore[assignment]
-    """Limit a node's capacity, or trust it again after it failed proofs."""
+    """--- Nodes and maintenance ---
+
+    Limit a node's capacity, or trust it again after it failed proofs.
+    """
     DrainNode: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.DrainNodeRequest, _cloud_storage_pb2.DrainNodeResponse]  # type: ignore[assignment]
     """Drain a node: it gets no new chunks, and its copies move to other nodes. This can be undone."""
     RemoveNode: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.RemoveNodeRequest, _cloud_storage_pb2.RemoveNodeResponse]  # type: ignore[assignment]
@@ -1859,7 +2120,10 @@ class AdminServiceAsyncStub(AdminServiceStub):
     CheckCluster: _aio.UnaryStreamMultiCallable[_cloud_storage_pb2.CheckClusterRequest, _cloud_storage_pb2.CheckClusterResponse]  # type: ignore[assignment]
     """Compare the metadata with the chunks on the nodes, in both directions. Nothing is changed."""
     BackupMetadata: _aio.UnaryStreamMultiCallable[_cloud_storage_pb2.BackupMetadataRequest, _cloud_storage_pb2.BackupMetadataResponse]  # type: ignore[assignment]
-    """Back up the complete metadata as a consistent snapshot."""
+    """--- Backups and restores ---
+
+    Back up the complete metadata as a consistent snapshot.
+    """
     ListNodeBackups: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListNodeBackupsRequest, _cloud_storage_pb2.ListNodeBackupsResponse]  # type: ignore[assignment]
     """List the backups that the gateway keeps on the nodes, the newest first."""
     RestoreMetadata: _aio.StreamUnaryMultiCallable[_cloud_storage_pb2.RestoreMetadataRequest, _cloud_storage_pb2.RestoreMetadataResponse]  # type: ignore[assignment]
@@ -1871,7 +2135,10 @@ class AdminServiceAsyncStub(AdminServiceStub):
     ReviewRestoredAccess: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ReviewRestoredAccessRequest, _cloud_storage_pb2.ReviewRestoredAccessResponse]  # type: ignore[assignment]
     """List, suspend or resume the links, shares and accounts that a restore brought back."""
     AddAdminKey: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.AddAdminKeyRequest, _cloud_storage_pb2.AddAdminKeyResponse]  # type: ignore[assignment]
-    """Create another admin key, with a name and a role."""
+    """--- Admin keys and master keys ---
+
+    Create another admin key, with a name and a role.
+    """
     ListAdminKeys: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListAdminKeysRequest, _cloud_storage_pb2.ListAdminKeysResponse]  # type: ignore[assignment]
     """List the keys that AddAdminKey has created."""
     RevokeAdminKey: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.RevokeAdminKeyRequest, _cloud_storage_pb2.RevokeAdminKeyResponse]  # type: ignore[assignment]
@@ -1879,14 +2146,19 @@ class AdminServiceAsyncStub(AdminServiceStub):
     ListMasterKeys: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListMasterKeysRequest, _cloud_storage_pb2.ListMasterKeysResponse]  # type: ignore[assignment]
     """List the master keys and how many accounts use each one. The keys themselves are never returned."""
     InviteNode: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.InviteNodeRequest, _cloud_storage_pb2.InviteNodeResponse]  # type: ignore[assignment]
-    """Create a code that lets one machine join as this node. It is valid once, for 15 minutes."""
+    """--- Certificates of nodes ---
+
+    Create a code that lets one machine join as this node. It is valid once, for 15 minutes.
+    """
     RevokeNode: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.RevokeNodeRequest, _cloud_storage_pb2.RevokeNodeResponse]  # type: ignore[assignment]
     """Revoke all certificates and join codes of a node."""
     ListCertificates: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListCertificatesRequest, _cloud_storage_pb2.ListCertificatesResponse]  # type: ignore[assignment]
     """List the nodes' certificates, the unused join codes and the authorities."""
 
 class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
-    """Operating the cluster. Every request has an admin key."""
+    """Operating the cluster. Every request has an admin key.
+    --- Monitoring ---
+    """
 
     @_abc_1.abstractmethod
     def GetSystemStatus(
@@ -1934,7 +2206,10 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.ListPaymentsRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.ListPaymentsResponse, _abc.Awaitable[_cloud_storage_pb2.ListPaymentsResponse]]:
-        """List the payments of all accounts, the newest first."""
+        """--- Payments ---
+
+        List the payments of all accounts, the newest first.
+        """
 
     @_abc_1.abstractmethod
     def GetPaymentTotals(
@@ -1998,7 +2273,10 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.CreateVouchersRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.CreateVouchersResponse, _abc.Awaitable[_cloud_storage_pb2.CreateVouchersResponse]]:
-        """Create codes that are each worth a tier. Only this reply contains the codes."""
+        """--- Vouchers and sales ---
+
+        Create codes that are each worth a tier. Only this reply contains the codes.
+        """
 
     @_abc_1.abstractmethod
     def ListVouchers(
@@ -2030,7 +2308,10 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.SetQuotaRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.SetQuotaResponse, _abc.Awaitable[_cloud_storage_pb2.SetQuotaResponse]]:
-        """Change the quota of an account."""
+        """--- Accounts and invitations ---
+
+        Change the quota of an account.
+        """
 
     @_abc_1.abstractmethod
     def SetUserDisabled(
@@ -2094,7 +2375,10 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.GetSiteRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.SiteResponse, _abc.Awaitable[_cloud_storage_pb2.SiteResponse]]:
-        """Return who may join, how the drive presents itself, and the prices."""
+        """--- The site ---
+
+        Return who may join, how the drive presents itself, and the prices.
+        """
 
     @_abc_1.abstractmethod
     def SetSite(
@@ -2118,7 +2402,10 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.AddUserKeyRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.AddUserKeyResponse, _abc.Awaitable[_cloud_storage_pb2.AddUserKeyResponse]]:
-        """Create an access key for a service account, which is one that nobody has signed in to."""
+        """--- Access keys of users ---
+
+        Create an access key for a service account, which is one that nobody has signed in to.
+        """
 
     @_abc_1.abstractmethod
     def ListUserKeys(
@@ -2142,7 +2429,10 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.ListAllLinksRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.ListAllLinksResponse, _abc.Awaitable[_cloud_storage_pb2.ListAllLinksResponse]]:
-        """List public links without their addresses, the newest first."""
+        """--- Public links and reports ---
+
+        List public links without their addresses, the newest first.
+        """
 
     @_abc_1.abstractmethod
     def EndLinks(
@@ -2174,7 +2464,10 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.ChangeNodeRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.ChangeNodeResponse, _abc.Awaitable[_cloud_storage_pb2.ChangeNodeResponse]]:
-        """Limit a node's capacity, or trust it again after it failed proofs."""
+        """--- Nodes and maintenance ---
+
+        Limit a node's capacity, or trust it again after it failed proofs.
+        """
 
     @_abc_1.abstractmethod
     def DrainNode(
@@ -2246,7 +2539,10 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.BackupMetadataRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_abc.Iterator[_cloud_storage_pb2.BackupMetadataResponse], _abc.AsyncIterator[_cloud_storage_pb2.BackupMetadataResponse]]:
-        """Back up the complete metadata as a consistent snapshot."""
+        """--- Backups and restores ---
+
+        Back up the complete metadata as a consistent snapshot.
+        """
 
     @_abc_1.abstractmethod
     def ListNodeBackups(
@@ -2294,7 +2590,10 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.AddAdminKeyRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.AddAdminKeyResponse, _abc.Awaitable[_cloud_storage_pb2.AddAdminKeyResponse]]:
-        """Create another admin key, with a name and a role."""
+        """--- Admin keys and master keys ---
+
+        Create another admin key, with a name and a role.
+        """
 
     @_abc_1.abstractmethod
     def ListAdminKeys(
@@ -2326,7 +2625,10 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.InviteNodeRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.InviteNodeResponse, _abc.Awaitable[_cloud_storage_pb2.InviteNodeResponse]]:
-        """Create a code that lets one machine join as this node. It is valid once, for 15 minutes."""
+        """--- Certificates of nodes ---
+
+        Create a code that lets one machine join as this node. It is valid once, for 15 minutes.
+        """
 
     @_abc_1.abstractmethod
     def RevokeNode(

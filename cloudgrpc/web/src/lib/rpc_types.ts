@@ -291,328 +291,6 @@ export interface AllowDeviceResponse {
   success?: boolean;
 }
 
-export interface ListFilesRequest {
-  folderId?: string;
-  includeDeleted?: boolean;
-  pageSize?: number;
-  pageToken?: string;
-  namePrefix?: string;
-  withStamp?: boolean;
-  knownStamp?: string;
-  withoutChecksums?: boolean;
-  isBrief?: boolean;
-  naturalOrder?: boolean;
-  withAuthors?: boolean;
-  withShares?: boolean;
-}
-
-export interface ListFilesResponse {
-  success?: boolean;
-  files?: FileEntry[];
-  folders?: FolderEntry[];
-  nextPageToken?: string;
-  stamp?: string;
-  newestShares?: SharedFileEntry[];
-  hasWaitingShares?: boolean;
-  renameCount?: string;
-}
-
-export interface FileEntry {
-  fileId?: string;
-  filename?: string;
-  fileSize?: string;
-  mimeType?: string;
-  createdAt?: string;
-  modifiedAt?: string;
-  isShared?: boolean;
-  isFavourite?: boolean;
-  isDeleted?: boolean;
-  version?: number;
-  checksum?: string;
-  parentFolderId?: string;
-  attributes?: FileAttributes;
-  media?: MediaInfo;
-  madeByEmail?: string;
-}
-
-export interface FileAttributes {
-  modifiedNs?: string;
-  mode?: number;
-  linkTarget?: string;
-  isForeign?: boolean;
-}
-
-export interface MediaInfo {
-  kind?: string;
-  state?: string;
-  takenAt?: string;
-  width?: number;
-  height?: number;
-  durationMs?: string;
-}
-
-export interface FolderEntry {
-  folderId?: string;
-  folderName?: string;
-  createdAt?: string;
-  fileCount?: number;
-  isDeleted?: boolean;
-  modifiedAt?: string;
-  isShared?: boolean;
-  isFavourite?: boolean;
-  parentFolderId?: string;
-  attributes?: FileAttributes;
-  folderCount?: number;
-  totalBytes?: string;
-  stamp?: string;
-}
-
-export interface SharedFileEntry {
-  fileId?: string;
-  filename?: string;
-  sharedByEmail?: string;
-  permission?: string;
-  sharedAt?: string;
-  isFolder?: boolean;
-  until?: string;
-  shareToken?: string;
-  fileSize?: string;
-  shareName?: string;
-  totalBytes?: string;
-  isWaiting?: boolean;
-}
-
-export interface DeleteFileRequest {
-  fileId?: string;
-  permanent?: boolean;
-  expectedVersion?: number;
-}
-
-export interface DeleteFileResponse {
-  success?: boolean;
-  message?: string;
-  permanent?: boolean;
-}
-
-export interface FileMetadataRequest {
-  fileId?: string;
-}
-
-export interface FileMetadataResponse {
-  success?: boolean;
-  file?: FileEntry;
-  chunkCount?: number;
-  checksum?: string;
-}
-
-export interface CreateFolderRequest {
-  folderName?: string;
-  parentFolderId?: string;
-  attributes?: FileAttributes;
-}
-
-export interface CreateFolderResponse {
-  success?: boolean;
-  message?: string;
-  folderId?: string;
-}
-
-export interface ShareFileRequest {
-  fileId?: string;
-  shareWithEmail?: string;
-  permission?: string;
-  until?: string;
-  notify?: boolean;
-}
-
-export interface ShareFileResponse {
-  success?: boolean;
-  message?: string;
-  shareToken?: string;
-}
-
-export interface GetSharedFilesRequest {
-  pageSize?: number;
-  pageToken?: string;
-  consent?: string;
-}
-
-export interface GetSharedFilesResponse {
-  success?: boolean;
-  sharedFiles?: SharedFileEntry[];
-  nextPageToken?: string;
-}
-
-export interface ResolvePathRequest {
-  path?: string;
-  folderId?: string;
-  loosely?: boolean;
-  withMembers?: boolean;
-  listing?: ListFilesRequest;
-}
-
-export interface ResolvePathResponse {
-  success?: boolean;
-  file?: FileEntry;
-  folder?: FolderEntry;
-  path?: string;
-  ownerEmail?: string;
-  permission?: string;
-  shareToken?: string;
-  hasMembers?: boolean;
-  listing?: ListFilesResponse;
-}
-
-export interface MoveFileRequest {
-  fileId?: string;
-  targetFolderId?: string;
-  newName?: string;
-  expectedVersion?: number;
-}
-
-export interface MoveFileResponse {
-  success?: boolean;
-  message?: string;
-}
-
-export interface RenameFileRequest {
-  fileId?: string;
-  newName?: string;
-  expectedVersion?: number;
-}
-
-export interface RenameFileResponse {
-  success?: boolean;
-  message?: string;
-}
-
-export interface CopyFileRequest {
-  fileId?: string;
-  targetFolderId?: string;
-  newName?: string;
-  replace?: boolean;
-  expectedVersion?: number;
-}
-
-export interface CopyFileResponse {
-  success?: boolean;
-  message?: string;
-  fileId?: string;
-  files?: number;
-  folders?: number;
-  bytes?: string;
-}
-
-export interface DeleteFolderRequest {
-  folderId?: string;
-  permanent?: boolean;
-  recursive?: boolean;
-}
-
-export interface DeleteFolderResponse {
-  success?: boolean;
-  message?: string;
-  permanent?: boolean;
-}
-
-export interface SearchFilesRequest {
-  folderId?: string;
-  name?: string;
-  kind?: string;
-  mimeType?: string;
-  largerThan?: string;
-  newerThan?: string;
-  pageSize?: number;
-  pageToken?: string;
-}
-
-export interface SearchFilesResponse {
-  success?: boolean;
-  found?: FoundEntry[];
-  nextPageToken?: string;
-}
-
-export interface FoundEntry {
-  file?: FileEntry;
-  folder?: FolderEntry;
-  path?: string;
-  permission?: string;
-  motions?: FileEntry[];
-}
-
-export interface ListPhotoMonthsRequest {
-  folderId?: string;
-  onlyFavourites?: boolean;
-  joinLivePhotos?: boolean;
-}
-
-export interface ListPhotoMonthsResponse {
-  success?: boolean;
-  months?: PhotoMonth[];
-  stamp?: string;
-}
-
-export interface PhotoMonth {
-  month?: string;
-  count?: number;
-}
-
-export interface ListPhotosRequest {
-  folderId?: string;
-  onlyFavourites?: boolean;
-  since?: string;
-  before?: string;
-  pageSize?: number;
-  pageToken?: string;
-  joinLivePhotos?: boolean;
-}
-
-export interface ListPhotosResponse {
-  success?: boolean;
-  found?: FoundEntry[];
-  nextPageToken?: string;
-}
-
-export interface SetPhotoDateRequest {
-  fileId?: string;
-  takenAt?: string;
-}
-
-export interface SetPhotoDateResponse {
-  success?: boolean;
-}
-
-export interface ListRecentFilesRequest {
-  pageSize?: number;
-  pageToken?: string;
-}
-
-export interface ListRecentFilesResponse {
-  success?: boolean;
-  found?: FoundEntry[];
-  nextPageToken?: string;
-}
-
-export interface ListFavouritesRequest {
-  pageSize?: number;
-  pageToken?: string;
-}
-
-export interface ListFavouritesResponse {
-  success?: boolean;
-  found?: FoundEntry[];
-  nextPageToken?: string;
-}
-
-export interface SetFavouriteRequest {
-  fileId?: string;
-  isFavourite?: boolean;
-}
-
-export interface SetFavouriteResponse {
-  success?: boolean;
-}
-
 export interface UploadFilesRequest {
   files?: SmallFile[];
 }
@@ -631,6 +309,13 @@ export interface FileMetadata {
   expectedVersion?: number;
   attributes?: FileAttributes;
   onlyIfChanged?: boolean;
+}
+
+export interface FileAttributes {
+  modifiedNs?: string;
+  mode?: number;
+  linkTarget?: string;
+  isForeign?: boolean;
 }
 
 export interface UploadFilesResponse {
@@ -678,6 +363,233 @@ export interface FileInfo {
   isChecksumClaimed?: boolean;
 }
 
+export interface ListFilesRequest {
+  folderId?: string;
+  includeDeleted?: boolean;
+  pageSize?: number;
+  pageToken?: string;
+  namePrefix?: string;
+  withStamp?: boolean;
+  knownStamp?: string;
+  withoutChecksums?: boolean;
+  isBrief?: boolean;
+  naturalOrder?: boolean;
+  withAuthors?: boolean;
+  withShares?: boolean;
+}
+
+export interface ListFilesResponse {
+  success?: boolean;
+  files?: FileEntry[];
+  folders?: FolderEntry[];
+  nextPageToken?: string;
+  stamp?: string;
+  newestShares?: SharedFileEntry[];
+  hasWaitingShares?: boolean;
+  renameCount?: string;
+}
+
+export interface FileEntry {
+  fileId?: string;
+  filename?: string;
+  fileSize?: string;
+  mimeType?: string;
+  createdAt?: string;
+  modifiedAt?: string;
+  isShared?: boolean;
+  isFavourite?: boolean;
+  isDeleted?: boolean;
+  version?: number;
+  checksum?: string;
+  parentFolderId?: string;
+  attributes?: FileAttributes;
+  media?: MediaInfo;
+  madeByEmail?: string;
+}
+
+export interface MediaInfo {
+  kind?: string;
+  state?: string;
+  takenAt?: string;
+  width?: number;
+  height?: number;
+  durationMs?: string;
+}
+
+export interface FolderEntry {
+  folderId?: string;
+  folderName?: string;
+  createdAt?: string;
+  fileCount?: number;
+  isDeleted?: boolean;
+  modifiedAt?: string;
+  isShared?: boolean;
+  isFavourite?: boolean;
+  parentFolderId?: string;
+  attributes?: FileAttributes;
+  folderCount?: number;
+  totalBytes?: string;
+  stamp?: string;
+}
+
+export interface SharedFileEntry {
+  fileId?: string;
+  filename?: string;
+  sharedByEmail?: string;
+  permission?: string;
+  sharedAt?: string;
+  isFolder?: boolean;
+  until?: string;
+  shareToken?: string;
+  fileSize?: string;
+  shareName?: string;
+  totalBytes?: string;
+  isWaiting?: boolean;
+}
+
+export interface FileMetadataRequest {
+  fileId?: string;
+}
+
+export interface FileMetadataResponse {
+  success?: boolean;
+  file?: FileEntry;
+  chunkCount?: number;
+  checksum?: string;
+}
+
+export interface ResolvePathRequest {
+  path?: string;
+  folderId?: string;
+  loosely?: boolean;
+  withMembers?: boolean;
+  listing?: ListFilesRequest;
+}
+
+export interface ResolvePathResponse {
+  success?: boolean;
+  file?: FileEntry;
+  folder?: FolderEntry;
+  path?: string;
+  ownerEmail?: string;
+  permission?: string;
+  shareToken?: string;
+  hasMembers?: boolean;
+  listing?: ListFilesResponse;
+}
+
+export interface SearchFilesRequest {
+  folderId?: string;
+  name?: string;
+  kind?: string;
+  mimeType?: string;
+  largerThan?: string;
+  newerThan?: string;
+  pageSize?: number;
+  pageToken?: string;
+}
+
+export interface SearchFilesResponse {
+  success?: boolean;
+  found?: FoundEntry[];
+  nextPageToken?: string;
+}
+
+export interface FoundEntry {
+  file?: FileEntry;
+  folder?: FolderEntry;
+  path?: string;
+  permission?: string;
+  motions?: FileEntry[];
+}
+
+export interface ListRecentFilesRequest {
+  pageSize?: number;
+  pageToken?: string;
+}
+
+export interface ListRecentFilesResponse {
+  success?: boolean;
+  found?: FoundEntry[];
+  nextPageToken?: string;
+}
+
+export interface CreateFolderRequest {
+  folderName?: string;
+  parentFolderId?: string;
+  attributes?: FileAttributes;
+}
+
+export interface CreateFolderResponse {
+  success?: boolean;
+  message?: string;
+  folderId?: string;
+}
+
+export interface MoveFileRequest {
+  fileId?: string;
+  targetFolderId?: string;
+  newName?: string;
+  expectedVersion?: number;
+}
+
+export interface MoveFileResponse {
+  success?: boolean;
+  message?: string;
+}
+
+export interface RenameFileRequest {
+  fileId?: string;
+  newName?: string;
+  expectedVersion?: number;
+}
+
+export interface RenameFileResponse {
+  success?: boolean;
+  message?: string;
+}
+
+export interface CopyFileRequest {
+  fileId?: string;
+  targetFolderId?: string;
+  newName?: string;
+  replace?: boolean;
+  expectedVersion?: number;
+}
+
+export interface CopyFileResponse {
+  success?: boolean;
+  message?: string;
+  fileId?: string;
+  files?: number;
+  folders?: number;
+  bytes?: string;
+}
+
+export interface DeleteFileRequest {
+  fileId?: string;
+  permanent?: boolean;
+  expectedVersion?: number;
+}
+
+export interface DeleteFileResponse {
+  success?: boolean;
+  message?: string;
+  permanent?: boolean;
+}
+
+export interface DeleteFolderRequest {
+  folderId?: string;
+  permanent?: boolean;
+  recursive?: boolean;
+}
+
+export interface DeleteFolderResponse {
+  success?: boolean;
+  message?: string;
+  permanent?: boolean;
+}
+
 export interface SetAttributesRequest {
   fileId?: string;
   attributes?: FileAttributes;
@@ -687,6 +599,94 @@ export interface SetAttributesRequest {
 export interface SetAttributesResponse {
   success?: boolean;
   message?: string;
+}
+
+export interface ShareFileRequest {
+  fileId?: string;
+  shareWithEmail?: string;
+  permission?: string;
+  until?: string;
+  notify?: boolean;
+}
+
+export interface ShareFileResponse {
+  success?: boolean;
+  message?: string;
+  shareToken?: string;
+}
+
+export interface GetSharedFilesRequest {
+  pageSize?: number;
+  pageToken?: string;
+  consent?: string;
+}
+
+export interface GetSharedFilesResponse {
+  success?: boolean;
+  sharedFiles?: SharedFileEntry[];
+  nextPageToken?: string;
+}
+
+export interface ListPhotoMonthsRequest {
+  folderId?: string;
+  onlyFavourites?: boolean;
+  joinLivePhotos?: boolean;
+}
+
+export interface ListPhotoMonthsResponse {
+  success?: boolean;
+  months?: PhotoMonth[];
+  stamp?: string;
+}
+
+export interface PhotoMonth {
+  month?: string;
+  count?: number;
+}
+
+export interface ListPhotosRequest {
+  folderId?: string;
+  onlyFavourites?: boolean;
+  since?: string;
+  before?: string;
+  pageSize?: number;
+  pageToken?: string;
+  joinLivePhotos?: boolean;
+}
+
+export interface ListPhotosResponse {
+  success?: boolean;
+  found?: FoundEntry[];
+  nextPageToken?: string;
+}
+
+export interface SetPhotoDateRequest {
+  fileId?: string;
+  takenAt?: string;
+}
+
+export interface SetPhotoDateResponse {
+  success?: boolean;
+}
+
+export interface ListFavouritesRequest {
+  pageSize?: number;
+  pageToken?: string;
+}
+
+export interface ListFavouritesResponse {
+  success?: boolean;
+  found?: FoundEntry[];
+  nextPageToken?: string;
+}
+
+export interface SetFavouriteRequest {
+  fileId?: string;
+  isFavourite?: boolean;
+}
+
+export interface SetFavouriteResponse {
+  success?: boolean;
 }
 
 export interface ListNoticesRequest {
@@ -792,6 +792,15 @@ export interface RestoreSinceResponse {
   failed?: number;
 }
 
+export type EmptyTrashRequest = object;
+
+export interface EmptyTrashResponse {
+  success?: boolean;
+  message?: string;
+  entries?: number;
+  bytes?: string;
+}
+
 export interface PreviewRewindRequest {
   folderId?: string;
   moment?: string;
@@ -830,15 +839,6 @@ export interface DismissMassChangeRequest {
 
 export interface DismissMassChangeResponse {
   success?: boolean;
-}
-
-export type EmptyTrashRequest = object;
-
-export interface EmptyTrashResponse {
-  success?: boolean;
-  message?: string;
-  entries?: number;
-  bytes?: string;
 }
 
 export interface ListVersionsRequest {
@@ -962,6 +962,17 @@ export interface ShareWithListResponse {
   notMailed?: string[];
 }
 
+export interface UnshareFileRequest {
+  shareToken?: string;
+  fileId?: string;
+  sharedWithEmail?: string;
+}
+
+export interface UnshareFileResponse {
+  success?: boolean;
+  message?: string;
+}
+
 export interface GetInvitationRequest {
   link?: string;
 }
@@ -982,17 +993,6 @@ export interface JoinFolderRequest {
 export interface JoinFolderResponse {
   success?: boolean;
   folderId?: string;
-}
-
-export interface UnshareFileRequest {
-  shareToken?: string;
-  fileId?: string;
-  sharedWithEmail?: string;
-}
-
-export interface UnshareFileResponse {
-  success?: boolean;
-  message?: string;
 }
 
 export interface AnswerSharesRequest {
@@ -2546,27 +2546,27 @@ export interface Requests {
   "AuthService/EndAccessKey": EndAccessKeyRequest;
   "AuthService/GetDeviceRequest": GetDeviceRequestRequest;
   "AuthService/AllowDevice": AllowDeviceRequest;
+  "FileService/UploadFiles": UploadFilesRequest;
+  "FileService/DownloadFiles": DownloadFilesRequest;
   "FileService/ListFiles": ListFilesRequest;
-  "FileService/DeleteFile": DeleteFileRequest;
   "FileService/GetFileMetadata": FileMetadataRequest;
-  "FileService/CreateFolder": CreateFolderRequest;
-  "FileService/ShareFile": ShareFileRequest;
-  "FileService/GetSharedFiles": GetSharedFilesRequest;
   "FileService/ResolvePath": ResolvePathRequest;
+  "FileService/SearchFiles": SearchFilesRequest;
+  "FileService/ListRecentFiles": ListRecentFilesRequest;
+  "FileService/CreateFolder": CreateFolderRequest;
   "FileService/MoveFile": MoveFileRequest;
   "FileService/RenameFile": RenameFileRequest;
   "FileService/CopyFile": CopyFileRequest;
+  "FileService/DeleteFile": DeleteFileRequest;
   "FileService/DeleteFolder": DeleteFolderRequest;
-  "FileService/SearchFiles": SearchFilesRequest;
+  "FileService/SetAttributes": SetAttributesRequest;
+  "FileService/ShareFile": ShareFileRequest;
+  "FileService/GetSharedFiles": GetSharedFilesRequest;
   "FileService/ListPhotoMonths": ListPhotoMonthsRequest;
   "FileService/ListPhotos": ListPhotosRequest;
   "FileService/SetPhotoDate": SetPhotoDateRequest;
-  "FileService/ListRecentFiles": ListRecentFilesRequest;
   "FileService/ListFavourites": ListFavouritesRequest;
   "FileService/SetFavourite": SetFavouriteRequest;
-  "FileService/UploadFiles": UploadFilesRequest;
-  "FileService/DownloadFiles": DownloadFilesRequest;
-  "FileService/SetAttributes": SetAttributesRequest;
   "HistoryService/ListNotices": ListNoticesRequest;
   "HistoryService/ReadNotices": ReadNoticesRequest;
   "HistoryService/SetNoticeChoices": SetNoticeChoicesRequest;
@@ -2574,10 +2574,10 @@ export interface Requests {
   "HistoryService/ListTrash": ListTrashRequest;
   "HistoryService/RestoreFile": RestoreFileRequest;
   "HistoryService/RestoreSince": RestoreSinceRequest;
+  "HistoryService/EmptyTrash": EmptyTrashRequest;
   "HistoryService/PreviewRewind": PreviewRewindRequest;
   "HistoryService/Rewind": RewindRequest;
   "HistoryService/DismissMassChange": DismissMassChangeRequest;
-  "HistoryService/EmptyTrash": EmptyTrashRequest;
   "HistoryService/ListVersions": ListVersionsRequest;
   "HistoryService/RestoreVersion": RestoreVersionRequest;
   "HistoryService/DeleteVersion": DeleteVersionRequest;
@@ -2585,9 +2585,9 @@ export interface Requests {
   "HistoryService/ListHistory": ListHistoryRequest;
   "SharingService/ListShares": ListSharesRequest;
   "SharingService/ShareWithList": ShareWithListRequest;
+  "SharingService/UnshareFile": UnshareFileRequest;
   "SharingService/GetInvitation": GetInvitationRequest;
   "SharingService/JoinFolder": JoinFolderRequest;
-  "SharingService/UnshareFile": UnshareFileRequest;
   "SharingService/AnswerShares": AnswerSharesRequest;
   "SharingService/ListBlocked": ListBlockedRequest;
   "SharingService/ListEndedShares": ListEndedSharesRequest;
@@ -2647,27 +2647,27 @@ export interface Answers {
   "AuthService/EndAccessKey": EndAccessKeyResponse;
   "AuthService/GetDeviceRequest": GetDeviceRequestResponse;
   "AuthService/AllowDevice": AllowDeviceResponse;
+  "FileService/UploadFiles": UploadFilesResponse;
+  "FileService/DownloadFiles": DownloadFilesResponse;
   "FileService/ListFiles": ListFilesResponse;
-  "FileService/DeleteFile": DeleteFileResponse;
   "FileService/GetFileMetadata": FileMetadataResponse;
-  "FileService/CreateFolder": CreateFolderResponse;
-  "FileService/ShareFile": ShareFileResponse;
-  "FileService/GetSharedFiles": GetSharedFilesResponse;
   "FileService/ResolvePath": ResolvePathResponse;
+  "FileService/SearchFiles": SearchFilesResponse;
+  "FileService/ListRecentFiles": ListRecentFilesResponse;
+  "FileService/CreateFolder": CreateFolderResponse;
   "FileService/MoveFile": MoveFileResponse;
   "FileService/RenameFile": RenameFileResponse;
   "FileService/CopyFile": CopyFileResponse;
+  "FileService/DeleteFile": DeleteFileResponse;
   "FileService/DeleteFolder": DeleteFolderResponse;
-  "FileService/SearchFiles": SearchFilesResponse;
+  "FileService/SetAttributes": SetAttributesResponse;
+  "FileService/ShareFile": ShareFileResponse;
+  "FileService/GetSharedFiles": GetSharedFilesResponse;
   "FileService/ListPhotoMonths": ListPhotoMonthsResponse;
   "FileService/ListPhotos": ListPhotosResponse;
   "FileService/SetPhotoDate": SetPhotoDateResponse;
-  "FileService/ListRecentFiles": ListRecentFilesResponse;
   "FileService/ListFavourites": ListFavouritesResponse;
   "FileService/SetFavourite": SetFavouriteResponse;
-  "FileService/UploadFiles": UploadFilesResponse;
-  "FileService/DownloadFiles": DownloadFilesResponse;
-  "FileService/SetAttributes": SetAttributesResponse;
   "HistoryService/ListNotices": ListNoticesResponse;
   "HistoryService/ReadNotices": ReadNoticesResponse;
   "HistoryService/SetNoticeChoices": SetNoticeChoicesResponse;
@@ -2675,10 +2675,10 @@ export interface Answers {
   "HistoryService/ListTrash": ListTrashResponse;
   "HistoryService/RestoreFile": RestoreFileResponse;
   "HistoryService/RestoreSince": RestoreSinceResponse;
+  "HistoryService/EmptyTrash": EmptyTrashResponse;
   "HistoryService/PreviewRewind": PreviewRewindResponse;
   "HistoryService/Rewind": RewindResponse;
   "HistoryService/DismissMassChange": DismissMassChangeResponse;
-  "HistoryService/EmptyTrash": EmptyTrashResponse;
   "HistoryService/ListVersions": ListVersionsResponse;
   "HistoryService/RestoreVersion": RestoreVersionResponse;
   "HistoryService/DeleteVersion": DeleteVersionResponse;
@@ -2686,9 +2686,9 @@ export interface Answers {
   "HistoryService/ListHistory": ListHistoryResponse;
   "SharingService/ListShares": ListSharesResponse;
   "SharingService/ShareWithList": ShareWithListResponse;
+  "SharingService/UnshareFile": UnshareFileResponse;
   "SharingService/GetInvitation": GetInvitationResponse;
   "SharingService/JoinFolder": JoinFolderResponse;
-  "SharingService/UnshareFile": UnshareFileResponse;
   "SharingService/AnswerShares": AnswerSharesResponse;
   "SharingService/ListBlocked": ListBlockedResponse;
   "SharingService/ListEndedShares": ListEndedSharesResponse;
@@ -2794,16 +2794,16 @@ export const READS: Method[] = [
   "AuthService/GetTerms",
   "AuthService/ListAccessKeys",
   "AuthService/GetDeviceRequest",
+  "FileService/DownloadFiles",
   "FileService/ListFiles",
   "FileService/GetFileMetadata",
-  "FileService/GetSharedFiles",
   "FileService/ResolvePath",
   "FileService/SearchFiles",
+  "FileService/ListRecentFiles",
+  "FileService/GetSharedFiles",
   "FileService/ListPhotoMonths",
   "FileService/ListPhotos",
-  "FileService/ListRecentFiles",
   "FileService/ListFavourites",
-  "FileService/DownloadFiles",
   "HistoryService/ListNotices",
   "HistoryService/ListTrash",
   "HistoryService/PreviewRewind",
