@@ -206,7 +206,9 @@ def complete_release() -> None:
 
 
 def tell(kinds: list[str]) -> None:
-    for path in [FILE] * ("file" in kinds) + [archive()] * ("folder" in kinds):
+    built = [FILE] if "file" in kinds else []
+    built += [archive()] if "folder" in kinds else []
+    for path in built:
         print(f"{_relative(path)}   {path.stat().st_size / 1e6:.1f} MB\n  sha256 {_sha256(path)}\n")
     program = FILE if "file" in kinds else folder() / "cloudgrpc"
     print(f"Try it, anywhere:   {_relative(program)} demo-cluster")
@@ -229,7 +231,12 @@ def main(words: list[str]) -> int:
     parser.add_argument("--release", action="store_true", help="as --onedir, and a wheel and checksums")
     parser.add_argument("--if-needed", action="store_true", help="nothing, when the sources are the same")
     options = parser.parse_args(words)
-    kinds = ["file", "folder"] if options.both else ["folder"] if options.onedir or options.release else ["file"]
+    if options.both:
+        kinds = ["file", "folder"]
+    elif options.onedir or options.release:
+        kinds = ["folder"]
+    else:
+        kinds = ["file"]
     environment.ensure("build")
     if wanted := [kind for kind in kinds if not (options.if_needed and is_fresh(kind))]:
         build(wanted)

@@ -149,7 +149,7 @@ def metrics() -> str:
             if len(texts) > 1 and texts[1].endswith("."):
                 name, meaning, *labels = texts
                 maker = ast.unparse(call.func).lower()
-                name = name.removeprefix("cloudgrpc_") + "_total" * ("counter" in maker)
+                name = name.removeprefix("cloudgrpc_") + ("_total" if "counter" in maker else "")
                 rows.add((f"`{name}`", "node" if maker == "_per_node" else ", ".join(labels), meaning))
     return _table(("name", "labels", "meaning"), sorted(rows))
 
@@ -213,7 +213,7 @@ def commands() -> str:
         return "<br>".join(lines).replace("%%", "%")
 
     def row(word: Word) -> tuple[str, ...]:
-        shown = [(one.metavar + "…" * one.is_many, one.may_lack) for one in word.arguments]
+        shown = [(f"{one.metavar}…" if one.is_many else one.metavar, one.may_lack) for one in word.arguments]
         usage = " ".join([*word.path, *(f"[{name}]" if may_lack else name for name, may_lack in shown)])
         return f"`{usage}`", word.meaning, explained([one for one in word.options if one not in common])
 

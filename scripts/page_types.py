@@ -99,7 +99,9 @@ def _fact_type(kind: Any) -> str:
         return " | ".join(map(_fact_type, parts))
     if origin:
         return f"Record<string, {_fact_type(parts[1])}>" if origin is dict else f"({_fact_type(parts[0])})[]"
-    return "Coded" if issubclass(kind, Entry) else SCALARS.get(kind, "string" if issubclass(kind, str) else "unknown")
+    if issubclass(kind, Entry):
+        return "Coded"
+    return SCALARS.get(kind, "string" if issubclass(kind, str) else "unknown")
 
 
 def _only_reads(method: MethodDescriptor) -> bool:

@@ -66,6 +66,7 @@ def checks() -> dict[str, list[str]]:
     return {
         "ruff format": [str(BIN / "ruff"), "format", "--check"],
         "ruff check": [str(BIN / "ruff"), "check"],
+        "form": [str(environment.PYTHON), "scripts/form.py"],
         "mypy": [str(BIN / "mypy"), "-p", "cloudgrpc", "-p", "bench", *(f"-m{name}" for name in scripts)],
         "mypy, Windows": [str(BIN / "mypy"), *WINDOWS_TYPES.split()],
         # This also compiles the tests, which every worker would otherwise do at the same time.
@@ -174,7 +175,9 @@ def read_report(report: Path) -> Counter[str]:
 
 def _outcome(case: ET.Element) -> str:
     found = {child.tag for child in case}
-    return "failed" if found & {"failure", "error"} else "skipped" if "skipped" in found else "passed"
+    if found & {"failure", "error"}:
+        return "failed"
+    return "skipped" if "skipped" in found else "passed"
 
 
 def verdict(results: Counter[str]) -> str:

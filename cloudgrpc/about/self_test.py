@@ -174,8 +174,10 @@ class _SelfTest:
             deadline = time.monotonic() + PREVIEWS_S
             pictures = [path for path in source.rglob("*") if kind_of(path.name, "")]
             for path in pictures:
-                while (state := self._stored(path).media.state) == "waiting" and time.monotonic() < deadline:
+                state = self._stored(path).media.state
+                while state == "waiting" and time.monotonic() < deadline:
                     time.sleep(LOOK_S)
+                    state = self._stored(path).media.state
                 if state != "ready":
                     raise SelfTestFailed(reason=f"{path.name} got no preview")
             figures.append(f"made previews of {len(pictures)} pictures and PDFs")

@@ -216,7 +216,8 @@ class BucketStore:
             await self._replace_unreadable(chunk)
             return
         if stored is not None:
-            if (kept := _unpack(chunk_id, stored)) and kept.checksum == chunk.checksum:
+            kept = _unpack(chunk_id, stored)
+            if kept and kept.checksum == chunk.checksum:
                 return
             await self._quarantine(chunk_id, stored)
         await self._write_new(chunk)

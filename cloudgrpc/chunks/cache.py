@@ -98,7 +98,8 @@ class ChunkCache:
         def done(writing: asyncio.Future[None] | None) -> None:
             del self._unwritten[chunk_id]
             self._unwritten_bytes -= length
-            if writing and (error := writing.exception()):
+            error = writing.exception() if writing else None
+            if error:
                 log.debug("chunk %s is not cached: %s", chunk_id, error)
                 self.discard(chunk_id)
 

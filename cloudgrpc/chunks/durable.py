@@ -245,7 +245,10 @@ def _read_exactly(descriptor: int, length: int) -> bytes:
         return data
     pieces = [data]
     missing = length - len(data)
-    while missing and (data := os.read(descriptor, missing)):
+    while missing:
+        data = os.read(descriptor, missing)
+        if not data:
+            break
         pieces.append(data)
         missing -= len(data)
     return b"".join(pieces)

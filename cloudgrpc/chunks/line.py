@@ -111,7 +111,8 @@ class Line:
         # Without a load, a direction carries only requests, which the machine of a frozen node still acknowledges.
         loads = {call.load for call in self._calls}
         for direction, lane in ((Load.INWARD, self.inward), (Load.OUTWARD, self.outward)):
-            if direction in loads and (length := moved[direction]):
+            length = moved[direction] if direction in loads else 0
+            if length:
                 if length >= PROGRESS_BYTES / 4:
                     lane.note_moved(length)
                 for call in self._calls:

@@ -32,8 +32,10 @@ def failure(reason: str) -> Entry | None:
 
 def attention(text: str) -> Entry | None:
     found = _matching(text, reasons.Attention.entries().values())
-    if isinstance(found, reasons.Mismatch) and isinstance(inner := attention(str(found.difference)), reasons.Attention):
-        return reasons.Mismatch(difference=inner)
+    if isinstance(found, reasons.Mismatch):
+        inner = attention(str(found.difference))
+        if isinstance(inner, reasons.Attention):
+            return reasons.Mismatch(difference=inner)
     return found
 
 

@@ -143,7 +143,10 @@ async def _receive(request: Request, reader: asyncio.StreamReader) -> Result | N
     answer = bytearray()
     try:
         async with asyncio.timeout(DECODE_S):
-            while len(answer) <= MAX_RESULT_BYTES and (more := await reader.read(MAX_RESULT_BYTES)):
+            while len(answer) <= MAX_RESULT_BYTES:
+                more = await reader.read(MAX_RESULT_BYTES)
+                if not more:
+                    break
                 answer += more
         result = msgspec.json.decode(answer, type=Result)
     except (OSError, ValueError, RecursionError, msgspec.MsgspecError):

@@ -133,11 +133,14 @@ def _header(moov: bytes) -> tuple[int, ...]:
 def _of_video(data: bytes) -> Iterator[str]:
     """Read Matroska's DateUTC, AVI's IDIT, and the time that camcorders write into AVCHD."""
     head = data[:HEAD_BYTES]
-    if head.startswith(b"\x1aE\xdf\xa3") and (found := re.search(rb"\x44\x61\x88(.{8})", head[:8192], re.DOTALL)):
-        if nanoseconds := int.from_bytes(found[1], signed=True):
+    matroska = re.search(rb"\x44\x61\x88(.{8})", head[:8192], re.DOTALL) if head.startswith(b"\x1aE\xdf\xa3") else None
+    avi = re.search(rb"IDIT....([ -~]+)", head, re.DOTALL) if head[8:12] == b"AVI " else None
+    if matroska:
+        if nanoseconds := int.from_bytes(matroska[1], signed=True):
             yield _after(2001, nanoseconds // 10**9)
-    elif head[8:12] == b"AVI " and (found := re.search(rb"IDIT....([ -~]+)", head, re.DOTALL)):
-        yield (text := found[1].decode().strip())
+    elif avi:
+        text = avi[1].decode().strip()
+        yield text
         yield datetime.strptime(text, "%a %b %d %H:%M:%S %Y").isoformat()  # noqa: DTZ007 - the camera's clock
     elif found := re.search(rb"MDPM.\x18.(..)(.)\x19(.)(.)(.)(.)", head.replace(b"\0\0\3", b"\0\0"), re.DOTALL):
         yield "{}-{}-{}T{}:{}:{}".format(*(digits.hex() for digits in found.groups()))

@@ -40,7 +40,8 @@ def look(config: Config) -> Iterator[Finding]:
     host = config.gateway.host
     port = config.gateway.port
     try:
-        if has_only_nodes(config) and (joined := read_joined(config.data_folder / FOLDER)):
+        joined = read_joined(config.data_folder / FOLDER) if has_only_nodes(config) else None
+        if joined:
             yield _call_as_node(config, joined)
             return
     except CloudError as error:
@@ -73,7 +74,9 @@ def own_gateway(config: Config) -> Gateway:
     """Connect to the gateway of these settings. A public certificate is valid only for its public name."""
     host = config.gateway.host
     port = config.gateway.port
-    if config.tls.certificate_file and not config.tls.ca_file and (name := urlsplit(config.web.public_url).hostname):
+    has_public_certificate = config.tls.certificate_file and not config.tls.ca_file
+    name = urlsplit(config.web.public_url).hostname if has_public_certificate else None
+    if name:
         return connect(config, rpc.address(name, port), wants_system=True, remembers=False)
     return connect(config, rpc.address(ANYWHERE.get(host, host), port), remembers=False)
 
@@ -147,7 +150,8 @@ def _call_as_node(config: Config, joined: JoinRecord) -> Finding:
         except OSError as error:
             faults.append(f"The gateway at {address} does not answer: {error.strerror or error}.")
             continue
-        if credentials and (problem := tls_diagnosis.diagnose(host, port, credentials.tls, THE_GATEWAY.host)):
+        problem = tls_diagnosis.diagnose(host, port, credentials.tls, THE_GATEWAY.host) if credentials else None
+        if problem:
             return failed(GATEWAY, problem)
         return ok(GATEWAY, f"answers nodes on {address}")
     return wrong(GATEWAY, " ".join(faults), "Start it there, and check that this machine can reach it.")

@@ -87,7 +87,9 @@ class LocalFile(CloudError):
 
     @property
     def advice(self) -> str:
-        if isinstance(self.__cause__, PermissionError) and (user := environ.get("SWITCHED_TO")):  # see service_user.py
+        # setup/service_user.py sets this variable when it gives up the rights of root.
+        user = environ.get("SWITCHED_TO")
+        if isinstance(self.__cause__, PermissionError) and user:
             return f"This command runs as the user {user}, also when root starts it. Use its own file in ~{user}."
         return super().advice
 

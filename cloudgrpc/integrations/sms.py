@@ -22,7 +22,8 @@ async def send_sms(settings: Sms, phone: str, text: str) -> None:
 
     is_json = settings.body.startswith(("{", "["))
     body = filled(settings.body, lambda words: json.dumps(words)[1:-1]) if is_json else filled(settings.body)
-    headers = {"Content-Type": "application/json" if is_json else "application/x-www-form-urlencoded"} if body else {}
+    content_type = "application/json" if is_json else "application/x-www-form-urlencoded"
+    headers = {"Content-Type": content_type} if body else {}
     if settings.header:
         name, _, value = settings.header.partition(":")
         headers[name] = value.strip()

@@ -183,7 +183,9 @@ class DriveFileSystem(AbstractFileSystem):  # type: ignore[misc]  # fsspec has n
         if pattern is None:
             found = {plain: self.info(plain)} if self.exists(plain) else {}
             return found if options.get("detail") else list(found)
-        return super().glob(pattern + "/" * str(path).endswith("/"), maxdepth, **options)
+        if str(path).endswith("/"):
+            pattern += "/"
+        return super().glob(pattern, maxdepth, **options)
 
     def expand_path(self, path: Any, recursive: bool = False, maxdepth: int | None = None, **_: Any) -> list[str]:
         paths = [path] if isinstance(path, str | os.PathLike) else path
@@ -342,7 +344,9 @@ class DriveFileSystem(AbstractFileSystem):  # type: ignore[misc]  # fsspec has n
         compression: str | None = None,
         **options: Any,
     ) -> Any:
-        if "r" in mode or "b" not in mode or not (codec := get_compression(stringify_path(path), compression)):
+        writes_bytes = "r" not in mode and "b" in mode
+        codec = get_compression(stringify_path(path), compression) if writes_bytes else None
+        if not codec:
             return super().open(path, mode, block_size, cache_options, compression, **options)
         writer = super().open(path, mode, **options)
         return CompressingWriter(compr[codec](writer, mode="w"), writer)

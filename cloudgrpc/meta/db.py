@@ -278,7 +278,9 @@ def prefer_indexes(*, for_order: bool = False) -> None:
     """
     if is_postgres():
         ways = ["enable_seqscan", "enable_bitmapscan", "enable_hashjoin", "enable_mergejoin", "enable_material", "jit"]
-        settings = [f"{way} = off" for way in ways] + ["enable_sort = off", "join_collapse_limit = 1"] * for_order
+        settings = [f"{way} = off" for way in ways]
+        if for_order:
+            settings += ["enable_sort = off", "join_collapse_limit = 1"]
         DATABASE.execute_sql("; ".join(f"SET LOCAL {setting}" for setting in settings))
 
 

@@ -79,12 +79,14 @@ class Transactions:
     def _place_among(self, limit: int) -> Iterator[bool]:
         with self._lock:
             has_place = self._waiters < limit
-            self._waiters += has_place
+            if has_place:
+                self._waiters += 1
         try:
             yield has_place
         finally:
-            with self._lock:
-                self._waiters -= has_place
+            if has_place:
+                with self._lock:
+                    self._waiters -= 1
 
     def _with_retries(self, work: Callable[[], object], isolation: str | None, timeouts: Timeouts) -> object:
         """Run a transaction. Repeat it after a conflict with another one, a broken connection or a failover.

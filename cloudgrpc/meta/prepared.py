@@ -62,9 +62,12 @@ def row(kind: TypeForm[Row]) -> Callable[[Callable[P, Any]], Query[P, Row | None
     """Prepare a query that returns its first row, or None if there is none."""
     if (convert := _converter(kind)) is None:
         return lambda build: Query(build, methodcaller("fetchone"), kind=kind)
-    return lambda build: Query(
-        build, lambda cursor: (one := cursor.fetchone()) and convert(cursor, [one])[0], kind=kind
-    )
+
+    def fetch(cursor: Any) -> Any:
+        one = cursor.fetchone()
+        return one and convert(cursor, [one])[0]
+
+    return lambda build: Query(build, fetch, kind=kind)
 
 
 def number(build: Callable[P, Any]) -> Query[P, int]:

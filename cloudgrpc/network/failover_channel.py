@@ -107,7 +107,10 @@ class _UnaryMethod(_Method):
             except grpc.RpcError as error:
                 failure = cast("grpc.Call", error)
                 self._owner.note(failure)
-                if not may_repeat(failure, request) or (address := self._owner.choose()) not in untried:
+                if not may_repeat(failure, request):
+                    raise
+                address = self._owner.choose()
+                if address not in untried:
                     raise
 
 

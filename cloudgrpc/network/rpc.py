@@ -358,7 +358,8 @@ def reported_error(code: str, status: str, message: str, peer: str, facts: str =
 
 def _facts_in(code: str, message: str) -> dict[str, object]:
     """Return the facts that decide the advice, which a gateway before 0.4.0 states only in its message."""
-    if code == InvalidField.code and (found := re.fullmatch(r"(\w+): (.+)\.", message)):
+    found = re.fullmatch(r"(\w+): (.+)\.", message)
+    if code == InvalidField.code and found:
         return {"field": found[1], "reason": found[2]}
     if found := re.search(r"uses the storage of its owner, (\S+), not yours\.$", message):
         return {"owner": found[1]}

@@ -152,11 +152,13 @@ class Tunnels:
             async with self._arrived:
                 self._arrived.notify_all()
             await asyncio.wait([tunnel.connection], timeout=rpc.CONNECTION_S)
-            if not tunnel.is_unused and (local := tunnel.connection.result()):
+            local = None if tunnel.is_unused else tunnel.connection.result()
+            if local:
                 await carry(local, receive, send)
         finally:
             self._open.remove(tunnel)
-            if not tunnel.is_unused and (local := tunnel.connection.result()):
+            local = None if tunnel.is_unused else tunnel.connection.result()
+            if local:
                 local.close()
 
     def stop(self) -> None:

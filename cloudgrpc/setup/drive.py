@@ -103,7 +103,9 @@ def _settings(args: argparse.Namespace) -> SettingsFile:
     is_asking = terminal.can_ask() and not args.yes and not (args.recover and text)
     earlier = _domain(settings.load([]))
     interview.Interview(args, settings, is_asking=is_asking).run()
-    if earlier not in {"", domain := _domain(config := settings.load([]))} and (gateways.has_run() or args.recover):
+    config = settings.load([])
+    domain = _domain(config)
+    if earlier not in {"", domain} and (gateways.has_run() or args.recover):
         settings.put("web", former_hosts=sorted({earlier, *config.web.former_hosts} - {domain}))
     # The firewall of a drive that has run is open for only one gateway, so its operator decides.
     if settings.load([]).database.host and not gateways.has_run():
@@ -183,8 +185,10 @@ def _conclude(config: Config) -> None:
     print(f"Your console:  {url}/admin   with the key in {HOME / config.data.folder / 'secrets/admin.key'}")
     ports = ", ".join(str(config.cluster_place[1] + offset) for offset in range(config.gateway.processes))
     print(f"Open these TCP ports in the firewall:  80, 443, and {ports} for nodes")
-    if config.database.host and config.gateway.processes < (count := gateways.fitting()):
-        print(f"To use more of this server's cores:  cloudgrpc setup --set gateway.processes={count}")
+    if config.database.host:
+        count = gateways.fitting()
+        if config.gateway.processes < count:
+            print(f"To use more of this server's cores:  cloudgrpc setup --set gateway.processes={count}")
     if config.campay.mode:
         print(f"Give Campay this webhook:  {url}/webhooks/campay")
     if config.web.former_hosts:

@@ -98,7 +98,8 @@ class Interview:
     def _mail(self) -> None:
         mail = self._current().mail
         server = self._answer("mail_server", "Mail server", f"{mail.host}:{mail.port}")
-        if not (parts := re.fullmatch(r"([\w.-]+)(?::([0-9]{1,5}))?", server)) or int(parts[2] or 0) > 65535:
+        parts = re.fullmatch(r"([\w.-]+)(?::([0-9]{1,5}))?", server)
+        if not parts or int(parts[2] or 0) > 65535:
             raise SetupFailed(reason="--mail-server must be HOST:PORT, such as smtp.gmail.com:465")
         host = parts[1]
         port = int(parts[2] or 465)
@@ -131,10 +132,10 @@ class Interview:
             raise SetupFailed(reason=f"no mail could be sent: {fault}")
         if email:
             print(f"A test mail went to {email}. Look for it, also in the spam folder: the codes take the same way.")
-        while (
-            self._is_asking
-            and (typed := _ask(f"The code in its subject ({NONE} if it does not come): ").strip()) != code
-        ):
+        while self._is_asking:
+            typed = _ask(f"The code in its subject ({NONE} if it does not come): ").strip()
+            if typed == code:
+                break
             if typed == NONE:
                 raise SetupFailed(reason="the mail was accepted but lost; verify the sender at your mail service")
             print("That is not the code of the last test mail.")
@@ -232,7 +233,9 @@ class Interview:
         if answer is None and self._is_asking:
             answer = _ask(f"{question}{f' [{default}]' if default else ''}: ") or None
         self._flags[flag] = None
-        return default if answer is None else "" if answer == NONE else str(answer).strip()
+        if answer is None:
+            return default
+        return "" if answer == NONE else str(answer).strip()
 
     def _secret(self, section: str, key: str, question: str) -> None:
         flag = f"{section}_{key}_file"
@@ -242,7 +245,8 @@ class Interview:
         if file:
             secret = text_files.decode_leniently(file.read_bytes())
         else:
-            secret = getpass.getpass(f"{question}{' [unchanged]' if is_set else ''}: ") if self._is_asking else ""
+            prompt = f"{question} [unchanged]: " if is_set else f"{question}: "
+            secret = getpass.getpass(prompt) if self._is_asking else ""
         if secret.strip():
             self._settings.put(section, **{key: secret.strip()})
 
@@ -261,7 +265,8 @@ class Interview:
 def check_ports() -> None:
     """Check that the proxy can have its ports. Raises: SetupFailed."""
     for port in (80, 443):
-        if (program := holder(port)) and not program.startswith("caddy "):
+        program = holder(port)
+        if program and not program.startswith("caddy "):
             raise SetupFailed(reason=f"{program} uses port {port}; stop it, or follow the manual's Deployment by hand")
 
 

@@ -187,7 +187,8 @@ def _capacity(args: argparse.Namespace, earlier: str, folder: Path) -> str:
     answer = str(args.capacity) if args.capacity is not None else ""
     if not (answer or args.yes) and terminal.can_ask():
         answer = terminal.ask(f"Most storage to use, in GB [{default}]: ").replace(",", ".")
-    if not (answer := answer or default).replace(".", "", 1).isdecimal() or not float(answer):
+    answer = answer or default
+    if not answer.replace(".", "", 1).isdecimal() or not float(answer):
         raise SetupFailed(reason="--capacity must be a number of GB above 0")
     return f"{float(answer):.10g}"
 

@@ -42,12 +42,18 @@ def run(config: Config, args: argparse.Namespace) -> None:
     kept, trial, failure = (os.environ.pop(name, "") for name in (KEPT, TRIAL, FAILURE))
     # When root installs another program, the node begins with an empty folder.
     releases = Releases(HOME / "upgrades" / args.node_id / str(PROGRAM.stat().st_mtime_ns))
-    if is_allowed and not (kept or trial) and (current := releases.linked()):
+    current = releases.linked() if is_allowed and not (kept or trial) else None
+    if current:
         with suppress(OSError):  # for example, the system has lost the Python of that release
             _become(current / NAME, {KEPT: "yes", FAILURE: failure})
     from cloudgrpc.servers.node import role
 
-    stage = rules.TRYING if trial else rules.FAILED if failure else rules.ALLOWED if is_allowed else rules.REFUSED
+    if trial:
+        stage = rules.TRYING
+    elif failure:
+        stage = rules.FAILED
+    else:
+        stage = rules.ALLOWED if is_allowed else rules.REFUSED
     upgrader = NodeUpgrader(releases, Report(stage=stage, reason=failure), Path(trial))
     role.run(config, args, upgrader)
     if upgrader.may_switch:

@@ -143,7 +143,8 @@ def _consequences(target: Path, *, is_back: bool) -> tuple[list[str], Path | Non
     lines = [f"back the database up in {BACKUPS}, and close the drive for about a minute"]
     if step <= facts["known"]:
         return [*lines, "keep all files, accounts and keys"], None, step
-    if not (is_back and (backup := BACKUPS / f"{facts['known']}.backup").exists()):
+    backup = BACKUPS / f"{facts['known']}.backup"
+    if not (is_back and backup.exists()):
         way = f"{BACKUPS} has no backup for it" if is_back else "go back with: cloudgrpc upgrade --back"
         raise SetupFailed(reason=f"that release is older than the database; {way}")
     if recovery.status().get("mode") == "moving":  # the backup would let a second server accept changes

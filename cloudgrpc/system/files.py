@@ -69,7 +69,8 @@ def open_locked(path: str, mode: int) -> int | None:
         raise
     is_gone = False
     with suppress(OSError):
-        if stat.S_ISREG((state := os.fstat(descriptor)).st_mode) and not is_link(state):
+        state = os.fstat(descriptor)
+        if stat.S_ISREG(state.st_mode) and not is_link(state):
             if sys.platform != "win32":
                 fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
                 is_gone = not is_at(path, descriptor)  # another process finished and removed it a moment ago

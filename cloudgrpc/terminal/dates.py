@@ -71,7 +71,9 @@ def _moment(word: str, now: datetime, direction: int, into_day: timedelta) -> da
         return now + direction * int(span[1]) * UNITS[span[2][0]]
     if day := _day(word, now):
         return (datetime.combine(day, time()) + into_day).astimezone()
-    if (timed := WITH_TIME.fullmatch(word)) and (day := _day(timed[1], now)):
+    timed = WITH_TIME.fullmatch(word)
+    day = _day(timed[1], now) if timed else None
+    if timed and day:
         return datetime.combine(day, time(int(timed[2]), int(timed[3] or 0), int(timed[4] or 0))).astimezone()
     moment = datetime.fromisoformat(word)
     return moment if moment.tzinfo else moment.astimezone()

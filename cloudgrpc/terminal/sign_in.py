@@ -102,8 +102,10 @@ class SignInFlow:
         try:
             reply = self._gateway.call(self._gateway.auth.Login, request)
         except AccountUnknown as error:
-            if may_enroll and self._user.is_there and (new := self._offer_account(email, request.verification_token)):
-                return new
+            if may_enroll and self._user.is_there:
+                new = self._offer_account(email, request.verification_token)
+                if new:
+                    return new
             raise AccountUnknown(email=email) from error
         sign_in = self._store_session(email, reply.session_token)
         auth = self._gateway.auth

@@ -25,7 +25,8 @@ def size(word: str) -> int:
     """Convert an argument to bytes. 10k, 10kb, 10 ko and 10KiB all mean 10 * 1024, as in the program's output."""
     found = SIZE.fullmatch(plain_number(word))
     bytes_ = -1
-    if found and (numbers := _numbers(found[1], has_prefix=bool(found[2]))):
+    numbers = _numbers(found[1], has_prefix=bool(found[2])) if found else None
+    if found and numbers:
         try:
             number = one_of(word, {f"{number:g}{found[2].upper()}B": number for number in numbers})
         except UsageWrong as error:

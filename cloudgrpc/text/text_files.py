@@ -61,7 +61,8 @@ def adapted(stream: TextIO) -> TextIO:
     if isinstance(stream, io.TextIOWrapper) and isinstance(stream.buffer, io.BufferedReader):
         start = stream.buffer.peek()
         encoding = "utf-8" if start.startswith(codecs.BOM_UTF8) else wide_encoding(start)
-        if encoding and start.startswith(mark := BOM.encode(encoding)):
+        mark = BOM.encode(encoding) if encoding else b""
+        if mark and start.startswith(mark):
             stream.buffer.read(len(mark))
         stream.reconfigure(encoding=encoding or None, errors="surrogateescape", newline=None)
     return stream

@@ -74,7 +74,8 @@ def back_up(config: Config, path: Path, config_file: Path | None = None) -> list
     files |= {name: content for name in AUTHORITY if (content := _of_authority(config, name)) is not None}
     named = config_file or Path(os.environ.get("CLOUDGRPC_CONFIG") or SETTINGS[0])
     for name, file in zip(SETTINGS, (named, Path(SETTINGS[1])), strict=True):
-        if file.is_file() and (content := private_files.read(file, is_secret=False)):
+        content = private_files.read(file, is_secret=False) if file.is_file() else None
+        if content:
             files[name] = content
     digests = {name: hashlib.sha256(content).hexdigest() for name, content in files.items()}
     _write_new(path, _packed({README: ABOUT, MANIFEST: msgspec.json.encode(digests), **files}))

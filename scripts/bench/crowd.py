@@ -256,7 +256,8 @@ def tables(figures: dict[str, dict[str, float]], options: argparse.Namespace) ->
 def _verdict(row: Row, found: dict[str, float], baseline: str) -> str:
     if row.limit is None:
         return ""
-    aim = f"≤ {row.limit:.3g}" + (f" of {baseline if row.of == BEFORE else row.of}" if row.of else "")
+    reference = baseline if row.of == BEFORE else row.of
+    aim = f"≤ {row.limit:.3g}" + (f" of {reference}" if row.of else "")
     if OURS not in found or (row.of and not found.get(row.of)):
         return f"{aim}, not measured"
     value = found[OURS] / found.get(row.of, 1)

@@ -288,10 +288,14 @@ def _sql(database: db.Database, statement: str) -> list[Any]:
     return database.call(run)
 
 
+def _rounded(value: float) -> str:
+    return f"{value:,.0f}" if value >= 10 else f"{value:,.2f}"
+
+
 def _table(columns: dict[str, Figures]) -> str:
     lines = [f"| measurement | {' | '.join(columns)} |", "|---" * (len(columns) + 1) + "|"]
     for name in next(iter(columns.values())):
         values = [column.get(name) for column in columns.values()]
-        cells = ["" if value is None else f"{value:,.{0 if value >= 10 else 2}f}" for value in values]
+        cells = ["" if value is None else _rounded(value) for value in values]
         lines.append(f"| {name} | {' | '.join(cells)} |")
     return "\n".join(lines)

@@ -56,11 +56,9 @@ class Figure:
         line = f"{self.what:58}{self.value:9.2f}"
         if self.minimum is not None:
             return f"{line}   {'holds ' if self.value >= self.minimum else 'BROKEN'} >= {self.minimum:g}"
-        return (
-            line
-            if self.maximum is None
-            else f"{line}   {'holds ' if self.value <= self.maximum else 'BROKEN'} <= {self.maximum:.3g}"
-        )
+        if self.maximum is not None:
+            return f"{line}   {'holds ' if self.value <= self.maximum else 'BROKEN'} <= {self.maximum:.3g}"
+        return line
 
 
 def measure(disk: Path, files: Path, size: int, rounds: int) -> list[Figure]:

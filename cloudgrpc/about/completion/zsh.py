@@ -78,9 +78,8 @@ def _option(option: Option) -> str:
 
     `*` means that the option can be repeated. Names in parentheses are no longer offered after one of them was used.
     """
-    value = (
-        f":{':' if option.may_lack else ''}{_plain(option.metavar)}:{_action(option.values)}" if option.metavar else ""
-    )
+    separator = "::" if option.may_lack else ":"
+    value = f"{separator}{_plain(option.metavar)}:{_action(option.values)}" if option.metavar else ""
     meaning = f"[{_plain(in_one_line(option.meaning))}]"
     but = "*" if option.may_repeat else f"({' '.join(option.names)})"
     return " ".join(

@@ -74,8 +74,10 @@ class Notices:
         count, waited_us = await self._db.read(notices.waiting)
         is_late = waited_us >= HOUR_US + self._every_us
         found: list[Concern] = [MailWaiting(count=count, hours=waited_us // HOUR_US)] if is_late else []
-        if self._config.sms.url and (hours := await self._db.read(notice_lists.sms_wait_us) // HOUR_US):
-            found.append(SmsWaiting(hours=hours))
+        if self._config.sms.url:
+            hours = await self._db.read(notice_lists.sms_wait_us) // HOUR_US
+            if hours:
+                found.append(SmsWaiting(hours=hours))
         return found
 
     async def figures(self) -> list[str]:

@@ -149,10 +149,13 @@ class Sealer:
 
         async def work() -> None:
             nonlocal sealed
-            while self._may_continue(until) and (plain := next(queue, None)):
+            while self._may_continue(until):
+                plain = next(queue, None)
+                if not plain:
+                    break
                 self._last_chunk = plain.chunk_id
-                is_sealed = await self._try_to_seal(plain)
-                sealed += is_sealed
+                if await self._try_to_seal(plain):
+                    sealed += 1
 
         try:
             async with asyncio.TaskGroup() as workers:

@@ -98,7 +98,9 @@ class Status:
 
     @property
     def mode(self) -> str:
-        return "moving" if self.figures.is_stopped else "open" if self.figures.restored_at is None else "restored"
+        if self.figures.is_stopped:
+            return "moving"
+        return "open" if self.figures.restored_at is None else "restored"
 
 
 class Overviews:

@@ -66,8 +66,10 @@ class Jpegs:
     async def of(self, file: File) -> Jpeg:
         """Return a photo whose access the caller has checked. Raises: Missing, and why it cannot be read now."""
         make = partial(self._scheduler.with_decoder, ACCOUNT.get(), partial(self._make, file))
-        if self.is_offered(file) and (jpeg := self._kept.get(file.version_id) or await make()):
-            return jpeg
+        if self.is_offered(file):
+            jpeg = self._kept.get(file.version_id) or await make()
+            if jpeg:
+                return jpeg
         raise Missing(what=f"A JPEG of {file.name}")
 
     async def _make(self, file: File, decoder: Decoder) -> Jpeg | None:

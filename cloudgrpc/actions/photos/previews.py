@@ -67,7 +67,8 @@ class Previews:
             async with asyncio.timeout(PATIENCE_S):
                 for tries in itertools.count():
                     found = first if first and not tries else await self._db.look(previews.find, file.version_id, size)
-                    if found.picture and (picture := await self._fetch(file, size, found.picture, is_known)):
+                    picture = await self._fetch(file, size, found.picture, is_known) if found.picture else None
+                    if picture:
                         return picture
                     if not (self._scheduler.is_enabled and (found.is_waiting or found.picture)):
                         break

@@ -106,7 +106,10 @@ class Scheduler:
 
     async def note_decoders(self) -> None:
         """Do as `retry` if a decoder has changed."""
-        if self.is_enabled and (fingerprint := programs.fingerprint()) != self._fingerprint:
+        if not self.is_enabled:
+            return
+        fingerprint = programs.fingerprint()
+        if fingerprint != self._fingerprint:
             if count := await self._db.run(backlog.note_decoders, fingerprint):
                 log.info("a decoder has changed, so %d files without a preview are tried again", count)
             self._fingerprint = fingerprint

@@ -115,7 +115,8 @@ class VideoCopies:
             await self._make(job, decoder)
         except (CloudError, asyncio.CancelledError) as error:  # the video is not to blame, so it does not count
             with contextlib.suppress(DatabaseUnavailable):
-                await self._db.run(video_copies.hold, version_id, REST_US * isinstance(error, CloudError), -1)
+                rest_us = REST_US if isinstance(error, CloudError) else 0
+                await self._db.run(video_copies.hold, version_id, rest_us, -1)
             raise
         finally:
             renewing.cancel()

@@ -181,7 +181,7 @@ class ConsistencyCheck:
             yield Finding(one.level, f"chunk {one.chunk_id}", one.message)
             return
         files = await self._db.read(consistency.files_of, one.chunk_id)
-        counts["chunks lost"] += bool(files)
+        counts["chunks lost"] += 1 if files else 0
         for file in files:
             yield Finding(Level.LOST, file, f"chunk {one.chunk_id}: {one.message}")
 

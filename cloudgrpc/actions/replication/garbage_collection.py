@@ -128,7 +128,8 @@ class GarbageCollector:
             last = bound
         page = node.node_id, listed, (inventory.after, last), listed_at, wanted
         found = await self._db.read(orphans.differences, *page)
-        if found.changes_rows and (missing := (await self._db.run(orphans.compare_page, *page)).missing):
+        missing = (await self._db.run(orphans.compare_page, *page)).missing if found.changes_rows else 0
+        if missing:
             log.warning("%d chunks are missing on %s", missing, node.node_id)
             inventory.missing += missing
             self._nodes.repair_wanted.set()

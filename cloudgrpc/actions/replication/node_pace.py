@@ -98,16 +98,18 @@ class NodePace:
             if mib_s := self.limits.of(node_id).repair_mib_s:
                 self._capped_until[node_id] = max(began, self._capped_until[node_id]) + length / (mib_s * (1 << 20))
         for pace, lane in ends:
-            pace.large += is_large
-            if not is_large:
+            if is_large:
+                pace.large += 1
+            else:
                 pace.free_at = max(began, pace.free_at) + length / (LINE_SHARE * _line_bytes_s(pace, lane))
         try:
             await wait
             began = clock.monotonic()
             is_made = await work()
         finally:
-            for pace, _ in ends:
-                pace.large -= is_large
+            if is_large:
+                for pace, _ in ends:
+                    pace.large -= 1
         took_s = clock.monotonic() - began
         for pace, lane in ends if is_large and is_made else ():
             is_quick = took_s < SLOW_COPY_S or lane.bytes_s >= 2 * SLOW_BYTES_S  # then the other end was slow

@@ -124,9 +124,10 @@ class Reclaiming:
 
     async def _trim_rows(self, account_id: str, limit: int) -> bool:
         surplus = await self._db.read(reclaiming.count_deleted, account_id) - limit
-        while surplus > 0 and (
-            forgotten := await self._db.run(reclaiming.forget_deleted, account_id, self._settled_us, DELETES)
-        ):
+        while surplus > 0:
+            forgotten = await self._db.run(reclaiming.forget_deleted, account_id, self._settled_us, DELETES)
+            if not forgotten:
+                break
             surplus -= forgotten
         return surplus <= 0
 
@@ -136,9 +137,10 @@ class Reclaiming:
                 pass
 
     async def _relieve(self, node: NodeState, excess: int) -> None:
-        while excess > 0 and (
-            size := await self._db.run(reclaiming.relieve, node.node_id, excess, self._holds, DELETES)
-        ):
+        while excess > 0:
+            size = await self._db.run(reclaiming.relieve, node.node_id, excess, self._holds, DELETES)
+            if not size:
+                break
             excess -= size
             await self._collector.delete_doomed(node)
             self._nodes.forget_view()

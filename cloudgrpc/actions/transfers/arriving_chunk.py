@@ -42,7 +42,10 @@ class ArrivingChunk:
                 await self._collect(arriving, held)
                 share = await self.budget.to_store(self.length, self.account, is_lagging=self.is_lagging())
                 try:
-                    while self._spool and (part := await self._spool.read()):
+                    while self._spool:
+                        part = await self._spool.read()
+                        if not part:
+                            break
                         self._parts.append(part)
                 except BaseException:
                     share.release()

@@ -266,7 +266,8 @@ class Downloads:
                     ahead.append(reading)
                     if upcoming := await anext(pieces, None):
                         await asyncio.sleep(0)  # the fetch chooses its node, so that the next one finds it busy
-                if (held := ahead[0].held) and not held.settled.is_set():
+                held = ahead[0].held
+                if held and not held.settled.is_set():
                     at_once = min(at_once + 1, MAX_AT_ONCE)
                     with contextlib.suppress(TimeoutError):
                         async with asyncio.timeout(MEMORY_S):

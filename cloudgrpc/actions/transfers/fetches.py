@@ -68,7 +68,8 @@ class Fetches:
                 del self._joinable[piece.chunk_id]
 
     async def _through_cache(self, piece: Piece, priority: Priority | None) -> Bytes:
-        if piece.seal and (data := await self._cache.get(piece.chunk_id)) is not None:
+        data = await self._cache.get(piece.chunk_id) if piece.seal else None
+        if piece.seal and data is not None:
             chunk = Chunk(piece.chunk_id, data, piece.checksum)
             try:
                 plain = await decrypted(piece.seal, piece.position, chunk, piece.length, PIECE_BYTES)

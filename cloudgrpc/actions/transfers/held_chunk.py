@@ -67,7 +67,8 @@ class HeldChunk:
         if self._pieces:
             return self._pieces[offset // PIECE_BYTES][offset % PIECE_BYTES :][:max_bytes]
         with suppress(OSError):
-            if self._spool and (data := await asyncio.to_thread(self._spool.read_at, offset, max_bytes)):
+            data = await asyncio.to_thread(self._spool.read_at, offset, max_bytes) if self._spool else None
+            if data:
                 return data
         self._spool = None
         return None

@@ -166,7 +166,10 @@ class PathUploads:
         """Collect enough bytes to be worth a write, or none at the end. Raises: PeerSilent."""
         piece = bytearray()
         try:
-            while len(piece) < PIECE_BYTES and (data := await asyncio.wait_for(read(), self._settings.silence_s)):
+            while len(piece) < PIECE_BYTES:
+                data = await asyncio.wait_for(read(), self._settings.silence_s)
+                if not data:
+                    break
                 piece += data
         except TimeoutError as error:
             raise PeerSilent(seconds=self._settings.silence_s) from error

@@ -46,13 +46,11 @@ def init(config: Config, args: argparse.Namespace, _role_args: argparse.Namespac
     is_new = authority_of(config) is None
     authority = Authority.create(folder, config.tls.certificate_days)
     credentials = Credentials.open(folder, THE_GATEWAY)
-    if credentials is None or set(names := _names(config, credentials, args.names)) != set(credentials.names):
-        names = _names(config, credentials, args.names)
-        is_first = credentials is None
+    names = _names(config, credentials, args.names)
+    is_first = credentials is None
+    if credentials is None or set(names) != set(credentials.names):
         credentials = credentials or Credentials(folder, THE_GATEWAY)
         certify(authority, credentials, names)
-    else:
-        is_first = False
     _print_created(config, authority, credentials, is_new=is_new)
     _save(config, args, is_due=is_new or is_first)
     _print_next_steps(config, is_running=not is_first and not is_new)

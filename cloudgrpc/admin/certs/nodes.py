@@ -35,15 +35,17 @@ def invite(config: Config, args: argparse.Namespace, role_args: argparse.Namespa
             admin_key=key, node_id=args.node_id, address=args.address or "", limit_bytes=args.capacity
         )
         reply = gateway.call(gateway.admin.InviteNode, request)
+    setup_line = reply.line or "sudo cloudgrpc setup node --join -"
+    if args.to:
+        # With --to, the code stays off the screen.
+        setup_line = setup_line.replace(f"echo {reply.code} | ", "")
     # Print only the code to stdout, so that it can be redirected to a file.
     for line in [
         (
             f"This code lets one machine join as {args.node_id}, once, "
             f"until {render.local_time(reply.expires_at)}. Run there:"
         ),
-        # With --to, the code stays off the screen.
-        "  "
-        + (reply.line or "sudo cloudgrpc setup node --join -").replace(f"echo {reply.code} | " * bool(args.to), ""),
+        f"  {setup_line}",
         "That installs a service on Debian or Ubuntu. On other systems, run:",
         f"  cloudgrpc node {args.node_id} PORT CAPACITY_GB --host ITS-ADDRESS --join -",
         "That command asks for the code. Send the code only over a private channel.",

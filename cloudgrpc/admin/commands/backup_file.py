@@ -102,7 +102,10 @@ def _verified(pieces: Iterable[bytes]) -> Iterator[bytes]:
 def _pieces(path: Path, size: int) -> Iterator[bytes]:
     """Yield the first `size` bytes of the file."""
     with path.open("rb") as file:
-        while size > 0 and (piece := file.read(min(size, PIECE_BYTES))):
+        while size > 0:
+            piece = file.read(min(size, PIECE_BYTES))
+            if not piece:
+                break
             size -= len(piece)
             yield piece
 

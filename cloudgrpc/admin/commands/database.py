@@ -110,7 +110,8 @@ def _check(client: AdminClient, args: argparse.Namespace) -> int:
                 line.end()
                 findings.append({"level": reply.level, "subject": reply.subject, "message": reply.message})
                 is_routine = reply.level in LISTED and reply.subject.startswith("chunk ") and not args.verbose
-                routine[reply.level] += is_routine
+                if is_routine:
+                    routine[reply.level] += 1
                 if not args.json and (not is_routine or routine[reply.level] <= LISTED[reply.level]):
                     common.print_status(f"{reply.level:<8} {reply.subject}: {reply.message}")
     finally:

@@ -28,7 +28,12 @@ def parser_of(subcommand: str) -> Parser:
 
 
 def _run(client: AdminClient, args: argparse.Namespace) -> None:
-    action = "cancel" if args.cancel else "stop" if args.backup is None else "take_over"
+    if args.cancel:
+        action = "cancel"
+    elif args.backup is None:
+        action = "stop"
+    else:
+        action = "take_over"
     questions = {"stop": "Stop all changes?", "cancel": "Accept changes again?", "take_over": "Take the drive over?"}
     if common.confirm_unless_yes(args, [], questions[action]):
         reply = client.move(action, args.backup or "", force=args.force)

@@ -59,7 +59,8 @@ def _restore(client: AdminClient, listing: pb.ListNodeBackupsResponse, args: arg
     chosen = next((one for one in listing.backups if args.restore in {NEWEST, one.name}), None)
     if chosen is None:
         raise NoBackupFound
-    if args.restore == NEWEST and (doubts := _doubts(listing)):
+    doubts = _doubts(listing) if args.restore == NEWEST else []
+    if doubts:
         way_on = f"To go back to {render.local_time(chosen.made_at)}: cloudgrpc admin backups --restore {chosen.name}"
         raise NodesTooFew.told(" ".join([*doubts, way_on]))
     lines = [f"Backup of {render.local_time(chosen.made_at)}", "The gateway must be empty. It will be read-only."]

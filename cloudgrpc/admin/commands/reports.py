@@ -36,7 +36,8 @@ def parser_of(_subcommand: str) -> Parser:
     actions = Actions(parser, lambda _: None)
     for name, words in ACTIONS.items():
         has_reason = name in {"take-down", "suspend"}
-        action = actions.add(name, lambda _: None, words, f"{PROG} {name} 8c0e5f2d" + " --reason phishing" * has_reason)
+        example = f"{PROG} {name} 8c0e5f2d" + (" --reason phishing" if has_reason else "")
+        action = actions.add(name, lambda _: None, words, example)
         action.set_defaults(handler=_handle, decision=name.replace("-", "_"), reason="")
         action.add_argument("link", metavar="LINK", help="a link's ID or address")
         if has_reason:

@@ -59,7 +59,9 @@ class ActionDialog(ModalScreen[None]):
         self._take(self._first)
 
     def on_option_list_option_selected(self, event: OptionList.OptionSelected) -> None:
-        if isinstance(self._step, Choice) and (chosen := self._step.options.get(event.option_id or "")):
+        if not isinstance(self._step, Choice):
+            return
+        if chosen := self._step.options.get(event.option_id or ""):
             self._take(chosen)
 
     def on_input_submitted(self, event: Input.Submitted) -> None:

@@ -238,7 +238,9 @@ class Dashboard(App[CloudError | None]):
         self._draw_head()
 
     def _take_events(self) -> None:
-        if not self._is_paused and (events := self._poller.events()):
+        if self._is_paused:
+            return
+        if events := self._poller.events():
             for page in self.query(Page):
                 page.happened(events)
 

@@ -82,7 +82,9 @@ def keys(width: int, is_paused: bool) -> Text:
     gap = "   " if width >= WIDE_COLUMNS else " "
     line = Text()
     for key, words, more in KEYS:
-        does = "Resume" if key == "m" and is_paused else f"{words}{more}" if width >= WIDE_COLUMNS else words
+        does = f"{words}{more}" if width >= WIDE_COLUMNS else words
+        if key == "m" and is_paused:
+            does = "Resume"
         line.append(gap if line else "")
         line.append(key, f"bold {WARN if key == 'm' and is_paused else LABEL}")
         line.append(f" {does}")

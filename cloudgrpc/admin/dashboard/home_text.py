@@ -58,7 +58,12 @@ def home(status: pb.SystemStatusResponse, nodes: Sequence[pb.NodeInfo], events: 
 def _figures(status: pb.SystemStatusResponse, width: int) -> list[Text]:
     cells = min(40, width - LABEL_LETTERS - 32)
     chunks = status.chunks
-    grave = BAD if chunks.lost else WARN if chunks.missing else GOOD
+    if chunks.lost:
+        grave = BAD
+    elif chunks.missing:
+        grave = WARN
+    else:
+        grave = GOOD
     return [
         _share("Pool used", status_text.pool_used(status), status.global_capacity_bytes, cells),
         _share("Allocated", status.promised_bytes, status.promisable_bytes, cells),
@@ -135,9 +140,15 @@ def _nodes(nodes: Sequence[pb.NodeInfo], width: int, maximum: int) -> list[Text]
 
 def _node(node: pb.NodeInfo, row: str, width: int) -> Text:
     is_away = node.status == node_text.OFFLINE
-    style = BAD if is_away else "" if node_text.is_well(node) else WARN
+    if is_away:
+        style = BAD
+    elif node_text.is_well(node):
+        style = ""
+    else:
+        style = WARN
     is_leaving = node.draining_since and not is_away
-    why = node_text.drain(node) if is_leaving else node.reason if node.reason != node.status else ""
+    reason = node.reason if node.reason != node.status else ""
+    why = node_text.drain(node) if is_leaving else reason
     line = Text(row, style)
     line.append(f"  {why}" if why else "", style)
     return fitted(line, width)

@@ -68,7 +68,12 @@ def labelled(pairs: Iterable[tuple[str, str]], width: int) -> list[Text]:
 
 def bar(part: float, whole: float, width: int) -> Text:
     share = part / whole if whole > 0 else 0.0
-    style = BAD if share > 0.95 else WARN if share > 0.85 else BAR
+    if share > 0.95:
+        style = BAD
+    elif share > 0.85:
+        style = WARN
+    else:
+        style = BAR
     drawn = charts.meter(part, whole, width)
     filled = drawn.count(charts.FULL)
     return Text.assemble((drawn[:filled], style), (drawn[filled:], "#4a5568"))

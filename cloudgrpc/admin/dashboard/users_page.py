@@ -73,7 +73,8 @@ class UsersPage(Page):
         rows = {user.user_id: user_text.row(user, now, bar) for user in answer}
         self._table.show_rows(user_text.titles(bar), rows, user_text.RIGHT)
         cut = f"first {MAX_USERS}; search for others" if len(answer) == MAX_USERS else ""
-        self._title.say("Users", cut if answer else "no user found" if self._search.value else "no users yet")
+        nobody = "no user found" if self._search.value else "no users yet"
+        self._title.say("Users", cut if answer else nobody)
 
     def offer(self) -> actions.Offer | None:
         return partial(actions.of_user, self._table.chosen) if self._table.chosen else None

@@ -42,12 +42,15 @@ def show(config: Config, args: argparse.Namespace, _role_args: argparse.Namespac
 def _row(each: SecretStatus, saved: Saved, now: datetime) -> list[str]:
     first = each.fingerprints[:1]
     others = each.fingerprints[1:]
+    backed_up = ""
+    if first:
+        backed_up = "yes" if _is_saved(each, saved) else "no"
     return [
         each.name,
         *(first or ["not yet created"]),
         ", ".join(others),
         charts.ago(_utc_time(each.changed_at), now) if each.changed_at else "",
-        "" if not first else "yes" if _is_saved(each, saved) else "no",
+        backed_up,
         render.printable(each.place),
     ]
 

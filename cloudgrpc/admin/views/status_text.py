@@ -108,7 +108,8 @@ def payments(status: pb.SystemStatusResponse) -> str:
     kinds = [f"{today[kind]:,} {kind}" for kind in PaymentState if today.get(kind)]
     words = f"{sum(today.values()):,} today" + (f", {xaf(status.revenue_today_xaf)}" if kinds else "")
     waiting = status.payments_attention
-    waits = f"; {waiting:,} {'needs' if waiting == 1 else 'need'} an operator" if waiting else ""
+    verb = "needs" if waiting == 1 else "need"
+    waits = f"; {waiting:,} {verb} an operator" if waiting else ""
     return words + waits + (f" ({', '.join(kinds)})" if kinds else "")
 
 

@@ -73,7 +73,9 @@ class Search:
 
     async def _search(self, request: Request, caller: Caller) -> Response:
         query = search_in(await xml_of(request))
-        _, user, *names = [*paths.split_path(f"/{query.scope.removeprefix(ROOT)}", "scope"), "", ""]  # files/USER/…
+        # The scope is "files/USER/FOLDER/…". The padding stands in for the parts that a shorter scope lacks.
+        parts = [*paths.split_path(f"/{query.scope.removeprefix(ROOT)}", "scope"), "", ""]
+        _, user, *names = parts
         mounts.check_user(user, caller)
         mount = mounts.files_of(quote(user or caller.account_id, safe="@"))
         return await self._answer(headers.dav_request(request, caller, tuple(filter(None, names)), mount), query)

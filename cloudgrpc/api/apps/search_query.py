@@ -85,9 +85,9 @@ def _compare(query: Query, operator: str, name: str, value: str) -> None:
     elif name == f"{OC}favorite":
         query.only_favourites = True
     elif is_time and operator in {"gt", "gte"}:  # apps know whole seconds only
-        query.since = _moment(value) + SECOND_US * (operator == "gt")
+        query.since = _moment(value) + (SECOND_US if operator == "gt" else 0)
     elif is_time and operator in {"lt", "lte"}:
-        query.before = _moment(value) + SECOND_US * (operator == "lte")
+        query.before = _moment(value) + (SECOND_US if operator == "lte" else 0)
 
 
 def _number(search: Element, path: str) -> int:

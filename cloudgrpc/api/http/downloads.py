@@ -74,7 +74,8 @@ class FileDownload:
         return await self._send(request, part, chosen.headers, chosen.status)
 
     async def _send(self, request: Request, opened: Opened, headers: dict[str, str], status: int) -> Response:
-        if request.method != "HEAD" and (content := await self._downloads.small(opened)) is not None:
+        content = await self._downloads.small(opened) if request.method != "HEAD" else None
+        if content is not None:
             return Response(content, status, headers)
 
         async def write_body(write: Write) -> None:

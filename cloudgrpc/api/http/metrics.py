@@ -196,7 +196,7 @@ def _scrub_age_s(node: NodeView) -> float | None:
 
 def _of_lanes(database: Database) -> Iterator[Metric]:
     lanes = database.lanes.items()
-    queues = {name: lane.waiting + database.reads.waiting * (name != "write") for name, lane in lanes}
+    queues = {name: lane.waiting + (0 if name == "write" else database.reads.waiting) for name, lane in lanes}
     yield _gauge("database_queue", "Calls that wait for a thread.", queues, "lane")
     yield _gauge("database_busy_threads", "Threads at work.", {name: lane.busy for name, lane in lanes}, "lane")
     yield _gauge("database_threads", "Threads in all.", {name: lane.threads for name, lane in lanes}, "lane")

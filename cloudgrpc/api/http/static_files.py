@@ -70,7 +70,8 @@ class StaticFiles:
             "Vary": "Accept-Encoding",
         }
         accepted = request.headers.get("accept-encoding", "")
-        if file.is_text and (encoding := next((one for one in ENCODERS if one in accepted), "")):
+        encoding = next((one for one in ENCODERS if one in accepted), "")
+        if file.is_text and encoding:
             headers["Content-Encoding"] = encoding
             return conditional.from_memory(request, _encoded(file, encoding), headers, f"{file.digest}-{encoding}")
         return conditional.from_memory(request, file.content, headers, file.digest)

@@ -153,7 +153,8 @@ class Guard:
                     caching = headers.get("cache-control", "")
                     headers.update(LINK_HEADERS | ({"Cache-Control": caching} if "max-age" in caching else {}))
                 is_page = headers.get("content-type", "").startswith("text/html")
-                if is_page and (cookie := self._devices.first_header(HTTPConnection(scope))):
+                cookie = self._devices.first_header(HTTPConnection(scope)) if is_page else None
+                if cookie:
                     headers.append("Set-Cookie", cookie)
             await send(message)
 

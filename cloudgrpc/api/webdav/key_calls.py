@@ -78,7 +78,9 @@ class KeyCall:
         try:
             return await self.endpoint(request, caller)
         except REFUSALS as error:
-            if caller.key and caller.key.is_for_device and (name := self._uploaded_name(request, error)):
+            is_device = caller.key and caller.key.is_for_device
+            name = self._uploaded_name(request, error) if is_device else None
+            if name:
                 await self.keys.access_keys.note_refused(caller, name, error)
             raise
         except Missing:

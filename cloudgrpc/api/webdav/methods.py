@@ -197,16 +197,23 @@ class Methods:
             with suppress(Missing):
                 await self._previews.read(dav.person, id_of(resource), 0, "thumbnail")
             _, resource = await self._resources.find(dav, with_usage=False)
-        if dav.is_by_android and isinstance(file := resource.entry, File):
-            if file.media and file.media.is_transposed:
-                file.media = replace(file.media, width=file.media.height, height=file.media.width)
-            elif file.name.lower().endswith(".dng") and (opened := await self._resources.open(dav)) and opened.first:
-                width, height = raw_size(await self._downloads.piece(file.name, opened.first))
-                taken_at = modified_s(file, dav) * 10**6
-                file.media = replace(
-                    file.media or MediaInfo("picture", "failed", taken_at, 0, 0, 0), width=width, height=height
-                )
+        if dav.is_by_android and isinstance(resource.entry, File):
+            await self._size_for_android(dav, resource.entry)
         return resource
+
+    async def _size_for_android(self, dav: DavRequest, file: File) -> None:
+        """Set the width and height of a picture as they are stored, before the picture is turned upright."""
+        if file.media and file.media.is_transposed:
+            file.media = replace(file.media, width=file.media.height, height=file.media.width)
+            return
+        if not file.name.lower().endswith(".dng"):
+            return
+        opened = await self._resources.open(dav)
+        if opened and opened.first:
+            width, height = raw_size(await self._downloads.piece(file.name, opened.first))
+            taken_at = modified_s(file, dav) * 10**6
+            media = file.media or MediaInfo("picture", "failed", taken_at, 0, 0, 0)
+            file.media = replace(media, width=width, height=height)
 
     async def _add_checksums(self, dav: DavRequest, resources: Sequence[Resource], write: Write) -> None:
         """Give each file its checksums. Computing them can take longer than a client waits in silence."""

@@ -83,7 +83,8 @@ def describe(dav: DavRequest, resource: Resource, wanted: Wanted) -> str:
         dead = {name: xml for name, xml in dead.items() if not name.startswith((OC, NC))}
     for name in dict.fromkeys((*live, *dead, *wanted.names)) if wanted.is_all else wanted.names:
         xml = _checksums(resource) if name == CHECKSUMS else dead.get(name)
-        if not xml and name in live and (content := live[name](resource, dav)) is not None:
+        content = live[name](resource, dav) if not xml and name in live else None
+        if content is not None:
             xml = f"<{_TAGS[name]}>{content}</{_TAGS[name]}>"
         if xml:
             found.append(xml if wanted.has_values else replies.empty(name))

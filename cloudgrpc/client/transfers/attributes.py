@@ -38,7 +38,8 @@ def local_attributes(state: os.stat_result, link_target: str = "") -> Attributes
 def drive_attributes(entry: pb.FileEntry | pb.FolderEntry | pb.FileInfo | None) -> Attributes:
     """Return an entry's attributes for this computer. The umask applies to a mode that somebody else chose."""
     stored = stored_attributes(entry)
-    if stored.modified_ns and (excess_ns := stored.modified_ns % files.TIME_STEP_NS):
+    if stored.modified_ns:
+        excess_ns = stored.modified_ns % files.TIME_STEP_NS
         stored = replace(stored, modified_ns=stored.modified_ns - excess_ns)
     if not files.HAS_MODES:
         return replace(stored, mode=None)

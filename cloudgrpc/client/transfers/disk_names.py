@@ -65,7 +65,8 @@ class DiskFolder:
         Of names that the disk takes for equal, the present one wins, or else the first in the order of Unicode.
         """
         here = set(map(name_key, present))
-        faults = {name: fault for name in names if name_key(name) not in here and (fault := self.fault(name))}
+        absent = [name for name in names if name_key(name) not in here]
+        faults = {name: fault for name in absent if (fault := self.fault(name))}
         holders = {folded(name): name for name in here}
         for name in sorted(names):
             if name not in faults and name_key(name) not in here:
@@ -79,9 +80,10 @@ class DiskFolder:
         counts = Counter(map(folded, names))
         excuses = {}
         for name in missing:
+            key = folded(name)
             if fault := self.fault(name):
                 excuses[name] = fault
-            elif counts[key := folded(name)] > 1 and self.ignores_case:
+            elif counts[key] > 1 and self.ignores_case:
                 excuses[name] = twin_words(next(each for each in names if each != name and folded(each) == key))
         return excuses
 
@@ -110,7 +112,8 @@ class DiskFolder:
         folder = next((each for each in (self._path, *self._path.parents) if os.path.isdir(each)), self._path)  # noqa: PTH112 - Path raises without permission
         present = set(names_in(folder))
         for name in present:
-            if name.isascii() and (other := name.swapcase()) != name and os.path.lexists(folder / name):
+            other = name.swapcase()
+            if name.isascii() and other != name and os.path.lexists(folder / name):
                 return other not in present and os.path.lexists(folder / other)
         with suppress(OSError):
             probe = folder / f".case.{os.urandom(4).hex()}.part"  # an upload skips this name

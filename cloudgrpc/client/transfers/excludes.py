@@ -44,9 +44,10 @@ class Excludes:
 
     def matches(self, path: PurePath, top: PurePath, *, is_folder: bool) -> bool:
         """Return whether `path`, which lies below the folder `top`, is left out."""
-        return self._spec is not None and self._spec.match_file(
-            name_key(path.relative_to(top).as_posix()) + "/" * is_folder
-        )
+        if self._spec is None:
+            return False
+        relative = name_key(path.relative_to(top).as_posix())
+        return self._spec.match_file(f"{relative}/" if is_folder else relative)
 
 
 NOTHING = Excludes()

@@ -162,7 +162,10 @@ class Source:
 
     def _read(self, start: int, buffer: memoryview) -> None:
         length = 0
-        while length < len(buffer) and (more := files.read_at(self._handle, buffer[length:], start + length)):
+        while length < len(buffer):
+            more = files.read_at(self._handle, buffer[length:], start + length)
+            if not more:
+                break
             length += more
         # Checked after each read, so that an upload never mixes old and new content.
         self._has_grown()

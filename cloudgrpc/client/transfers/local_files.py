@@ -99,8 +99,10 @@ def destination(target: Path, name: str | None) -> Path:
             raise InvalidField(field="filename", reason=reason) from error
         if fault := DiskFolder(target).fault_beside_present(name):
             raise NameUnfit(path=name, reason=fault)
-    elif sys.platform == "win32" and path.name and (fault := DiskFolder(path.parent).fault(path.name)):
-        raise NameUnfit(path=path, reason=fault)
+    elif sys.platform == "win32" and path.name:
+        fault = DiskFolder(path.parent).fault(path.name)
+        if fault:
+            raise NameUnfit(path=path, reason=fault)
     _check_replaceable(path)
     return path
 

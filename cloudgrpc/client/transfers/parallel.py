@@ -153,9 +153,11 @@ class WorkerPool:
 
     def _count(self, item: Sized, *, has_travelled: bool) -> None:
         with self._lock:
-            self.outcome.files += has_travelled
-            self.outcome.size += item.size * has_travelled
-            self.outcome.there += not has_travelled
+            if has_travelled:
+                self.outcome.files += 1
+                self.outcome.size += item.size
+            else:
+                self.outcome.there += 1
 
 
 def _batches(items: Iterable[Item], max_bytes: int) -> Iterator[list[Item]]:

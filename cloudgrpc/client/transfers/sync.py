@@ -147,7 +147,8 @@ class Down:
         The top folder keeps its mode, because it may be a home folder or /tmp. Other people open no folder here.
         """
         for key, folder in self.local.folders.items():
-            if (there := self.drive.places.get(key)) and there.is_folder:
+            there = self.drive.places.get(key)
+            if there and there.is_folder:
                 attributes = drive_attributes(there.folder)
                 restore(
                     folder.path, attributes if key and not attributes.is_foreign else Attributes(attributes.modified_ns)

@@ -117,7 +117,8 @@ class Transfers:
         if expected_version is not None:
             metadata.expected_version = expected_version
         is_resuming = bool(unfinished) and source.fingerprint(folder_id) in (unfinished or {})
-        if not is_resuming and (copied := self._copy_known(source, metadata, meter)):
+        copied = None if is_resuming else self._copy_known(source, metadata, meter)
+        if copied:
             return copied
         if source.size > LONG_BYTES:
             return self._upload_resumable(source, metadata, meter, unfinished or {})

@@ -67,16 +67,18 @@ def exceeded(held: Items, added: Items, quota_bytes: int, *, pushes_out: bool = 
 
     `pushes_out`: the new version takes the place of an old one.
     """
-    if added.entries > 0 and held.entries + added.entries > (limit := ENTRIES.of(quota_bytes)):
+    limit = ENTRIES.of(quota_bytes)
+    if added.entries > 0 and held.entries + added.entries > limit:
         return "entries", limit
     # Each entry may have one version that does not count, so a drive with too many files can still replace them.
     older = 0 if pushes_out else added.versions - added.entries
-    if older > 0 and held.versions - held.entries + older > (limit := OLDER_VERSIONS.of(quota_bytes)):
+    limit = OLDER_VERSIONS.of(quota_bytes)
+    if older > 0 and held.versions - held.entries + older > limit:
         return "versions", limit
-    if added.property_bytes > 0 and held.property_bytes + added.property_bytes > (
-        limit := PROPERTY_BYTES.of(quota_bytes)
-    ):
+    limit = PROPERTY_BYTES.of(quota_bytes)
+    if added.property_bytes > 0 and held.property_bytes + added.property_bytes > limit:
         return "property_bytes", limit
-    if added.uploads > 0 and held.uploads + added.uploads > (limit := UPLOADS.of(quota_bytes)):
+    limit = UPLOADS.of(quota_bytes)
+    if added.uploads > 0 and held.uploads + added.uploads > limit:
         return "uploads", limit
     return None

@@ -87,7 +87,8 @@ class MailBudget:
             Rank.NEWS: self.for_anybody // 2,
             Rank.STRANGER: self.for_anybody // 8,
         }
-        return [*limits, (range(rank, rank + 1 if rank < Rank.YOUNG else end), own[rank])] if rank in own else limits
+        stop = rank + 1 if rank < Rank.YOUNG else end
+        return [*limits, (range(rank, stop), own[rank])] if rank in own else limits
 
     def reached(self, rank: Rank, sent: Mapping[int, int], percent: int = 100) -> list[tuple[range, int]]:
         """Return the limits of a rank that are used to this percentage. `sent`: the last day's mails by rank."""

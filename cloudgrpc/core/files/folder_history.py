@@ -69,11 +69,15 @@ def seen_from(folder_id: str, stored: str) -> Seen | None:
     path = _below(folder_id, way)
     before = _below(folder_id, "".join(earlier))
     if path and before:
+        if path == before:
+            return None
         is_in_place = path.rpartition("/")[0] == before.rpartition("/")[0]
-        return Seen("renamed" if is_in_place else "moved", path, before) if path != before else None
+        return Seen("renamed" if is_in_place else "moved", path, before)
     if before:
         return Seen("moved_out", before)
-    return Seen("moved_in" if earlier else action, path) if path else None
+    if path:
+        return Seen("moved_in" if earlier else action, path)
+    return None
 
 
 def was_within(outer_id: str, folder_id: str, stored: str) -> bool:

@@ -48,7 +48,8 @@ class _Tree:
         """Return the IDs from the topmost entry down to this one."""
         if entry_id not in self._ways:
             self._ways[entry_id] = (entry_id,)  # ends a cycle, which a wrong clock could make
-            if (state := self.states.get(entry_id)) and state.parent_id:
+            state = self.states.get(entry_id)
+            if state and state.parent_id:
                 self._ways[entry_id] = *self.way(state.parent_id), entry_id
         return self._ways[entry_id]
 
@@ -80,7 +81,8 @@ class Planner:
                 steps += self._returning(key) if key in self._former and self._is_rewound(key) else ()
                 continue
             new = self._now.states.get(key)
-            if new and (parent_id := new.parent_id) and self._will_live(parent_id):
+            parent_id = new.parent_id if new else None
+            if new and parent_id and self._will_live(parent_id):
                 step = Step("trashed", f"{self._then.path(parent_id)}/{new.name}", new.version_id is None, key)
                 if self._is_rewound(key) or self._is_rewound(parent_id):
                     (folders if step.is_folder else files).append(step)

@@ -177,7 +177,9 @@ def _pair(new: list[Item], old: list[Item], checksums: Mapping[Key, str]) -> dic
             if item.key not in taken:
                 free[item.checksum, item.key[name]].append(item)
         for item in new:
-            if item.key not in pairs and (fitting := free[checksums[item.key], item.key[name]]):
+            if item.key in pairs:
+                continue
+            if fitting := free[checksums[item.key], item.key[name]]:
                 pairs[item.key] = fitting.pop()
     return pairs
 
@@ -206,7 +208,8 @@ def _match(item: Item, other: Item | None, is_differing: bool, is_deletable: boo
         found.steps.append(_transfer(item))
     elif other.kind is item.kind:
         is_same = _may_be_equal(item, other) and not is_differing
-        found.same += is_same
+        if is_same:
+            found.same += 1
         if item.kind is Kind.FILE and not is_same:
             found.steps.append(_transfer(item))
         elif is_same and item.attributes.over(other.attributes) != other.attributes:

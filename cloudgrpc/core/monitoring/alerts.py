@@ -86,8 +86,12 @@ def due(state: AlertState, now: int, delay_us: int) -> tuple[Message, AlertState
     if not (has_begun or has_ended or is_reminder) or now - state.told_at < PAUSE_DELAYS * delay_us:
         return None
     new = [alert for alert in lasting.values() if not alert.is_told]
-    prefix, (first, *_) = ("", new) if has_begun else ("Over: ", gone) if gone else ("Reminder: ", told)
-    subject = prefix + first.message
+    if has_begun:
+        subject = new[0].message
+    elif gone:
+        subject = f"Over: {gone[0].message}"
+    else:
+        subject = f"Reminder: {told[0].message}"
     parts = [_part("New", new), _part("Over", [replace(one, advice="") for one in gone]), _part("Still open", told)]
     after = replace(state, alerts={key: replace(alert, is_told=True) for key, alert in lasting.items()}, told_at=now)
     return Message(subject.partition(". ")[0].rstrip(".")[:120], "\n\n".join(filter(None, parts))), after

@@ -141,7 +141,8 @@ def _of_node(node: NodeFacts, *, is_any_online: bool) -> Iterator[Concern]:
     if node.is_unreachable:
         yield (concerns.NodeCutOff if node.is_online else concerns.NodeUnreachable)(node_id=node.node_id)
     elif not node.is_online:
-        yield concerns.NodeOffline(node_id=node.node_id, lost_id=node.node_id * (node.is_long_gone and is_any_online))
+        lost_id = node.node_id if node.is_long_gone and is_any_online else ""
+        yield concerns.NodeOffline(node_id=node.node_id, lost_id=lost_id)
     elif node.is_distrusted:
         yield concerns.NodeDistrusted(node_id=node.node_id)
     elif node.is_unproven:

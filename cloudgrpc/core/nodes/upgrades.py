@@ -64,4 +64,6 @@ def next_state(state: str, report: Report, wanted: str) -> str:
         return FAILED if state == FAILED and not is_current else ALLOWED
     if report.stage == READY:  # if it has missed its order, its turn is decided again
         return WAITING
-    return FETCHING if state != SWITCHING else SWITCHING if is_current else FAILED
+    if state != SWITCHING:
+        return FETCHING
+    return SWITCHING if is_current else FAILED

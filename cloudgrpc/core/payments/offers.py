@@ -33,7 +33,8 @@ class Offer:
     @property
     def full_description(self) -> str:
         """Return the description with the duration, for clients that know no durations."""
-        duration = f"for {self.days} day{'s' if self.days > 1 else ''}" if self.days else ""
+        unit = "days" if self.days and self.days > 1 else "day"
+        duration = f"for {self.days} {unit}" if self.days else ""
         return ", ".join(filter(None, [self.description, duration])) if self.description else duration.capitalize()
 
 

@@ -44,7 +44,8 @@ def by_content(written: Sequence[str], name: str, stored_at: int, zone: tzinfo) 
     """Return the first of the dates in a file that can be right. Those that end in "Z" are UTC."""
     for one in written:
         found = _IN_CONTENT.match(one)
-        if not found or (taken_at := _plausible(_moment(*found.groups()), stored_at)) is None:
+        taken_at = _plausible(_moment(*found.groups()), stored_at) if found else None
+        if taken_at is None:
             continue
         if not one.endswith("Z"):
             return taken_at

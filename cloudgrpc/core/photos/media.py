@@ -27,7 +27,8 @@ _DRAWINGS = ("svg", "ico", "psd")
 ENDINGS = {
     ending: _GROUPS[group]
     for ending, mime_type in BY_ENDING.items()
-    if (group := mime_type.partition("/")[0]) in _GROUPS and ending not in _DRAWINGS
+    if ending not in _DRAWINGS
+    if (group := mime_type.partition("/")[0]) in _GROUPS
 } | {"pdf": "pdf"}
 TYPES = {BY_ENDING[ending]: kind for ending, kind in ENDINGS.items() if ending not in {"mts", "m2ts"}}  # or TypeScript
 

@@ -21,7 +21,8 @@ _SUFFIX = ".supplemental-metadata"
 
 
 def is_side_file(name: str, size_bytes: int) -> bool:
-    if not (name.endswith(".json") and 0 < size_bytes <= MAX_BYTES and (side := _SIDE.fullmatch(name))):
+    side = _SIDE.fullmatch(name) if name.endswith(".json") and 0 < size_bytes <= MAX_BYTES else None
+    if not side:
         return False
     whole, _, last = side[1].rpartition(".")
     photo = whole if _SUFFIX.startswith(f".{last}") else side[1]

@@ -81,7 +81,8 @@ def redundancy(tallies: Mapping[str, Tally], members: Mapping[str, Member], want
             found.missing += tally.chunks
         else:
             found.whole += tally.chunks
-            found.together += tally.chunks * (len(set(sound)) < zones)
+            if len(set(sound)) < zones:
+                found.together += tally.chunks
         found.copies_missing += lacking * tally.chunks
         found.bytes_missing += lacking * tally.size_bytes
         found.live_bytes += tally.size_bytes - tally.history_bytes

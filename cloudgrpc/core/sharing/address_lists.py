@@ -68,13 +68,19 @@ def _candidates(line: str) -> list[str]:
     """Return what should be an address. A line with one at most, or with tabs, is one person with any name."""
     line = _MAILTO.sub(lambda found: unquote(found[1]), line)
     line = _QUOTED.sub(_unquoted, line)
-    people = [line] if line.count("@") < 2 or "\t" in line else line.split(";" if ";" in line else ",")
+    separator = ";" if ";" in line else ","
+    people = [line] if line.count("@") < 2 or "\t" in line else line.split(separator)
     return [candidate for person in people for candidate in _of_person(person)]
 
 
 def _unquoted(found: re.Match[str]) -> str:
     """Drop the name before a bracket, which may look like another address. Other quotes are those of a CSV file."""
-    return "<" if found[2] else f" {found[1] if '@' in found[1] else found[1].replace(',', ' ').replace(';', ' ')} "
+    if found[2]:
+        return "<"
+    quoted = found[1]
+    if "@" not in quoted:
+        quoted = quoted.replace(",", " ").replace(";", " ")
+    return f" {quoted} "
 
 
 def _of_person(text: str) -> list[str]:

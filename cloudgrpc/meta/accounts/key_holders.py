@@ -50,7 +50,9 @@ def touch(digest: str, visitor: Visitor) -> None:
     use = {"last_used_at": now(), "peer": visitor.host, "client": visitor.client}
     is_it = AccessKey.digest == digest
     is_new = AccessKey.is_for_device & AccessKey.until_at.is_null(False)
-    if not AccessKey.update(**use).where(is_it, ~is_new).execute() and (key := _by_digest(digest)):
+    if AccessKey.update(**use).where(is_it, ~is_new).execute():
+        return
+    if key := _by_digest(digest):
         tree.lock([key.account_id])  # before the key's row, as when a key is ended
         if AccessKey.update(until_at=None, **use).where(is_it, is_new).execute():
             notices.add(key.email, DeviceAdded(device=key.name, added_at=now()))

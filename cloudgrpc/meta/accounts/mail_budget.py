@@ -67,13 +67,15 @@ def take(budget: MailBudget, mail_id: str, email: str, visitor: Visitor) -> Gran
     sent = _lock()
     earned = seniority(email)
     is_known = visitor.has_verified(email)
-    ranks = (Rank.OWN_DEVICE,) if is_known and earned is mail_order.PAYING else earned.codes if earned else ()
+    earned_ranks = earned.codes if earned else ()
+    ranks = (Rank.OWN_DEVICE,) if is_known and earned is mail_order.PAYING else earned_ranks
     ranks_left = [one for one in ranks if not budget.reached(one, sent)]
     unused = parties.unused_mails(email, visitor, budget.for_anybody)
     closed_us = _wait_us(budget, Rank.NEWCOMER, sent)
     may_be_first = closed_us and not (is_known and ranks_left) and not budget.reached(Rank.FIRST, sent)
     is_first = may_be_first and not rate_limits.take([parties.first_mails(visitor)])
-    if is_first or not (wait_us := closed_us or _take_of_address(unused, visitor, sent)):
+    wait_us = 0 if is_first else closed_us or _take_of_address(unused, visitor, sent)
+    if not wait_us:
         rank = Rank.FIRST if is_first else Rank.NEWCOMER
         _count(budget, mail_id, next((one for one in ranks_left if one < Rank.YOUNG), rank), sent)
         return Grant.MAIL
@@ -93,7 +95,8 @@ def take(budget: MailBudget, mail_id: str, email: str, visitor: Visitor) -> Gran
 
 def code_used(email: str, visitor: Visitor, rules: Sequence[RateLimit]) -> None:
     """Take a code back from these limits. An established account also leaves its network's first mails to newcomers."""
-    is_established = not visitor.has_verified(email) and (earned := seniority(email)) and earned.is_established
+    earned = None if visitor.has_verified(email) else seniority(email)
+    is_established = earned and earned.is_established
     rate_limits.refund([*rules, parties.first_mails(visitor)] if is_established else rules)
 
 

@@ -100,7 +100,8 @@ def take(every_us: int, budget: MailBudget | None, default_zone: tzinfo) -> Dige
         return None
     if budget and kind == notices.Announced.code:  # it may take weeks, and leaves a quarter to the others of its rank
         budget = replace(budget, per_day=budget.per_day - budget.per_day // 4)
-    if budget and (wait_us := mail_budget.take_for_notice(budget, mail_id, Rank(rank))):
+    wait_us = mail_budget.take_for_notice(budget, mail_id, Rank(rank)) if budget else 0
+    if wait_us:
         _hold(rank, now(), now() + wait_us)
         return None
     rate_limits.take(pace)

@@ -64,7 +64,9 @@ def check_sale(account_id: str, quota_bytes: int, policy: OvercommitPolicy) -> N
     promised = promised_bytes()
     buyer = Account.get_by_id(account_id)
     needed = quota_bytes - max(buyer.quota_bytes, buyer.used_bytes)
-    if promised + needed > limit and (promised := promised - int(unused.scalar() or 0)) + needed > limit:
+    if promised + needed > limit:
+        promised -= int(unused.scalar() or 0)
+    if promised + needed > limit:
         raise SoldOut(needed=Size(size_bytes=needed), promised=Size(size_bytes=promised), limit=Size(size_bytes=limit))
 
 

@@ -227,8 +227,11 @@ def _held(owner_id: str) -> tuple[int, Items]:
 def _too_many(field: str, limit: int, owner: str | None) -> CloudError:
     if field == "property_bytes":
         return PropertiesFull(most=Size(size_bytes=limit), owner=owner)
-    error = TooManyEntries if field == "entries" else TooManyVersions if field == "versions" else TooManyUploads
-    return error(most=limit, owner=owner)
+    if field == "entries":
+        return TooManyEntries(most=limit, owner=owner)
+    if field == "versions":
+        return TooManyVersions(most=limit, owner=owner)
+    return TooManyUploads(most=limit, owner=owner)
 
 
 def _may_overdraw(balance: Balance, claim: Claim, size_bytes: int, credit_bytes: int = 0) -> bool:

@@ -100,7 +100,9 @@ def write(file: BinaryIO, program: str, *, with_keys: bool = False, is_last: boo
     Call this in a read transaction. `program` is the running version of CloudGrpc. `with_keys`: include the
     access keys. `is_last`: include MOVED. Raises: OSError.
     """
-    tables = (WITH_KEYS if with_keys else KEPT) + MOVED * is_last
+    tables = WITH_KEYS if with_keys else KEPT
+    if is_last:
+        tables = tables + MOVED
     return write_rows(file, program, {table: _query(table) for table in tables})
 
 

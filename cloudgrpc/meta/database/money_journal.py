@@ -127,8 +127,8 @@ def _put_payment(theirs: Row, ours: Row | None, records: Records) -> None:
         if grant.get("is_timed"):
             plans.settle(account_id)
         else:
-            counted = bool(before and before.taken_back_at is None)
-            plans.add_quota(account_id, _lasting_bytes(grant) - counted * grant["storage_bytes"])
+            counted_bytes = grant["storage_bytes"] if before and before.taken_back_at is None else 0
+            plans.add_quota(account_id, _lasting_bytes(grant) - counted_bytes)
 
 
 def _buyer_id(account_id: str, records: Records) -> str:

@@ -57,7 +57,9 @@ class Restored:
 
 def check_empty() -> None:
     """Check that the database has no accounts, nodes or payments. Raises: GatewayNotEmpty."""
-    if not restore_mode.awaits_backup() and (what := restore_mode.contents()):
+    if restore_mode.awaits_backup():
+        return
+    if what := restore_mode.contents():
         raise GatewayNotEmpty(what=what)
 
 
@@ -117,7 +119,7 @@ def _insert_all(file: BinaryIO, *, is_move: bool) -> tuple[Header, dict[str, int
             header = part
             check_schema(header)
         elif is_move or not (part.heading.table in map(name_of, MOVED) and restore_mode.is_stopped()):
-            _put(part, WITH_KEYS + MOVED * is_move)
+            _put(part, WITH_KEYS + MOVED if is_move else WITH_KEYS)
             counts[part.heading.table] = counts.get(part.heading.table, 0) + len(part.rows)
     if header is None or counts[name_of(Cluster)] != 1:
         raise BackupUnreadable(reason="it does not say which cluster it belongs to")
@@ -133,7 +135,10 @@ def _pieces(file: BinaryIO) -> Iterator[bytes]:
     """Yield the file in pieces, without the digest at its end."""
     left = file.seek(0, 2) - SEAL_BYTES
     file.seek(0)
-    while left > 0 and (piece := file.read(min(left, PIECE_BYTES))):
+    while left > 0:
+        piece = file.read(min(left, PIECE_BYTES))
+        if not piece:
+            break
         left -= len(piece)
         yield piece
 

@@ -91,7 +91,10 @@ def oldest(owner_id: str, needed_bytes: int) -> list[Item]:
     """Return the items that were deleted or replaced first, until they hold `needed_bytes` or none is left."""
     found = []
     items = heapq.merge(_trash(owner_id), _versions(owner_id))
-    while needed_bytes > 0 and (item := next(items, None)):
+    while needed_bytes > 0:
+        item = next(items, None)
+        if not item:
+            break
         found.append(item)  # an empty one too, or every later call would read it again
         needed_bytes -= item.size_bytes
     return found

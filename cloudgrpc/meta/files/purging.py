@@ -44,7 +44,10 @@ def sweep(limit: int, owner_id: str = "") -> int:
 
 def sweep_for_copy(owner_id: str, rows: int) -> None:
     """Delete about as many rows of a drive as a copy adds. Upkeep is slower than a loop that copies and deletes."""
-    while rows > 0 and (handled := sweep(min(rows, MAX_ROWS), owner_id)):
+    while rows > 0:
+        handled = sweep(min(rows, MAX_ROWS), owner_id)
+        if not handled:
+            break
         rows -= handled
 
 

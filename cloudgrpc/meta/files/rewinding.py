@@ -129,7 +129,8 @@ def _take(job: Job, step: Step, limits: Limits) -> bool:
         return child is not None and child.entry_id != step.entry_id
 
     name = paths.free_name(step.name, is_taken) if is_taken(step.name) else step.name
-    if (child := tree.live_child(step.target_id, name)) and child.name == name:
+    child = tree.live_child(step.target_id, name)
+    if child and child.name == name:
         return False
     if tree.is_within(job.root_id, step.entry_id):
         changes.move(job, step.entry_id, changes.Move(step.target_id, name), limits)

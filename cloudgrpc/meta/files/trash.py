@@ -204,7 +204,8 @@ def restore_since(
             restore(person, one.entry_id, RestoreTarget(None, resolves_conflicts=True), limits)
             entry = Entry.get_by_id(one.entry_id)
             restored += 1
-            displaced += (entry.parent_id, entry.name) != place
+            if (entry.parent_id, entry.name) != place:
+                displaced += 1
     following = last if last and last[0] >= since else None
     if key_id and following is None:
         mass_changes.recount(person.account_id)

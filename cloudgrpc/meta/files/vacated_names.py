@@ -42,7 +42,8 @@ def successor(person: Person, file_id: str) -> str:
     """Return the ID of the file that the person's key has just put at this file's earlier name, or else ""."""
     found = _succeeded(file_id, tree.key_id_of(person), *moment_before(now(), now(), MOMENT_US))
     for folder_id, name, successor_id in found:
-        if (child := tree.live_child(folder_id, name)) and child.entry_id == successor_id:
+        child = tree.live_child(folder_id, name)
+        if child and child.entry_id == successor_id:
             return child.entry_id
     return ""
 

@@ -177,7 +177,9 @@ def delete_older(person: Person, entry_id: str, file_ids: Sequence[str]) -> Dele
     count = 0
     size = 0
     for file_id in file_ids:
-        if tree.is_within(top.entry_id, file_id) and (older := _newest_first(top.owner_id, file_id)[1:]):
+        if not tree.is_within(top.entry_id, file_id):
+            continue
+        if older := _newest_first(top.owner_id, file_id)[1:]:
             count += len(older)
             size += discard(top.owner_id, [one.version_id for one in older])
     if count:

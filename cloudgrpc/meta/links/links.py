@@ -252,7 +252,8 @@ def _page(wanted: Any, after: Place | None, limit: int) -> tuple[list[ListedLink
     found = list(with_owners().where(wanted).order_by(Link.created_at.desc(), Link.link_id.desc()).limit(limit + 1))
     listed = _listed(found[:limit])
     count = how_many_fit(len((link.path + link.name + link.terms.label).encode()) for link in listed)
-    last = listed[count - 1] if count < len(listed) else found[limit - 1] if len(found) > limit else None
+    last_found = found[limit - 1] if len(found) > limit else None
+    last = listed[count - 1] if count < len(listed) else last_found
     return listed[:count], (last.created_at, last.link_id) if last else None
 
 

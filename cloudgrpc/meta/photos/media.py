@@ -78,7 +78,9 @@ def info(row: Columns) -> MediaInfo | None:
 
 def add(file: Described, version_id: str, stored_at: int, modified_at: int | None = None) -> None:
     """Add the row of a new version, if it needs one. `modified_at`: of its file, unless that is `stored_at`."""
-    if file.size_bytes and not file.link_target and (kind := kind_of(file.name, file.mime_type)):
+    has_content = file.size_bytes and not file.link_target
+    kind = kind_of(file.name, file.mime_type) if has_content else None
+    if kind:
         taken_at = dates.by_name(file.name, file.modified_ns, stored_at, zone_of(file.owner_id))
         changed_at = (modified_at or stored_at) if file.modified_ns is None else file.modified_ns // 1000
         insert(version_id, account_id=file.owner_id, kind=kind, taken_at=taken_at, changed_at=changed_at)

@@ -49,7 +49,8 @@ def months(person: Person, wanted: PhotoFilter) -> list[tuple[str, int]]:
     """Return each month that has photos, as "2024-03", with their number. The newest comes first. Raises: Missing."""
     folder = tree.reach_folder(person, wanted.folder_id)
     prefer_indexes()
-    if folder.depth == 0 and (plain := replace(wanted, joins_live_photos=False)) == PhotoFilter(wanted.folder_id):
+    plain = replace(wanted, joins_live_photos=False)
+    if folder.depth == 0 and plain == PhotoFilter(wanted.folder_id):
         counts = _months_of_drive(folder)
         if wanted.joins_live_photos:
             counts -= _by_month(_photos(person.account_id, folder, plain).where(live_photos.has_still()))

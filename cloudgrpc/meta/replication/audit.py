@@ -100,7 +100,10 @@ def recount(span: Span) -> Recount:
         span = Span(span.after, following[1])
     pieces = []
     rest = span
-    while cut(rest, 2 * RANGE_ROWS) and (last := cut(rest, RANGE_ROWS)):
+    while cut(rest, 2 * RANGE_ROWS):
+        last = cut(rest, RANGE_ROWS)
+        if not last:
+            break
         pieces.append(Span(rest.after, last))
         rest = Span(last, span.last)
     counted = [tallies.count(piece) for piece in (*pieces, rest) if piece != ALL]

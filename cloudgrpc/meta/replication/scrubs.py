@@ -148,7 +148,9 @@ def note_proof(node_id: str, chunk_id: str, fault: str) -> bool:
 
 def note_loss(node_id: str) -> None:
     """Count it as a failed proof that a node's own list lacks many copies. After a restore that is to be expected."""
-    if not is_read_only() and (node := locked(Node.select().where(Node.node_id == node_id)).first()):
+    if is_read_only():
+        return
+    if node := locked(Node.select().where(Node.node_id == node_id)).first():
         _judge(node, has_passed=False)
 
 

@@ -177,7 +177,8 @@ def _search(wanted: Iterable[tuple[Sequence[Group], int]]) -> Iterator[tuple[tal
                 held = [
                     Held(chunk_id, length, checksum, tuple(key.split(",")))
                     for chunk_id, length, checksum, joined in _needed_in(*span)
-                    if (key := tallies.in_order(joined)) in keys and length <= longest
+                    if length <= longest
+                    if (key := tallies.in_order(joined)) in keys
                 ]
                 yield span, held
 

@@ -103,10 +103,10 @@ def cut(span: Span, rows: int) -> str | None:
 
 def parts(span: Span) -> Iterator[Span]:
     """Yield a range as it is, and the whole drive in parts that fit into memory."""
-    is_whole = span == ALL
-    while is_whole and (last := cut(span, ROWS_AT_ONCE)):
-        yield Span(span.after, last)
-        span = Span(last, span.last)
+    if span == ALL:
+        while last := cut(span, ROWS_AT_ONCE):
+            yield Span(span.after, last)
+            span = Span(last, span.last)
     yield span
 
 

@@ -37,7 +37,10 @@ def first_number(person: Person, file: Reached) -> int:
 
 def note_move(entry_id: str, from_id: str | None, to: Reached) -> None:
     """Record that an entry goes from one folder to another. A move among the same members hides nothing more."""
-    if from_id == to.entry_id or not (shared := _shared(to.owner_ids)):
+    if from_id == to.entry_id:
+        return
+    shared = _shared(to.owner_ids)
+    if not shared:
         return
     way = [one for one, _ in tree.way_from_top(from_id or "")]
     entered_at = max(at for _, at in _entered([entry_id, *way])) if set(shared) <= set(way) else now()

@@ -108,7 +108,8 @@ def begin(
         if earlier.state == "committed" or earlier.lease_until_at > now():
             return find(request.person, earlier.upload_id, quorum)
         uploads.abandon(earlier.upload_id)
-    if is_resumed and fingerprint and (same := _find_same(request, fingerprint)):
+    same = _find_same(request, fingerprint) if is_resumed and fingerprint else None
+    if same:
         _set_attributes(same, request.attributes)
         return find(request.person, same, quorum)
     wanted = beginning.PlannedUpload(upload_id, request, is_resumable=True, fingerprint=fingerprint)

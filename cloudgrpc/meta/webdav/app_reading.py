@@ -54,7 +54,9 @@ def add_extras(person: Caller, resources: Sequence[Resource], wanted: Extras) ->
 def id_of(resource: Resource) -> str:
     """Return the ID of the entry, or "" for a virtual folder."""
     entry = resource.entry
-    return entry.file_id if isinstance(entry, File) else entry.folder_id if entry else ""
+    if isinstance(entry, File):
+        return entry.file_id
+    return entry.folder_id if entry else ""
 
 
 def written(person: Caller, entry_id: str) -> Written:

@@ -151,10 +151,12 @@ class Place:
 
 def locate(person: Caller, names: Names, *, is_by_app: bool = False) -> Place:
     """Return what is at a path. Raises: Missing if the person's root folder is gone, ShareEnded for an app."""
-    if names and names[0].startswith(SHARED) and (virtual := shared_name(person)):
+    virtual = shared_name(person) if names and names[0].startswith(SHARED) else None
+    if virtual:
         if names[0] == virtual:
             return _among_shares(person, names, shares(person, is_by_app=is_by_app))
-        if names[0] == own_alias(person, virtual) and (hidden := tree.live_child(person.root_id, virtual)):
+        hidden = tree.live_child(person.root_id, virtual) if names[0] == own_alias(person, virtual) else None
+        if hidden:
             return _walk(person, names, hidden.entry_id, names[1:])
     return _in_own_folder(person, names)
 

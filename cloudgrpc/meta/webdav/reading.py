@@ -188,8 +188,10 @@ def _pages(
         dead = properties.of_each([*(one.folder_id for one in page.folders), *(one.file_id for one in page.files)])
         found = [member(one.folder_id, one, usage) for one in page.folders]
         found += [member(one.file_id, one, None) for one in page.files]
-        if virtual and after is None and (shares := places.shares(person, is_by_app=request.is_by_app)):
-            found.append(_virtual((virtual,), shares, stamps.fingerprint()))
+        if virtual and after is None:
+            shares = places.shares(person, is_by_app=request.is_by_app)
+            if shares:
+                found.append(_virtual((virtual,), shares, stamps.fingerprint()))
         yield found
         if (after := page.last) is None:
             return

@@ -240,7 +240,8 @@ def _release(request: DavRequest, place: Place) -> Reached:
 
 def _fill_type(request: DavRequest, to: Destination) -> None:
     """Give a file that was uploaded under a temporary name the type of its final name, which previews need."""
-    if (moved := locate(request.person, to.names).entry) and moved.version_id:
+    moved = locate(request.person, to.names).entry
+    if moved and moved.version_id:
         is_unknown = (Version.version_id == moved.version_id) & (Version.mime_type == UNKNOWN_TYPE)
         Version.update(mime_type=to.mime_type).where(is_unknown).execute()
 

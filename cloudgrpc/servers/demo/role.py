@@ -68,7 +68,7 @@ class DemoCluster:
         self.console = ""
         self._report = report
         self._ready: queue.Queue[str] = queue.Queue()
-        self._were_ready: set[str] = set()
+        self._reported_ready: set[str] = set()
         self._closing = threading.Event()
         logs = plan.folder / "logs"
         # One by one, because mkdir applies the mode only to the last folder of a path.
@@ -110,16 +110,16 @@ class DemoCluster:
     def _wait(self, waiting: set[str]) -> None:
         """Wait until all the named children have reported that they are ready. Raises: CallTooSlow, ChildFailed."""
         deadline = time.monotonic() + READY_S
-        while waiting - self._were_ready:
+        while waiting - self._reported_ready:
             with contextlib.suppress(queue.Empty):
-                self._were_ready.add(self._ready.get(timeout=LOOK_S))
+                self._reported_ready.add(self._ready.get(timeout=LOOK_S))
             for child in self._children():
                 if self._was_removed(child):
                     waiting.discard(child.name)
                 elif child.is_wanted and child.death:
                     raise ChildFailed(obituary=_failure_message(child))
             if time.monotonic() > deadline:
-                raise CallTooSlow(peer=", ".join(sorted(waiting - self._were_ready)))
+                raise CallTooSlow(peer=", ".join(sorted(waiting - self._reported_ready)))
 
     def watch(self) -> None:
         """Restart children that fail, until `close` is called."""
@@ -275,6 +275,7 @@ def _start_message(plan: Plan, trust: DemoTrust | None, cluster: DemoCluster) ->
     node_ports = {name: port for name, port in plan.node_ports.items() if name not in cluster.left}
     nodes = [f"  {name:<9} {HOST}:{port}   keeps up to {NODE_GB} GB" for name, port in node_ports.items()]
     node_metrics = ", ".join(str(plan.node_http_ports[name]) for name in node_ports)
+    sandbox_hint = "     (this test number pays at once)" if is_sandbox else ""
     return "\n".join(
         [
             f"CloudGrpc {__version__}: a cluster on this machine",
@@ -300,7 +301,7 @@ def _start_message(plan: Plan, trust: DemoTrust | None, cluster: DemoCluster) ->
             f"  {shell} ls",
             f"  {shell}     (opens a prompt; try help)",
             f"  {pay} tiers",
-            f"  {pay} buy --tier starter --phone 237670000001{'     (this test number pays at once)' * is_sandbox}",
+            f"  {pay} buy --tier starter --phone 237670000001{sandbox_hint}",
             "",
             "Kill a node to see that no data is lost. Press Ctrl-C to stop the cluster.",
             "",

@@ -30,7 +30,8 @@ def files(config: Config) -> list[Path]:
 
 
 def offer(config: Config, trust: GatewayTrust | None) -> Offer:
-    if not (config.web.port and trust and (found := files(config))):
+    found = files(config) if config.web.port and trust else None
+    if not (found and trust):
         return Offer()
     url = page_address(config, trust).rstrip("/") + PATH
     # No machine knows the cluster's own authority before it joins. The digests protect the files.

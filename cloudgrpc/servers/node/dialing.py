@@ -168,7 +168,8 @@ class Dialer:
             error = rpc.error_of(failure, address)
             raise _NotConnected if isinstance(error, GatewayUnreachable) and not is_connected else error from failure
         finally:
-            if (task := asyncio.current_task()) and task.cancelling():
+            task = asyncio.current_task()
+            if task and task.cancelling():
                 raise asyncio.CancelledError  # gRPC swallows it while a call is still connecting
         return (call, first) if first else None
 

@@ -152,7 +152,8 @@ class Membership:
         """Follow a drive to its new server, and to its new name if it answers there."""
         if response.is_stopped:
             await current.reconnect()  # the name may lead to the new server by now
-        if not ((host := response.new_host) and self._on_renamed):
+        host = response.new_host
+        if not (host and self._on_renamed):
             return
         ((former, port),) = rpc.places(self.gateway)
         try:

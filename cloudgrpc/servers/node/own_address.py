@@ -22,7 +22,9 @@ class OwnAddress:
 
     async def look(self) -> None:
         """Update `host`. It stays as it is while there is no route to a gateway, or no name resolves."""
-        if not self._is_fixed and (found := await asyncio.to_thread(_source_address, self.gateways)):
+        if self._is_fixed:
+            return
+        if found := await asyncio.to_thread(_source_address, self.gateways):
             self.host = found
 
     async def follow(self) -> None:

@@ -70,7 +70,8 @@ def _missing(folder: Path) -> tuple[Path, Path] | None:
     if os.path.exists(folder / "identity.json"):  # noqa: PTH110 - Path.exists raises on a failing disk
         return None
     for record in _records(folder):
-        if (mount_point := _read(record)) and _mount_point(folder) in mount_point.parents:
+        mount_point = _read(record)
+        if mount_point and _mount_point(folder) in mount_point.parents:
             return mount_point, record
     return None
 

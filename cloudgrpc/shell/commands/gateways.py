@@ -45,9 +45,10 @@ class GatewayCommands:
     def _facts(self, address: str) -> dict[str, object]:
         sign_in = self._store.known(address)
         roots = self._trusted.roots(address)
+        tls = "ca" if roots else "system"
         return {
             "address": address,
-            "tls": None if roots is None else "ca" if roots else "system",
+            "tls": None if roots is None else tls,
             "email": sign_in.email if sign_in else None,
             "is_last": address == self._store.last_address(),
         }

@@ -196,7 +196,8 @@ class LookCommands:
         attempts = Attempts()
         for number, place in enumerate(attempts.named(places, args.paths)):
             with attempts.one():
-                print("\n" * bool(number), end="")
+                if number > 0:
+                    print()
                 details.show(place)
         attempts.finish("found")
 

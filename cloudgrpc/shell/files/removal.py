@@ -109,5 +109,6 @@ def agreed_to_delete(paths: Sequence[str]) -> bool:
     files = len(paths) - folders
     counts = [render.count(number, noun) for number, noun in ((files, "file"), (folders, "folder")) if number]
     what = paths[0] if len(paths) == 1 else " and ".join(counts)
-    contents = " and its contents" if folders == 1 else " and their contents" if folders else ""
+    whose = "its" if folders == 1 else "their"
+    contents = f" and {whose} contents" if folders else ""
     return terminal.confirm(f"Permanently delete {what}{contents}? This cannot be undone.")

@@ -91,7 +91,8 @@ class Restoring:
         choice = terminal.choose(str(error), [usual, another, "leave it in the trash"])
         if choice == 0:
             return replace(options, is_anyway=True)
-        word = terminal.ask("New name: " if is_taken else "Folder: ") if choice == 1 else ""
+        prompt = "New name: " if is_taken else "Folder: "
+        word = terminal.ask(prompt) if choice == 1 else ""
         if not word:
             return None
         return replace(options, name=word) if is_taken else replace(options, folder=self._places.folder(word))

@@ -100,6 +100,11 @@ def _facts(version: pb.VersionEntry) -> dict[str, object]:
 
 
 def _row(version: pb.VersionEntry) -> tuple[str, str, str, str]:
-    mark = "  (the newest)" if version.is_newest else "  (kept while there is free storage)" if version.is_extra else ""
+    if version.is_newest:
+        mark = "  (the newest)"
+    elif version.is_extra:
+        mark = "  (kept while there is free storage)"
+    else:
+        mark = ""
     made = render.local_time(version.created_at)
     return str(version.version), format_size(version.file_size), made, render.printable(version.made_by_email) + mark

@@ -152,7 +152,8 @@ def _max_quantity(tier: pb.StorageTier) -> int:
 
 
 def _row(tier: pb.StorageTier, *, is_mine: bool) -> list[str]:
-    bought = [str(tier.bought) if tier.bought else ""] if is_mine else []
+    times_bought = str(tier.bought) if tier.bought else ""
+    bought = [times_bought] if is_mine else []
     storage = format_size(tier.storage_bytes)
     price = xaf(tier.price_xaf)
     return [

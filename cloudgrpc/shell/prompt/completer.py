@@ -285,7 +285,8 @@ def _local(word: str, *, is_folder_wanted: bool = False) -> Iterator[Candidate]:
         if number == SHOWN:
             yield TOO_MANY
             return
-        mark = (os.sep if os.sep in word else "/") if is_folder else ""
+        separator = os.sep if os.sep in word else "/"
+        mark = separator if is_folder else ""
         yield Candidate(name[len(start) :] + mark, render.printable(name) + mark, is_whole=not is_folder)
 
 

@@ -242,7 +242,8 @@ class Downloading:
 
     def _command(self, words: Sequence[str], output: str | None) -> str:
         """Return the command line that resumes this download."""
-        options = ["-r"] * self._options.is_recursive + (["-o", output] if output is not None else [])
+        options = ["-r"] if self._options.is_recursive else []
+        options += ["-o", output] if output is not None else []
         options += ["--version", str(self._options.version)] if self._options.version else []
         options += [self._options.existing] if self._options.existing else []
         return line_of("download", options + self._common.words(), words)

@@ -184,7 +184,8 @@ class Syncing:
 
     def _command(self, source: str, target: str) -> str:
         """Return the command line that resumes this sync."""
-        options = ["--delete"] * self._options.is_deleting + ["--yes"] * self._options.is_sure
+        options = ["--delete"] if self._options.is_deleting else []
+        options += ["--yes"] if self._options.is_sure else []
         return line_of("sync", options + self._common.words(), [source, target])
 
 
@@ -206,7 +207,9 @@ def _existing(word: str) -> Path:
 
 def _line(way: Up | Down, step: Step) -> str:
     item = step.item
-    path = render.printable(way.target.shown(item)) + "/" * (item.kind is Kind.FOLDER)
+    path = render.printable(way.target.shown(item))
+    if item.kind is Kind.FOLDER:
+        path += "/"
     match step.action:
         case Action.SEND:
             return f"{way.verb:<10}{path} ({format_size(item.size)})"
@@ -223,7 +226,8 @@ def _line(way: Up | Down, step: Step) -> str:
 
 
 def _step_facts(way: Up | Down, step: Step) -> dict[str, object]:
-    side = way.drive if step.reason else way.source if step.action is Action.LEAVE else way.target
+    of_action = way.source if step.action is Action.LEAVE else way.target
+    side = way.drive if step.reason else of_action
     return {
         "action": way.verb if step.action is Action.SEND else step.action,
         "kind": step.item.kind,

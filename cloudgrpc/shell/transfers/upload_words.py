@@ -35,9 +35,10 @@ class UploadWords:
 
         `to`: the value of --to. Raises: Missing, LocalFile, UsageWrong.
         """
+        last = self._last_word(words) if to is None and len(words) > 1 else None
         if to is not None:
             target = self._found(to, "not a folder in your drive")
-        elif len(words) > 1 and (last := self._last_word(words)):
+        elif last:
             words = words[:-1]
             target = last
         else:

@@ -217,11 +217,11 @@ class Uploading:
         expected = self._options.expected_version
         options = [
             RESUME,
-            *["-r"] * self._options.is_recursive,
+            *(["-r"] if self._options.is_recursive else []),
             *(["--if-version", str(expected)] if expected is not None else []),
             *(["--to", to] if to is not None else []),
             *([f"--name={self._options.name}"] if self._options.name else []),
-            *["--force"] * self._options.is_forced,
+            *(["--force"] if self._options.is_forced else []),
             *self._common.words(),
         ]
         return line_of("upload", options, words)

@@ -45,7 +45,8 @@ class AuthService(AccessKeyCalls):
 
     async def SendOTP(self, request: pb.SendOTPRequest, _caller: None) -> pb.SendOTPResponse:
         self._accounts.recognize(request.device_token)
-        if request.accept_recent and (wait_s := await self._accounts.wait_with_valid_code(request.email)):
+        wait_s = await self._accounts.wait_with_valid_code(request.email) if request.accept_recent else 0
+        if wait_s:
             message = "The code from a moment ago is still valid."
             is_printed = not self._accounts.mails_codes
             return pb.SendOTPResponse(success=True, message=message, is_printed=is_printed, wait_s=wait_s)

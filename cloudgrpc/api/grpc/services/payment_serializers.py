@@ -120,7 +120,8 @@ def full_record(payment: Payment) -> pb.PaymentRecord:
     message.email = payment.email
     message.user_id = payment.account_id
     message.attention = payment.attention
-    if payment.attention and (coded := _coded(payment.attention_coded, payment.attention, old_sentences.attention)):
+    coded = _coded(payment.attention_coded, payment.attention, old_sentences.attention) if payment.attention else None
+    if coded:
         message.attention_coded.CopyFrom(coded)
     if payment.fee_cents is not None:
         message.fee_xaf = payment.fee_cents / 100

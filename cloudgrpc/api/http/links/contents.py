@@ -90,7 +90,8 @@ class LinkContents:
 
     async def converted(self, request: Request, visit: Visit) -> Response:
         """Return a video's small copy, or a photo as JPEG. Raises: Missing."""
-        if not (isinstance(file := visit.entry, File) and has_tile(visit, file)):
+        file = visit.entry
+        if not (isinstance(file, File) and has_tile(visit, file)):
             raise Missing(what="The copy")
         answer = self.conversions.video if file.media and file.media.kind == "video" else self.conversions.jpeg
         return await answer(request, await self._whole.open(visit.link.guest, file.file_id, file.version))

@@ -60,8 +60,10 @@ class Receiver:
                 if part.filename:
                     await self._store(visit, sender, part.filename, events)
                     yield part.filename
-                elif (text := await _text(events)) and part.name == "from":
-                    sender = text
+                else:
+                    text = await _text(events)
+                    if text and part.name == "from":
+                        sender = text
 
     async def _store(self, visit: Visit, sender: str, name: str, events: AsyncIterator[Event]) -> None:
         owner = visit.link.guest.account_id

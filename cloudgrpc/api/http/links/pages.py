@@ -88,8 +88,12 @@ class LinkPages:
             items = [Item(entry.name, entry) for entry in entries]
         found: dict[str, list[Item]] = {"folders": [], "tiles": [], "files": []}
         for item in await self._visits.given(visit, items):
-            is_folder = isinstance(item.entry, Folder)
-            found["folders" if is_folder else "tiles" if has_tile(visit, item.entry) else "files"].append(item)
+            if isinstance(item.entry, Folder):
+                found["folders"].append(item)
+            elif has_tile(visit, item.entry):
+                found["tiles"].append(item)
+            else:
+                found["files"].append(item)
         return {**found, "more": more, "is_whole": not (after or more)}
 
     async def _of_file(self, visit: Visit, file: File) -> dict[str, Any]:

@@ -133,7 +133,8 @@ class Words:
 
     def count(self, n: int, noun: str) -> str:
         """Return a number with its noun, such as "2 photos", or "" for none."""
-        return self(f"{{n}} {noun}{'s' if n > 1 else ''}", n=n) if n else ""
+        plural = "s" if n > 1 else ""
+        return self(f"{{n}} {noun}{plural}", n=n) if n else ""
 
     def error(self, error: errors.CloudError) -> str:
         sentence = next(sentence for kind, sentence in ERRORS.items() if isinstance(error, kind))
