@@ -36,6 +36,9 @@ echo /opt/python/lib > /etc/ld.so.conf.d/python.conf; ldconfig
 cat /proc/sys/kernel/random/uuid > /run/boot_id; mount --bind /run/boot_id /proc/sys/kernel/random/boot_id
 echo made; cat; exit
 """
+# The `setup` of an earlier release installs packages if it misses these programs, but a machine has no way to fetch
+# them. No test uses the programs, so a machine gets stand-ins that always fail.
+FORMERLY_NEEDED = ("heif-convert",)
 LAUNCHER = f"""#!{PYTHON}
 import os, sys
 sys.path[:0] = ["/opt/source", "/opt/packages"]
@@ -81,6 +84,8 @@ class Machine:
             archive = subprocess.check_output(["git", "archive", commit, "--", ":!tests", ":!docs"], cwd=ROOT)
             subprocess.run([*self.prefix, "tar", "-xC", source], input=archive, check=True)
             self.sh(f"{PYTHON} -m compileall -q {source}")
+            for program in FORMERLY_NEEDED:
+                self.sh(f"ln -sf /bin/false /usr/local/bin/{program}")
         launcher = LAUNCHER.replace("/opt/source", source).replace("from cloudgrpc.cli", f"{flaw}\nfrom cloudgrpc.cli")
         self.sh(f"cat > /opt/{name}/cloudgrpc; chmod 755 /opt/{name}/cloudgrpc", launcher)
         return f"/opt/{name}/cloudgrpc"
