@@ -11,6 +11,9 @@ if __name__ == "__main__":
         environment.ensure("dev")
         python = str(environment.PYTHON)
         os.execve(python, [python, __file__, *sys.argv[1:]], environment.tool_environment())
-    from bench.main import run  # the folder comes before this file of the same name
+    sys.path.insert(0, str(environment.ROOT))
+
+    # Python prefers the folder bench to this file of the same name.
+    from bench.main import run
 
     sys.exit(run(sys.argv[1:]))

@@ -1,4 +1,8 @@
-"""Play the evening of a drive's customers, and time a bystander's calls meanwhile."""
+"""Play the evening of a drive's customers, and time a bystander's calls meanwhile.
+
+Each customer is a task that repeats what its kind of device does. The bystanders' calls are an open-loop load: they
+begin at fixed intervals, however long the earlier ones take, so a slow server cannot hide by being asked less often.
+"""
 
 from __future__ import annotations
 
@@ -9,10 +13,11 @@ import os
 import random
 import time
 from contextlib import suppress
+from dataclasses import replace
 from functools import partial
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
-from bench.crowd_drive import SCREEN, photo_like
+from bench.crowd_drive import THUMBNAILS_PER_SCREEN, photo_like
 from bench.http_load import Pace, RequestFailed
 
 if TYPE_CHECKING:
@@ -23,27 +28,54 @@ if TYPE_CHECKING:
 
 PHONE_MBIT_S = 1
 FILM_MBIT_S = 4
-# as the desktop app and the page do, and a screen of Photos
-POLL_S = 60
-LOOK_S = 3
-SCROLL_S = 2.5
-WARM_S = 5
+
+# The desktop app and the page ask for changes at these intervals.
+DESKTOP_POLL_INTERVAL_S = 60
+PAGE_POLL_INTERVAL_S = 3
+
+SCROLL_INTERVAL_S = 2.5
+FILM_INTERVAL_S = 3
+RETRY_DELAY_S = 3
+PROBE_INTERVAL_S = 0.4
 BURST_S = 8
-TURN_S = 0.4  # between a bystander's calls, however long the earlier ones take
-ETAG = b'<d:propfind xmlns:d="DAV:"><d:prop><d:getetag/></d:prop></d:propfind>'
+SAVED_BYTES = 4000
+ETAG_QUERY = b'<d:propfind xmlns:d="DAV:"><d:prop><d:getetag/></d:prop></d:propfind>'
 
 
-async def thumbnails(browser: Device, page_token: str = "") -> tuple[list[str], str]:
-    """Return the addresses of one screen of Photos, and the token of the next."""
-    listed = await browser.call("FileService/ListPhotos", pageSize=SCREEN, pageToken=page_token)
+class Screen(NamedTuple):
+    """One screen of Photos: the addresses of its thumbnails, and the page token of the next screen."""
+
+    thumbnails: list[str]
+    next_token: str
+
+
+class Bystander(NamedTuple):
+    """A customer whose calls are timed, and the addresses of her thumbnails."""
+
+    browser: Device
+    thumbnails: list[str]
+
+
+class Delays(NamedTuple):
+    """How long a listing took, and how much longer a thumbnail and a save took. A failed call takes infinitely long."""
+
+    listing_s: float
+    thumbnail_s: float
+    save_s: float
+
+
+async def list_screen(browser: Device, page_token: str = "") -> Screen:
+    listed = await browser.call("FileService/ListPhotos", pageSize=THUMBNAILS_PER_SCREEN, pageToken=page_token)
     files = [found["file"] for found in listed["found"]]
-    return [f"/thumbnails/{one['fileId']}?version={one['version']}" for one in files], listed.get("nextPageToken", "")
+    thumbnails = [f"/thumbnails/{file['fileId']}?version={file['version']}" for file in files]
+    return Screen(thumbnails, listed.get("nextPageToken", ""))
 
 
 async def show_screen(browser: Device, page_token: str = "") -> str:
-    addresses, following = await thumbnails(browser, page_token)
-    await asyncio.gather(*(browser.request("GET", address) for address in addresses))
-    return following
+    """Load one screen of Photos with its thumbnails, and return the page token of the next."""
+    screen = await list_screen(browser, page_token)
+    await asyncio.gather(*(browser.request("GET", address) for address in screen.thumbnails))
+    return screen.next_token
 
 
 async def seconds_of(work: Awaitable[object]) -> float:
@@ -57,130 +89,175 @@ async def seconds_of(work: Awaitable[object]) -> float:
 
 
 class Evening:
-    def __init__(self, drive: CrowdDrive, seconds: float) -> None:
+    """The customers begin during `warm_up_s`, and are then measured for `seconds`."""
+
+    def __init__(self, drive: CrowdDrive, seconds: float, warm_up_s: float) -> None:
         self._drive = drive
         self._seconds = seconds
+        self._warm_up_s = warm_up_s
         self._server = drive.server()
-        self._chance = random.Random(0)  # noqa: S311
-        self._names = itertools.count()
+        self._random = random.Random(0)  # noqa: S311
+        self._file_numbers = itertools.count()
+        self._customers: list[asyncio.Task[None]] = []
 
     async def play(self) -> dict[str, float]:
-        """Return the figures of the evening. Then more phones begin at once, which only the bystander's include."""
-        drive = self._drive
-        done = self._server.done
-        browsers = [self._server.browser(user.token) for user in drive.customers.bystanders]
-        bystanders = [(browser, (await thumbnails(browser))[0]) for browser in browsers]
-        tasks = [asyncio.create_task(one) for one in self._customers()]
+        """Return the figures of the evening, by the keys of the crowd's table."""
         try:
-            await asyncio.sleep(WARM_S)
-            before = drive.cpu_s()
-            done_before = done.copy()
-            began = time.monotonic()
-            calm = await self._stand_by(bystanders, self._seconds)
-            spent_s = time.monotonic() - began
-            figures = {f"{name}_cores": (cpu_s - before[name]) / spent_s for name, cpu_s in drive.cpu_s().items()}
-            figures |= {f"{name}_s": (done[name] - done_before[name]) / spent_s for name in ("answers", "bytes")}
-            tasks += [
-                asyncio.create_task(self._back_up(self._server.app(key), 0)) for key in drive.customers.late_phones
-            ]
-            burst = await self._stand_by(bystanders, min(BURST_S, self._seconds))
-            for when, turns in (("calm", calm), ("burst", burst)):
-                for what, delays in zip(
-                    ("listing", "thumbnail", "save"), zip(*await asyncio.gather(*turns), strict=True), strict=True
-                ):
-                    figures[f"{when}_{what}"] = sorted(delays)[math.ceil(len(delays) * 0.9) - 1]
-            figures["failures"] = done["failures"]
-            figures |= {f"{name}_mb": peak for name, peak in drive.peak_mb().items()}
+            figures = await self._measure()
         finally:
-            for task in tasks:
+            for task in self._customers:
                 task.cancel()
-            ends = await asyncio.gather(*tasks, return_exceptions=True)
-        if errors := [end for end in ends if isinstance(end, Exception)]:
-            raise errors[0]
+            outcomes = await asyncio.gather(*self._customers, return_exceptions=True)
+
+        # Figures are worthless if a part of the load has crashed. A cancellation is no Exception.
+        for outcome in outcomes:
+            if isinstance(outcome, Exception):
+                raise outcome
         return figures
 
-    def _customers(self) -> list[Coroutine[None, None, None]]:
-        people = self._drive.customers
-        server = self._server
-        polls = [
-            partial(server.app(key).request, "PROPFIND", "/remote.php/webdav/", ETAG, {"Depth": "0"})
-            for key in people.desktops
-        ]
-        films = [
-            partial(server.app(key).request, "GET", "/dav/film.bin", pace=Pace(FILM_MBIT_S)) for key in people.watchers
-        ]
-        return [
-            *(self._every(POLL_S, poll) for poll in polls),
-            *(self._every(LOOK_S, film) for film in films),
-            *(self._look(server.browser(user.token)) for user in people.pages),
-            *(self._scroll(server.browser(user.token)) for user in people.scrollers),
-            *(self._back_up(server.app(key), n / len(people.phones)) for n, key in enumerate(people.phones)),
-            *(self._visit(WARM_S + self._seconds * n / people.visitors) for n in range(people.visitors)),
-        ]
+    async def _measure(self) -> dict[str, float]:
+        """Measure a calm phase, and then a burst in which more phones begin at once.
 
-    async def _every(self, pause_s: float, step: Callable[[], Awaitable[object]]) -> None:
-        due = time.monotonic() + self._chance.uniform(0, pause_s)
+        The figures of CPU time and throughput cover only the calm phase.
+        """
+        drive = self._drive
+        totals = self._server.totals
+        bystanders = await self._bystanders()
+        self._start_customers()
+        await asyncio.sleep(self._warm_up_s)
+
+        cpu_before = drive.cpu_s()
+        totals_before = replace(totals)
+        began = time.monotonic()
+        calm_probes = await self._start_probes(bystanders, self._seconds)
+        spent_s = time.monotonic() - began
+        figures = {f"{name}_cores": (cpu_s - cpu_before[name]) / spent_s for name, cpu_s in drive.cpu_s().items()}
+        figures["answers_s"] = (totals.answers - totals_before.answers) / spent_s
+        figures["mbit_s"] = (totals.body_bytes - totals_before.body_bytes) * 8 / 1e6 / spent_s
+
+        for key in drive.customers.late_phones:
+            self._start(self._back_up(self._server.app(key), head_start=0))
+        burst_probes = await self._start_probes(bystanders, min(BURST_S, self._seconds))
+
+        for phase, probes in (("calm", calm_probes), ("burst", burst_probes)):
+            delays = await asyncio.gather(*probes)
+            figures[f"{phase}_listing"] = _ninetieth_percentile([delay.listing_s for delay in delays])
+            figures[f"{phase}_thumbnail"] = _ninetieth_percentile([delay.thumbnail_s for delay in delays])
+            figures[f"{phase}_save"] = _ninetieth_percentile([delay.save_s for delay in delays])
+        figures["failures"] = totals.failures
+        for name, peak_mb in drive.peak_mb().items():
+            figures[f"{name}_mb"] = peak_mb
+        return figures
+
+    async def _bystanders(self) -> list[Bystander]:
+        bystanders = []
+        for user in self._drive.customers.bystanders:
+            browser = self._server.browser(user.token)
+            screen = await list_screen(browser)
+            bystanders.append(Bystander(browser, screen.thumbnails))
+        return bystanders
+
+    def _start(self, customer: Coroutine[None, None, None]) -> None:
+        self._customers.append(asyncio.create_task(customer))
+
+    def _start_customers(self) -> None:
+        customers = self._drive.customers
+        server = self._server
+        for key in customers.desktops:
+            poll = partial(server.app(key).request, "PROPFIND", "/remote.php/webdav/", ETAG_QUERY, {"Depth": "0"})
+            self._start(self._repeat(DESKTOP_POLL_INTERVAL_S, poll))
+        for key in customers.watchers:
+            watch = partial(server.app(key).request, "GET", "/dav/film.bin", pace=Pace(FILM_MBIT_S))
+            self._start(self._repeat(FILM_INTERVAL_S, watch))
+        for user in customers.pages:
+            self._start(self._poll_page(server.browser(user.token)))
+        for user in customers.scrollers:
+            self._start(self._scroll(server.browser(user.token)))
+
+        # Each phone is at another point of its first photo, so that the uploads do not all end at once.
+        for number, key in enumerate(customers.phones):
+            self._start(self._back_up(server.app(key), head_start=number / len(customers.phones)))
+
+        # The visitors of the link arrive evenly during the calm phase.
+        for number in range(customers.visitors):
+            self._start(self._visit(after_s=self._warm_up_s + self._seconds * number / customers.visitors))
+
+    async def _repeat(self, interval_s: float, step: Callable[[], Awaitable[object]]) -> None:
+        """Run a step once in each interval, until cancelled. The first begins at a random moment."""
+        due = time.monotonic() + self._random.uniform(0, interval_s)
         while True:
             await asyncio.sleep(due - time.monotonic())
-            due = time.monotonic() + pause_s
+            due = time.monotonic() + interval_s
             with suppress(RequestFailed):
                 await step()
 
-    async def _look(self, browser: Device) -> None:
+    async def _poll_page(self, browser: Device) -> None:
+        """Ask whether the folder has changed, as an open page does."""
         stamp = ""
 
-        async def look() -> None:
+        async def poll() -> None:
             nonlocal stamp
             listed = await browser.call("FileService/ListFiles", pageSize=1, withStamp=True, knownStamp=stamp)
             stamp = listed.get("stamp", stamp)
 
-        await self._every(LOOK_S, look)
+        await self._repeat(PAGE_POLL_INTERVAL_S, poll)
 
     async def _scroll(self, browser: Device) -> None:
-        token = ""
+        """Show one screen of Photos after the other, and begin again after the last."""
+        page_token = ""
 
         async def scroll() -> None:
-            nonlocal token
-            token = await show_screen(browser, token)
+            nonlocal page_token
+            page_token = await show_screen(browser, page_token)
 
-        await self._every(SCROLL_S, scroll)
+        await self._repeat(SCROLL_INTERVAL_S, scroll)
 
     async def _back_up(self, phone: Device, head_start: float) -> None:
-        """Send one photo after the other. `head_start`: the share of the first that is sent at once."""
+        """Send one photo after the other. `head_start`: the share of the first photo that is sent at full speed."""
         photo = self._drive.photo
-        await asyncio.sleep(head_start * WARM_S / 2)
+        await asyncio.sleep(head_start * self._warm_up_s / 2)
+        pace = Pace(PHONE_MBIT_S, start=int(len(photo) * head_start))
         while True:
-            pace = Pace(PHONE_MBIT_S, start=int(len(photo) * head_start))
-            head_start = 0
+            target = f"/remote.php/webdav/{next(self._file_numbers)}.jpg"
             try:
-                await phone.request("PUT", f"/remote.php/webdav/{next(self._names)}.jpg", photo_like(photo), pace=pace)
+                await phone.request("PUT", target, photo_like(photo), pace=pace)
             except RequestFailed:
-                await asyncio.sleep(LOOK_S)
+                await asyncio.sleep(RETRY_DELAY_S)
+            pace = Pace(PHONE_MBIT_S)
 
     async def _visit(self, after_s: float) -> None:
+        """Open the public link, look at its photo, and download it."""
         await asyncio.sleep(after_s)
         browser = self._server.browser()
         with suppress(RequestFailed):
             for query in ("", "?preview=1", "?download=1"):
                 await browser.request("GET", self._drive.customers.link + query)
 
-    async def _stand_by(
-        self, bystanders: list[tuple[Device, list[str]]], seconds: float
-    ) -> list[asyncio.Task[list[float]]]:
-        turns = []
+    async def _start_probes(self, bystanders: list[Bystander], seconds: float) -> list[asyncio.Task[Delays]]:
+        """Let the bystanders call in turns for this long. Return the probes, of which some may still be running."""
+        probes = []
         ends_at = time.monotonic() + seconds
-        for browser, addresses in itertools.cycle(bystanders):
-            turns.append(asyncio.create_task(self._turn(browser, self._chance.choice(addresses))))
-            await asyncio.sleep(TURN_S)
+        for bystander in itertools.cycle(bystanders):
+            thumbnail = self._random.choice(bystander.thumbnails)
+            probes.append(asyncio.create_task(self._probe(bystander.browser, thumbnail)))
+            await asyncio.sleep(PROBE_INTERVAL_S)
             if time.monotonic() >= ends_at:
                 break
-        return turns
+        return probes
 
-    async def _turn(self, browser: Device, address: str) -> list[float]:
-        """Return how long a listing takes, and how much longer a thumbnail and a save."""
-        listing_s, *others = await asyncio.gather(
-            seconds_of(browser.call("FileService/ListFiles", pageSize=SCREEN)),
-            seconds_of(browser.request("GET", address)),
-            seconds_of(browser.request("PUT", f"/files?name={next(self._names)}.txt", os.urandom(4000))),
+    async def _probe(self, browser: Device, thumbnail: str) -> Delays:
+        """List a folder, load a thumbnail and save a small file, all at once."""
+        save_target = f"/files?name={next(self._file_numbers)}.txt"
+        listing_s, thumbnail_s, save_s = await asyncio.gather(
+            seconds_of(browser.call("FileService/ListFiles", pageSize=THUMBNAILS_PER_SCREEN)),
+            seconds_of(browser.request("GET", thumbnail)),
+            seconds_of(browser.request("PUT", save_target, os.urandom(SAVED_BYTES))),
         )
-        return [listing_s, *(math.inf if math.isinf(listing_s) else max(0, one - listing_s) for one in others)]
+        if math.isinf(listing_s):
+            return Delays(math.inf, math.inf, math.inf)
+        return Delays(listing_s, thumbnail_s=max(0, thumbnail_s - listing_s), save_s=max(0, save_s - listing_s))
+
+
+def _ninetieth_percentile(values: list[float]) -> float:
+    rank = math.ceil(len(values) * 0.9)
+    return sorted(values)[rank - 1]

@@ -1,4 +1,8 @@
-"""Send HTTP requests from many slow devices in one event loop, at little cost."""
+"""Send HTTP requests from many slow devices in one event loop, at little cost.
+
+The load generator shares its cores with the servers that it measures, so it speaks HTTP/1.1 through h11 on bare
+streams. It imitates a slow line by pacing: each piece of a body waits until such a line would have carried it.
+"""
 
 from __future__ import annotations
 
@@ -7,9 +11,9 @@ import base64
 import json
 import socket
 import time
-from collections import Counter
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Any
+from http import HTTPStatus
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 import h11
 
@@ -20,49 +24,77 @@ if TYPE_CHECKING:
     import ssl
     from collections.abc import Iterator, Mapping
 
-RECORD_BYTES = 16 << 10  # of TLS
-REQUEST_S = 120.0
-REPORTED_FAILURES = 3
-SLOW_BUFFER_BYTES = 64 << 10  # the system's own would hide a slow reader for megabytes
+REQUEST_TIMEOUT_S = 120.0
+MAX_REPORTED_FAILURES = 3
+FAST_PIECE_BYTES = 1 << 20
+
+# A slow device sends one TLS record at a time.
+SLOW_PIECE_BYTES = 16 << 10
+
+# The system's own receive buffer is so large that the server would not notice a slow reader for megabytes.
+SLOW_BUFFER_BYTES = 64 << 10
 
 
 class RequestFailed(Exception):
-    pass
+    """The server refused a request, or did not answer it."""
+
+
+@dataclass
+class Totals:
+    """What all devices have done so far. `body_bytes` counts both directions."""
+
+    answers: int = 0
+    failures: int = 0
+    body_bytes: int = 0
 
 
 @dataclass
 class Server:
-    """`sources`: the addresses that devices take in turn. `done`: counts "answers", "failures" and "bytes"."""
+    """The server under load. `sources`: the IP addresses that its devices take in turn."""
 
     host: str
     port: int
     tls: ssl.SSLContext
     sources: Iterator[str]
-    done: Counter[str] = field(default_factory=Counter)
+    totals: Totals = field(default_factory=Totals)
 
     def app(self, key: str) -> Device:
-        return Device(self, {"Authorization": f"Basic {base64.b64encode(f':{key}'.encode()).decode()}"})
+        """Return a device that signs in with an access key, as a sync app does."""
+        credentials = base64.b64encode(f":{key}".encode()).decode()
+        return Device(self, {"Authorization": f"Basic {credentials}"})
 
     def browser(self, token: str = "") -> Device:
-        origin = {"Origin": f"https://{self.host}:{self.port}", "Sec-Fetch-Site": "same-origin"}
-        return Device(self, origin | ({"Cookie": f"{COOKIE}={token}"} if token else {}))
+        """Return a device that shows the page. Without a session token, it belongs to a visitor."""
+        headers = {"Origin": f"https://{self.host}:{self.port}", "Sec-Fetch-Site": "same-origin"}
+        if token:
+            headers["Cookie"] = f"{COOKIE}={token}"
+        return Device(self, headers)
 
 
 @dataclass(frozen=True)
 class Pace:
-    """A line of `mbit_s`, 0 for no limit. Only the bytes from `start` to `end` of a body are slow."""
+    """A line of `mbit_s`, or an unlimited one if that is 0. Only the bytes from `start` to `end` of a body are slow."""
 
     mbit_s: float = 0
     start: int = 0
     end: int = 1 << 62
-    leaves: bool = False  # after the first byte of the answer
+    hangs_up_at_first_byte: bool = False
 
     def due_s(self, moved_bytes: int) -> float:
-        return max(0, min(moved_bytes, self.end) - self.start) * 8 / 1e6 / self.mbit_s if self.mbit_s else 0
+        """Return how long the line needs for the first `moved_bytes` of a body."""
+        if not self.mbit_s:
+            return 0
+        slow_bytes = max(0, min(moved_bytes, self.end) - self.start)
+        return slow_bytes * 8 / 1e6 / self.mbit_s
 
 
 FAST = Pace()
-Connection = tuple[asyncio.StreamReader, asyncio.StreamWriter, h11.Connection]
+
+
+class Connection(NamedTuple):
+    reader: asyncio.StreamReader
+    writer: asyncio.StreamWriter
+    http: h11.Connection
 
 
 class Device:
@@ -75,93 +107,111 @@ class Device:
         self._idle: list[Connection] = []
 
     async def call(self, method: str, **request: object) -> Any:
+        """Call an RPC as the page does, and return its decoded answer. Raises: RequestFailed."""
         body = json.dumps(request).encode()
-        kind = {"Content-Type": "application/json"}
-        return json.loads(await self.request("POST", f"/api/{method}", body, kind))
+        answer = await self.request("POST", f"/api/{method}", body, {"Content-Type": "application/json"})
+        return json.loads(answer)
 
     async def request(
         self, verb: str, target: str, body: bytes = b"", headers: Mapping[str, str] | None = None, pace: Pace = FAST
     ) -> bytes:
-        """Return the body of a successful answer. Raises: RequestFailed."""
-        named = {**self._headers, "Content-Length": str(len(body)), **(headers or {})}
-        connection = None
+        """Return the body of a successful answer.
+
+        `pace` applies to the request's body if there is one, and else to the answer's. Raises: RequestFailed.
+        """
+        all_headers = {**self._headers, "Content-Length": str(len(body)), **(headers or {})}
+        totals = self._server.totals
         try:
-            async with asyncio.timeout(REQUEST_S):
-                connection = self._idle.pop() if self._idle else await self._connect(pace)
-                await self._send(
-                    connection, h11.Request(method=verb, target=target, headers=[*named.items()]), body, pace
-                )
-                answer = await self._receive(connection, FAST if body else pace)
-            if connection[2].their_state is h11.DONE:
-                connection[2].start_next_cycle()
-                self._idle.append(connection)
-                connection = None
+            head = h11.Request(method=verb, target=target, headers=list(all_headers.items()))
+            async with asyncio.timeout(REQUEST_TIMEOUT_S):
+                answer = await self._exchange(head, body, pace)
         except (OSError, h11.ProtocolError, RequestFailed) as error:
-            self._server.done["failures"] += 1
-            if self._server.done["failures"] <= REPORTED_FAILURES:
+            totals.failures += 1
+            if totals.failures <= MAX_REPORTED_FAILURES:
                 environment.say(f"  {verb} failed: {error!r}")
             raise RequestFailed(f"{verb} {target[:40]}: {error!r}") from error
-        finally:
-            if connection:
-                connection[1].transport.abort()
-        self._server.done["answers"] += 1
+        totals.answers += 1
         return answer
 
     async def first_byte(self, target: str) -> None:
         """Ask for a video as a player does, and hang up at its first byte. Raises: RequestFailed."""
-        await self.request("GET", target, headers={"Range": "bytes=0-"}, pace=Pace(leaves=True))
+        await self.request("GET", target, headers={"Range": "bytes=0-"}, pace=Pace(hangs_up_at_first_byte=True))
+
+    async def _exchange(self, head: h11.Request, body: bytes, pace: Pace) -> bytes:
+        """Send a request and read its answer. Keep the connection only if it can carry another request."""
+        connection = self._idle.pop() if self._idle else await self._connect(pace)
+        try:
+            await self._send(connection, head, body, pace)
+            answer = await self._receive(connection, FAST if body else pace)
+        except BaseException:
+            connection.writer.transport.abort()
+            raise
+        if connection.http.their_state is h11.DONE:
+            connection.http.start_next_cycle()
+            self._idle.append(connection)
+        else:
+            connection.writer.transport.abort()
+        return answer
 
     async def _connect(self, pace: Pace) -> Connection:
-        line = socket.socket()
         server = self._server
+        tcp = socket.socket()
         try:
-            line.setblocking(False)
-            line.bind((self._source, 0))
+            tcp.setblocking(False)
+            tcp.bind((self._source, 0))
             if pace.mbit_s:
-                line.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, SLOW_BUFFER_BYTES)
-            await asyncio.get_running_loop().sock_connect(line, (server.host, server.port))
+                tcp.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, SLOW_BUFFER_BYTES)
+            await asyncio.get_running_loop().sock_connect(tcp, (server.host, server.port))
         except BaseException:
-            line.close()
+            tcp.close()
             raise
-        reader, writer = await asyncio.open_connection(sock=line, ssl=server.tls, server_hostname=server.host)
-        return reader, writer, h11.Connection(h11.CLIENT)
+        reader, writer = await asyncio.open_connection(sock=tcp, ssl=server.tls, server_hostname=server.host)
+        return Connection(reader, writer, h11.Connection(h11.CLIENT))
 
     async def _send(self, connection: Connection, head: h11.Request, body: bytes, pace: Pace) -> None:
-        (_, writer, http) = connection
+        _, writer, http = connection
         began = time.monotonic()
         writer.write(http.send(head))
-        step = RECORD_BYTES if pace.mbit_s else 1 << 20
-        for start in range(0, len(body), step):
+        piece_bytes = SLOW_PIECE_BYTES if pace.mbit_s else FAST_PIECE_BYTES
+        for start in range(0, len(body), piece_bytes):
             await _wait_until(began + pace.due_s(start))
             if writer.is_closing():
                 raise ConnectionResetError
-            writer.write(http.send(h11.Data(data=(piece := body[start : start + step]))))
+            piece = body[start : start + piece_bytes]
+            writer.write(http.send(h11.Data(data=piece)))
             await writer.drain()
-            self._server.done["bytes"] += len(piece)
+            self._server.totals.body_bytes += len(piece)
+
+        # A body with a Content-Length has no end mark, so this only advances the state of h11.
         http.send(h11.EndOfMessage())
 
     async def _receive(self, connection: Connection, pace: Pace) -> bytes:
-        (reader, _, http) = connection
-        began = 0.0
+        reader, _, http = connection
+        piece_bytes = SLOW_BUFFER_BYTES if pace.mbit_s else FAST_PIECE_BYTES
+        body_began = 0.0
         status = 0
         body = bytearray()
-        while not isinstance(event := http.next_event(), h11.EndOfMessage):
+        while True:
+            event = http.next_event()
             if event is h11.NEED_DATA:
-                await _wait_until(began + pace.due_s(len(body)))
-                http.receive_data(await reader.read(SLOW_BUFFER_BYTES if pace.mbit_s else 1 << 20))
+                await _wait_until(body_began + pace.due_s(len(body)))
+                http.receive_data(await reader.read(piece_bytes))
             elif isinstance(event, h11.Response):
-                began = time.monotonic()
+                body_began = time.monotonic()
                 status = event.status_code
             elif isinstance(event, h11.Data):
                 body += event.data
-                self._server.done["bytes"] += len(event.data)
-                if pace.leaves:
+                self._server.totals.body_bytes += len(event.data)
+                if pace.hangs_up_at_first_byte:
                     break
-        if status >= 400:
+            elif isinstance(event, h11.EndOfMessage):
+                break
+        if status >= HTTPStatus.BAD_REQUEST:
             raise RequestFailed(f"{status} {bytes(body[:200])!r}")
         return bytes(body)
 
 
 async def _wait_until(moment: float) -> None:
-    if (wait_s := moment - time.monotonic()) > 0:
+    wait_s = moment - time.monotonic()
+    if wait_s > 0:
         await asyncio.sleep(wait_s)

@@ -17,10 +17,8 @@ from support.faults.namespaces import Internet
 from support.home_cluster import HomeCluster
 
 if TYPE_CHECKING:
+    from collections.abc import Sequence
     from pathlib import Path
-
-ROUND_TRIP_MS = 300
-CASES = [(2.0, 3_000_000), (2.0, 8 << 20), (0.5, 2_000_000)]  # Mbit/s of each line, and the size of the file
 
 
 @dataclass(frozen=True)
@@ -38,15 +36,16 @@ class Figure:
         return f"{what:<38} {self.seconds:5.1f} s, {self.ratio:.2f} of one line"
 
 
-def measure(disk: Path) -> list[Figure]:
+def measure(disk: Path, cases: Sequence[tuple[float, int]], round_trip_ms: int) -> list[Figure]:
+    """Send a file up and down for each case, which is the Mbit/s of each line and the size of the file."""
     figures = []
     with Internet() as internet, contextlib.closing(HomeCluster(disk, internet, quick=False)) as cluster:
         cluster.start()
-        hosts = [internet.host(round_trip_ms=ROUND_TRIP_MS) for _ in range(3)]
+        hosts = [internet.host(round_trip_ms=round_trip_ms) for _ in range(3)]
         for number, host in enumerate(hosts, 1):
             cluster.add_node(f"node{number}", host)
         user = cluster.enroll("bench@example.org")
-        for mbit_s, size in CASES:
+        for mbit_s, size in cases:
             for host in hosts:
                 host.limit(mbit_s)
             content = os.urandom(size)

@@ -19,16 +19,18 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 import environment
+from bench.sizes import MAIN_TABLE, sizes_of
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Callable, Iterator
 
 UNITS = {"": 1, "KIB": 1 << 10, "MIB": 1 << 20, "GIB": 1 << 30}
 STEP_BYTES = 32 << 20
 MEMORY = Path("/dev/shm")  # noqa: S108 - only private folders are created in it
 PARTS = ("near", "peers", "zip", "far")  # of the main table
 CROWD_PARTS = ("evening", "units", "home")
-OTHERS = ("crowd", "start", "web", "dav", "scale", "calls", "photos", "lines")
+MAX_ACCOUNTS = 5000
+MAX_SECONDS = 600
 
 
 def size_of(word: str) -> int:
@@ -45,30 +47,38 @@ def positive(word: str) -> int:
     return int(word)
 
 
-def arguments(words: list[str]) -> argparse.Namespace:
+def build_parser() -> argparse.ArgumentParser:
+    others = [name for name in BENCHMARKS if name != MAIN_TABLE]
     parser = argparse.ArgumentParser(prog="bench.py", description=(__doc__ or "").partition("\n")[0])
-    parser.add_argument("--size", type=size_of, default=size_of("1GiB"), help="of the big file (1GiB)")
-    parser.add_argument("--files", type=positive, default=1000, help="how many small files (1000)")
+    parser.add_argument("--only", choices=others, default=MAIN_TABLE, help="measure this instead of the main table")
+    parser.add_argument("--tiny", action="store_true", help="only check that it runs; the figures mean nothing")
+    parser.add_argument("--size", type=size_of, help="of the big file (1GiB)")
+    parser.add_argument("--files", type=positive, help="how many small files (1000)")
     parser.add_argument("--rounds", type=positive, help="of which the median counts (3; for dav 1)")
     parser.add_argument("--disk", type=Path, default=default_disk(), help="where the nodes' chunks lie (%(default)s)")
     parser.add_argument("--peers", type=Path, help="a folder with weed, minio and curl 8, if they are not in PATH")
     parser.add_argument("--parts", nargs="+", choices=PARTS + CROWD_PARTS, help="of the main table or the crowd (all)")
-    parser.add_argument("--only", choices=OTHERS, help="measure this instead of the main table")
-    parser.add_argument(
-        "--rows", type=positive, default=100_000, help="generated files of --only scale and calls (100000)"
-    )
+    parser.add_argument("--rows", type=positive, help="generated files of --only scale and calls (100000)")
     parser.add_argument("--baseline", default="67a93f1", help="the commit that the crowd also meets (%(default)s)")
-    parser.add_argument("--accounts", type=positive, default=1000, help="of the crowd, at most 5000 (1000)")
-    parser.add_argument("--seconds", type=positive, default=30, help="of the crowd's evening, at most 600 (30)")
+    parser.add_argument("--accounts", type=positive, help=f"of the crowd, at most {MAX_ACCOUNTS} (1000)")
+    parser.add_argument("--seconds", type=positive, help=f"of the crowd's evening, at most {MAX_SECONDS} (30)")
     parser.add_argument("--json", action="store_true", help="print the figures as JSON")
+    return parser
+
+
+def arguments(words: list[str]) -> argparse.Namespace:
+    """Return the options, with the benchmark's own size for each quantity that no flag sets."""
+    parser = build_parser()
     options = parser.parse_args(words)
-    if options.accounts > 5000 or options.seconds > 600:
-        parser.error("--accounts may be at most 5000, and --seconds at most 600")
+    if (options.accounts or 0) > MAX_ACCOUNTS or (options.seconds or 0) > MAX_SECONDS:
+        parser.error(f"--accounts may be at most {MAX_ACCOUNTS}, and --seconds at most {MAX_SECONDS}")
     parts = CROWD_PARTS if options.only == "crowd" else PARTS
     options.parts = options.parts or parts
     if not set(options.parts) <= set(parts):
         parser.error(f"--parts: choose from {', '.join(parts)}")
-    options.rounds = options.rounds or (1 if options.only == "dav" else 3)
+    for name, value in sizes_of(options.only, is_tiny=options.tiny).items():
+        if getattr(options, name, None) is None:
+            setattr(options, name, value)
     return options
 
 
@@ -86,14 +96,11 @@ def main(words: list[str]) -> int:
     options = arguments(words)
     if sys.platform != "linux":
         return refuse("the bench reads /proc, so it runs on Linux only")
-    if options.only == "start":
-        return start_up(options.rounds, is_json=options.json)
     if not options.disk.is_dir():
         return refuse(f"{options.disk}: no such folder")
     if options.peers:
         os.environ["PATH"] = f"{options.peers.resolve()}{os.pathsep}{os.environ['PATH']}"
-    others = {"calls": measure_calls, "lines": measure_lines, "scale": measure_scale, "crowd": measure_crowd}
-    return others.get(options.only, transfers)(options)
+    return BENCHMARKS[options.only](options)
 
 
 def transfers(options: argparse.Namespace) -> int:
@@ -104,7 +111,8 @@ def transfers(options: argparse.Namespace) -> int:
     if shutil.disk_usage(options.disk).free < needed * 1.2:
         return refuse(f"{options.disk} has not the {needed * 1.2 / (1 << 30):.1f} GiB free that this takes; see --disk")
     with folder_in(options.disk) as disk, folder_in(MEMORY if in_memory else options.disk) as files:
-        return (measure_http if options.only else measure_deployed)(options, disk, files)
+        measure = measure_deployed if options.only == MAIN_TABLE else measure_http
+        return measure(options, disk, files)
 
 
 def measure_calls(options: argparse.Namespace) -> int:
@@ -120,7 +128,7 @@ def measure_scale(options: argparse.Namespace) -> int:
     from bench import scale
 
     with folder_in(options.disk) as disk:
-        figures = scale.measure(disk, options.rows, seconds=options.rounds)
+        figures = scale.measure(disk, options)
     print(json.dumps(asdict(figures)) if options.json else figures)
     return 0
 
@@ -131,33 +139,36 @@ def measure_lines(options: argparse.Namespace) -> int:
     if os.geteuid():
         return refuse("slow lines are made of network namespaces, which need root")
     with folder_in(options.disk) as disk:
-        figures = lines.measure(disk)
+        figures = lines.measure(disk, options.cases, options.round_trip_ms)
     print(json.dumps({"figures": [asdict(one) for one in figures]}) if options.json else "\n".join(map(str, figures)))
     return 0
 
 
 def measure_crowd(options: argparse.Namespace) -> int:
-    from bench import crowd
+    from bench import crowd, crowd_table
 
     if os.geteuid() or not shutil.which("caddy") or not shutil.which("ffmpeg"):
         return refuse("the crowd needs caddy, ffmpeg, and root for network namespaces")
     with folder_in(options.disk) as disk:
         results = crowd.measure(disk, options)
-    figures = results.figures(crowd.ROWS)
-    print(json.dumps({"figures": figures}) if options.json else crowd.tables(figures, options))
+    figures = results.figures(crowd_table.ROWS)
+    if options.json:
+        print(json.dumps({"figures": figures}))
+    else:
+        print(crowd_table.tables(figures, options.accounts, options.baseline))
     return refuse("\n".join(results.failures)) if results.failures else 0
 
 
-def start_up(rounds: int, *, is_json: bool) -> int:
+def measure_start(options: argparse.Namespace) -> int:
     import build
     from bench import start
 
     if wanted := [kind for kind in ("file", "folder") if not build.is_fresh(kind)]:
         build.build(wanted)
-    environment.say(f"measuring starts, {rounds} rounds …")
-    starts = start.measure(rounds)
+    environment.say(f"measuring starts, {options.rounds} rounds …")
+    starts = start.measure(options.rounds)
     sizes = start.sizes()
-    if is_json:
+    if options.json:
         print(json.dumps({"seconds": {each.what: each.seconds for each in starts}, "bytes": sizes}))
     else:
         start.show(starts, sizes)
@@ -170,9 +181,9 @@ def measure_http(options: argparse.Namespace, disk: Path, files: Path) -> int:
     if options.only == "dav":
         figures = dav.measure(disk, files, options.size, options.files, options.rounds)
     elif options.only == "photos":
-        figures = photos.measure(disk, files, options.rounds)
+        figures = photos.measure(disk, files, options)
     else:
-        figures = web.measure(disk, files, options.size, options.rounds)
+        figures = web.measure(disk, files, options)
     print(json.dumps({"figures": [asdict(one) for one in figures]}) if options.json else "\n".join(map(str, figures)))
     return 0
 
@@ -192,6 +203,20 @@ def measure_deployed(options: argparse.Namespace, disk: Path, files: Path) -> in
     results = deployed.measure(disk, files, size=size, count=count, rounds=options.rounds, parts=options.parts)
     print(json.dumps({"figures": results.figures()}) if options.json else deployed.table(results, size, count))
     return refuse("\n".join(results.failures)) if results.failures else 0
+
+
+# Each benchmark also needs its sizes in sizes.py. The tests run all that are listed here.
+BENCHMARKS: dict[str, Callable[[argparse.Namespace], int]] = {
+    MAIN_TABLE: transfers,
+    "crowd": measure_crowd,
+    "start": measure_start,
+    "web": transfers,
+    "dav": transfers,
+    "scale": measure_scale,
+    "calls": measure_calls,
+    "photos": transfers,
+    "lines": measure_lines,
+}
 
 
 @contextmanager

@@ -24,6 +24,7 @@ from support.program import free_port
 from support.servers.tcp_proxy import Line
 
 if TYPE_CHECKING:
+    import argparse
     from collections.abc import Callable, Iterator
     from pathlib import Path
 
@@ -32,12 +33,9 @@ if TYPE_CHECKING:
     from bench.ops import Bench
     from support.clients.grpc_user import User
 
-PHOTOS_PER_ROUND = 10
-PHONE_PHOTOS = 3000
 BACKUP_MS = 600_000
-IDLE_S = 5.0
 CPU_SLOWER = 4
-# the last second of 2025, and the time before it
+# The photos are dated in the five years before the last second of 2025.
 NEW_YEAR_S = 1_767_225_599
 YEARS_S = 5 * 365 * 86_400
 ALL_SHOWN = """(selector) => {
@@ -46,16 +44,17 @@ ALL_SHOWN = """(selector) => {
 }"""
 
 
-def measure(disk: Path, files: Path, rounds: int) -> list[Figure]:
+def measure(disk: Path, files: Path, options: argparse.Namespace) -> list[Figure]:
     with ops.running(disk / "previews", web_port=free_port()) as bench:
-        figures = [*previews(bench, rounds * PHOTOS_PER_ROUND)]
+        figures = [*previews(bench, options.rounds * options.photos_per_round, options.idle_s)]
         with launched() as chromium:
-            figures += backing_up(chromium, bench.user, files / "Camera", PHONE_PHOTOS)
+            figures += backing_up(chromium, bench.user, files / "Camera", options.phone_photos)
     with ops.running(disk / "looking", web_port=free_port()) as bench, launched() as chromium:
-        return [*figures, *first_screens(bench, chromium), *looking(bench, chromium)]
+        figures += first_screens(bench, chromium, options.distinct_photos, options.timeline_steps)
+        return [*figures, *looking(bench, chromium)]
 
 
-def previews(bench: Bench, count: int) -> Iterator[Figure]:
+def previews(bench: Bench, count: int, idle_period_s: float) -> Iterator[Figure]:
     """Let the backlog make the previews of camera photos, and list a folder meanwhile."""
     user = bench.user
     cluster = bench.cluster
@@ -68,7 +67,7 @@ def previews(bench: Bench, count: int) -> Iterator[Figure]:
     with Browser(user) as browser:
         idle_from = time.monotonic()
         before_s = _cpu_s(servers)
-        _list_while(browser, lambda: time.monotonic() < idle_from + IDLE_S)
+        _list_while(browser, lambda: time.monotonic() < idle_from + idle_period_s)
         began = time.monotonic()
         idle_s = _cpu_s(servers) - before_s
         for number, file_id in enumerate(file_ids):  # photos only from now on, so that their upload does not count
@@ -117,9 +116,9 @@ def backing_up(chromium: Chromium, user: User, camera: Path, count: int) -> Iter
 
 
 def _list_while(browser: Browser, is_running: Callable[[], object]) -> list[float]:
-    """Return the seconds that each call took."""
-    calls_s = []
-    while is_running():
+    """Return the seconds that each call took. There is at least one call."""
+    calls_s: list[float] = []
+    while not calls_s or is_running():
         began = time.monotonic()
         browser.post("/api/FileService/ListFiles", json={}).raise_for_status()
         calls_s.append(time.monotonic() - began)
@@ -127,16 +126,20 @@ def _list_while(browser: Browser, is_running: Callable[[], object]) -> list[floa
     return calls_s
 
 
-def first_screens(bench: Bench, chromium: Chromium) -> Iterator[Figure]:
-    """Open Photos with an empty cache. The drive holds copies of 30 photos, spread over five years."""
+def first_screens(bench: Bench, chromium: Chromium, distinct_photos: int, steps: int) -> Iterator[Figure]:
+    """Open Photos with an empty cache. The drive holds copies of a few photos, spread over five years.
+
+    Their number grows tenfold in each step, and the last two steps are measured.
+    """
     user = bench.user
     cluster = bench.cluster
-    folder = user.mkdir("30")
-    for seed in range(30):
+    folder = user.mkdir(str(distinct_photos))
+    for seed in range(distinct_photos):
         photo = media_files.jpeg(size=(512, 384), seed=seed, grain=media_files.CAMERA_GRAIN)
         user.upload(f"IMG_{seed:04}.jpg", photo, folder=folder)
     cluster.wait(lambda: not cluster.rows("SELECT 1 FROM media WHERE state = 'waiting'"), what="the previews")
-    for count in (300, 3_000, 30_000):
+    counts = [distinct_photos * 10**step for step in range(1, steps + 1)]
+    for count in counts:
         larger = user.mkdir(str(count))
         for number in range(9):
             copy = pb.CopyFileRequest(file_id=folder, target_folder_id=larger, new_name=str(number))
@@ -144,7 +147,7 @@ def first_screens(bench: Bench, chromium: Chromium) -> Iterator[Figure]:
             cluster.files.CopyFile(copy, timeout=120)
         user.move(folder, larger, "9")
         folder = larger
-        if count < 3_000:
+        if count not in counts[-2:]:
             continue
         with closing(sqlite3.connect(cluster.data / "metadata.sqlite3", timeout=60)) as database, database:
             database.execute("UPDATE media SET taken_at = (? - abs(random()) % ?) * 1000000", (NEW_YEAR_S, YEARS_S))

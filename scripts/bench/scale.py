@@ -41,6 +41,7 @@ from support.reaper import Reaper
 from support.servers.postgres import Postgres
 
 if TYPE_CHECKING:
+    import argparse
     from collections.abc import Callable
     from pathlib import Path
 
@@ -52,7 +53,6 @@ MIB = 1 << 20
 NODES = 3
 COPIES = 2
 USERS = 8
-TRANSFER_MIB = 8
 REPEATS = 9
 CALLS = 100
 LOOK_S = 10  # a connection to PostgreSQL may end during long work, and take its CPU time with it
@@ -84,17 +84,17 @@ class Scale:
         return f"{_table(self.gateways)}\n\n{_table(self.metadata)}"
 
 
-def measure(disk: Path, files: int, seconds: float) -> Scale:
-    """Run each kind of load for `seconds`. Then measure upkeep with a tenth of `files`, and with all."""
+def measure(disk: Path, options: argparse.Namespace) -> Scale:
+    """Run each kind of load. Then measure upkeep with a tenth of the generated files, and with all."""
     with ExitStack() as cleanup:
         server = Postgres(cleanup.enter_context(closing(Reaper())))
         cleanup.callback(server.stop)
-        gateways = _gateways(disk, server, seconds)
-        on_sqlite = _metadata(disk / "SQLite", None, files, seconds)
-        return Scale(gateways, on_sqlite | _metadata(disk / "PostgreSQL", server.fresh_database(), files, seconds))
+        gateways = _gateways(disk, server, options)
+        on_sqlite = _metadata(disk / "SQLite", None, options)
+        return Scale(gateways, on_sqlite | _metadata(disk / "PostgreSQL", server.fresh_database(), options))
 
 
-def _gateways(disk: Path, server: Postgres, seconds: float) -> dict[str, Figures]:
+def _gateways(disk: Path, server: Postgres, options: argparse.Namespace) -> dict[str, Figures]:
     database = server.fresh_database()
     with (
         closing(Cluster(disk / "first", NODES, database=database, quick=False, **SETTINGS)) as first,
@@ -105,26 +105,28 @@ def _gateways(disk: Path, server: Postgres, seconds: float) -> dict[str, Figures
         copytree(first.data / "secrets", second.data / "secrets")
         second.start()
         shared = [replace(user, cluster=each) for user, each in zip(users[USERS:], cycle([first, second]))]
-        return {"one gateway": _loads(users[:USERS], seconds), "two gateways": _loads(shared, seconds)}
+        return {"one gateway": _loads(users[:USERS], options), "two gateways": _loads(shared, options)}
 
 
-def _loads(users: list[User], seconds: float) -> Figures:
+def _loads(users: list[User], options: argparse.Namespace) -> Figures:
+    seconds = options.load_s * options.rounds
+    size_mib = options.transfer_mib
     say("measuring calls and transfers …")
-    data = os.urandom(TRANSFER_MIB * MIB)
+    data = os.urandom(size_mib * MIB)
     names = count()
     stored = {user.email: user.upload("large", data).file_id for user in users}
     loads: list[tuple[str, str, int, Callable[[User], object]]] = [
         ("listings", "call", 16, lambda user: user.ls()),
         ("uploads of 4 KiB", "call", 16, lambda user: user.upload(str(next(names)), data[:4096])),
     ]
-    for at_once in (8, 64):
-        loads.append(("uploads of 8 MiB", "MiB", at_once, lambda user: user.upload(str(next(names)), data)))
-        loads.append(("downloads of 8 MiB", "MiB", at_once, lambda user: user.download(stored[user.email])))
+    for at_once in options.transfers_at_once:
+        loads.append((f"uploads of {size_mib} MiB", "MiB", at_once, lambda user: user.upload(str(next(names)), data)))
+        loads.append((f"downloads of {size_mib} MiB", "MiB", at_once, lambda user: user.download(stored[user.email])))
     _load(users, 16, lambda user: user.ls(), 0)  # opens the connections to the database
     figures = {}
     for name, unit, at_once, work in loads:
         per_s, cpu_ms = _load(users, at_once, work, seconds)
-        size, rate = (TRANSFER_MIB, "MiB/s") if unit == "MiB" else (1, "calls/s")
+        size, rate = (size_mib, "MiB/s") if unit == "MiB" else (1, "calls/s")
         figures[f"{at_once} {name} at once, {rate}"] = per_s * size
         figures[f"{at_once} {name} at once, gateway's CPU ms a {unit}"] = cpu_ms / size
     return figures
@@ -151,7 +153,8 @@ def _load(users: list[User], at_once: int, work: Callable[[User], object], secon
     return calls / (time.monotonic() - began), (cpu_s() - before_s) * 1000 / calls
 
 
-def _metadata(folder: Path, place: Database | None, files: int, seconds: float) -> dict[str, Figures]:
+def _metadata(folder: Path, place: Database | None, options: argparse.Namespace) -> dict[str, Figures]:
+    files = options.rows
     columns = {}
     with closing(Cluster(folder, NODES, database=place, quick=False, capacity_gb=100_000, **UPKEEP)) as cluster:
         account_id = cluster.start().enroll("person@example.org").user_id
@@ -163,7 +166,7 @@ def _metadata(folder: Path, place: Database | None, files: int, seconds: float) 
             ) as database:
                 _fill(database, account_id, first, end)
                 figures = _of_database(database, end)
-            columns[f"{folder.name}, {end:,} files"] = figures | _of_gateway(cluster, idle_s=12 * seconds)
+            columns[f"{folder.name}, {end:,} files"] = figures | _of_gateway(cluster, options)
     return columns
 
 
@@ -227,12 +230,15 @@ def _inventory_s(database: db.Database) -> float:
     return _cpu_of(database, lambda: asyncio.run(compare()))
 
 
-def _of_gateway(cluster: Cluster, idle_s: float) -> Figures:
+def _of_gateway(cluster: Cluster, options: argparse.Namespace) -> Figures:
+    idle_s = options.idle_s * options.rounds
     say("measuring a gateway …")
     figures = {"start of the gateway, s": _seconds(cluster.start_gateway)}
     status = partial(cluster.admin.GetSystemStatus, pb.SystemStatusRequest(admin_key=admin_key(cluster)))
     status(wait_for_ready=True)
-    time.sleep(config.Upkeep().round_s)  # the first round compiles its queries
+
+    # The first round of upkeep compiles its queries.
+    time.sleep(options.warm_up_s)
 
     def serving() -> list[int]:
         return [cluster.gateway.pid, *(pid for (pid,) in (cluster.rows(SERVING) if cluster.database else []))]

@@ -16,6 +16,7 @@ from support.large_folder import fill
 from support.program import free_port
 
 if TYPE_CHECKING:
+    import argparse
     from collections.abc import Iterator
     from pathlib import Path
 
@@ -26,17 +27,16 @@ if TYPE_CHECKING:
 
 LATENCY_MS = 300
 BITS_PER_S = 1.6e6
-FILES = 10_000
 # Note when the first frame with the sign-in's field or with a file is drawn.
 USABLE = """window.usable = new Promise((done) => {
     const look = () => document.querySelector("#mail, [data-id]") ? setTimeout(() => done(performance.now()))
         : requestAnimationFrame(look);
     look();
 })"""
-# Scroll as a quick flick does, 6,000 pixels a second for five seconds, and return the longest frame.
-SCROLL = """async () => {
+# Scroll as a quick flick does, 6,000 pixels a second, and return the longest frame.
+SCROLL = """async (frames) => {
     let [last, longest] = [await new Promise(requestAnimationFrame), 0];
-    for (let frame = 0; frame < 300; frame++) {
+    for (let frame = 0; frame < frames; frame++) {
         scrollBy(0, 100);
         const now = await new Promise(requestAnimationFrame);
         [last, longest] = [now, Math.max(longest, now - last)];
@@ -61,7 +61,8 @@ class Figure:
         return line
 
 
-def measure(disk: Path, files: Path, size: int, rounds: int) -> list[Figure]:
+def measure(disk: Path, files: Path, options: argparse.Namespace) -> list[Figure]:
+    rounds = options.rounds
     if not find_chromium():
         raise SystemExit(MISSING)
     # Without upkeep, which would look for the chunks that the large folder does not have.
@@ -69,10 +70,10 @@ def measure(disk: Path, files: Path, size: int, rounds: int) -> list[Figure]:
         ops.running(disk / "page", web_port=free_port(), upkeep_round_s=3600) as bench,
         launched() as chromium,
     ):
-        fill(bench.cluster, bench.user, bench.user.mkdir("big"), FILES)
-        figures = [*first_visits(chromium, bench.user, rounds), *scrolling(chromium, bench.user, rounds)]
+        fill(bench.cluster, bench.user, bench.user.mkdir("big"), options.listed_files)
+        figures = [*first_visits(chromium, bench.user, rounds), *scrolling(chromium, bench.user, options)]
     with ops.running(disk / "bytes", web_port=free_port()) as bench:
-        return [*figures, *transfers(bench, ops.random_file(files / "big", size), rounds)]
+        return [*figures, *transfers(bench, ops.random_file(files / "big", options.size), rounds)]
 
 
 def first_visits(chromium: Chromium, user: User, rounds: int) -> Iterator[Figure]:
@@ -95,18 +96,19 @@ def first_visits(chromium: Chromium, user: User, rounds: int) -> Iterator[Figure
         yield Figure(f"first visit, {page}: seconds until usable", median(seconds), 1.5)
 
 
-def scrolling(chromium: Chromium, user: User, rounds: int) -> Iterator[Figure]:
+def scrolling(chromium: Chromium, user: User, options: argparse.Namespace) -> Iterator[Figure]:
+    count = options.listed_files
     for screen in SCREENS:
         tab = Tab(chromium, user.cluster, screen)
         tab.sign_in_as(user)
         tab.page.add_init_script(USABLE)
         tab.page.goto("/files/big")
-        yield Figure(f"{FILES:,} files, {screen}: seconds until the first rows", tab.page.evaluate("usable") / 1000)
-        tab.page.locator(f"[aria-rowcount='{FILES + 1}']").wait_for()
-        yield Figure(f"{FILES:,} files, {screen}: seconds until all", tab.page.evaluate("performance.now()") / 1000)
+        yield Figure(f"{count:,} files, {screen}: seconds until the first rows", tab.page.evaluate("usable") / 1000)
+        tab.page.locator(f"[aria-rowcount='{count + 1}']").wait_for()
+        yield Figure(f"{count:,} files, {screen}: seconds until all", tab.page.evaluate("performance.now()") / 1000)
         tab.page.wait_for_timeout(1000)
-        longest = max(tab.page.evaluate(SCROLL) for _ in range(rounds))
-        yield Figure(f"{FILES:,} files, {screen}: longest frame, ms", round(longest), 50)
+        longest = max(tab.page.evaluate(SCROLL, options.scrolled_frames) for _ in range(options.rounds))
+        yield Figure(f"{count:,} files, {screen}: longest frame, ms", round(longest), 50)
         tab.context.close()
 
 
@@ -146,4 +148,7 @@ def _small_call_s(bench: Bench, works: list[list[object]]) -> float:
     sample, answers = running.result()
     first = time.monotonic() - sample.seconds
     last = first + min(answer["seconds"] for answer in answers)
-    return median(seconds for began, seconds in calls.items() if first <= began <= last)
+    meanwhile = [seconds for began, seconds in calls.items() if first <= began <= last]
+
+    # Transfers of a tiny file can end before the next call begins.
+    return median(meanwhile or calls.values())

@@ -7,6 +7,9 @@ import shutil
 
 import pytest
 
+# Debian's rclone has no `serve s3`, and cannot send more than 100 WebDAV requests a second.
+NEWER_RCLONE = os.environ.get("CLOUDGRPC_RCLONE", "/var/tmp/cloudgrpc-rclone/bin/rclone")
+
 
 def search_path() -> str:
     return f"{os.environ['PATH']}:/usr/sbin"

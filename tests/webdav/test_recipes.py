@@ -15,7 +15,7 @@ from botocore.exceptions import ClientError
 
 from support.clients.dav_client import Dav
 from support.clients.file_transfers import content, someone
-from support.installed import installed
+from support.installed import NEWER_RCLONE, installed
 from support.manual import PAGES, blocks
 from support.program import HOST, free_port
 from support.waiting import wait_until
@@ -28,7 +28,6 @@ if TYPE_CHECKING:
 pytestmark = pytest.mark.slow
 
 CONNECT, SERVE_S3, ENCRYPT = (block for _, block in blocks(PAGES["docs/using/rclone.md"]))
-RCLONE = os.environ.get("CLOUDGRPC_RCLONE", "/var/tmp/cloudgrpc-rclone/bin/rclone")  # Debian's has no `serve s3`
 SECRET = "a-long-secret-for-the-recipes"
 
 
@@ -40,7 +39,7 @@ def dav(calm: Cluster) -> Dav:
 @pytest.fixture
 def variables(dav: Dav, tmp_path: Path) -> dict[str, str]:
     """The environment of a person who has connected rclone."""
-    path = f"{Path(installed(RCLONE)).parent}:{os.defpath}"
+    path = f"{Path(installed(NEWER_RCLONE)).parent}:{os.defpath}"
     given = {"PATH": path, "HOME": str(tmp_path), "DRIVE": dav.origin, "CLOUDGRPC_KEY": dav.key}
     (tmp_path / "Documents").mkdir()
     (tmp_path / "Documents/letter.txt").write_bytes(b"Dear Ada")
@@ -90,7 +89,7 @@ def test_an_encrypted_folder_comes_back_and_shows_the_drive_neither_names_nor_co
     (tmp_path / "Private/Santé/diary.txt").write_bytes(b"my own words")
     subprocess.run(["bash", "-euc", ENCRYPT], env=variables | {"VAULT_PASSWORD": SECRET}, check=True)
     assert (tmp_path / "Restored/Santé/diary.txt").read_bytes() == b"my own words"
-    listing = [RCLONE, "lsf", "-R", "--files-only", "drive:vault"]
+    listing = [NEWER_RCLONE, "lsf", "-R", "--files-only", "drive:vault"]
     (stored,) = subprocess.check_output(listing, env=variables, text=True).splitlines()
     assert "Sant" not in stored
     assert "diary" not in stored

@@ -1,0 +1,47 @@
+"""Unpack an earlier commit for a comparison, and give each checkout only the settings that it knows.
+
+The program refuses to start with an unknown setting, and the tests' clusters use the newest ones.
+"""
+
+from __future__ import annotations
+
+import subprocess
+import sys
+from functools import cache
+from typing import TYPE_CHECKING
+
+import environment
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+    from pathlib import Path
+
+# This program runs in the checkout, and prints each of its settings as section_key.
+PRINT_SETTINGS = """
+from cloudgrpc.config import Config
+
+defaults = Config()
+for section in defaults.__struct_fields__:
+    for key in getattr(defaults, section).__struct_fields__:
+        print(f"{section}_{key}")
+"""
+
+
+def unpack(commit: str, folder: Path) -> None:
+    """Write the files of a commit into a new folder. Raises: CalledProcessError."""
+    archive = subprocess.check_output(["git", "-C", str(environment.ROOT), "archive", "--end-of-options", commit])
+    folder.mkdir()
+    subprocess.run(["tar", "-x"], input=archive, cwd=folder, check=True)
+
+
+def known_settings(checkout: Path, settings: Mapping[str, object]) -> dict[str, object]:
+    """Return the settings that the program in this checkout knows."""
+    names = _setting_names(checkout)
+    return {name: value for name, value in settings.items() if name in names}
+
+
+@cache
+def _setting_names(checkout: Path) -> frozenset[str]:
+    variables = {"PYTHONPATH": str(checkout)}
+    printed = subprocess.check_output([sys.executable, "-c", PRINT_SETTINGS], cwd=checkout, env=variables, text=True)
+    return frozenset(printed.split())

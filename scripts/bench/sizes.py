@@ -1,0 +1,80 @@
+"""List how much work each benchmark does at full size, and at the tiny size of `--tiny`.
+
+A full run takes many minutes, so nobody would notice soon that it no longer works. The tests therefore run every
+benchmark at its tiny size, which takes the same steps, but whose figures mean nothing.
+
+Each quantity becomes an attribute of the parsed options. If a flag has the same name, the flag wins.
+"""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+MIB, GIB = 1 << 20, 1 << 30
+MAIN_TABLE = "deployed"
+
+
+class Size(NamedTuple):
+    full: object
+    tiny: object
+
+
+BIG_FILE = Size(full=GIB, tiny=32 * MIB)
+SMALL_FILES = Size(full=1000, tiny=4)
+ROUNDS = Size(full=3, tiny=1)
+ROWS = Size(full=100_000, tiny=200)
+
+SIZES: dict[str, dict[str, Size]] = {
+    MAIN_TABLE: {"size": BIG_FILE, "files": SMALL_FILES, "rounds": ROUNDS},
+    "crowd": {
+        "accounts": Size(full=1000, tiny=10),
+        "seconds": Size(full=30, tiny=0.5),
+        "warm_up_s": Size(full=5, tiny=0.2),
+        # At full size, this is one round of upkeep.
+        "idle_s": Size(full=5, tiny=0.1),
+        "photo_pixels": Size(full=(4000, 3000), tiny=(320, 240)),
+        "film_bytes": Size(full=32 * MIB, tiny=100_000),
+        "video_bytes": Size(full=6 * MIB, tiny=0),
+        "screens": Size(full=2, tiny=1),
+        "home_round_trip_ms": Size(full=300, tiny=10),
+    },
+    "start": {"rounds": ROUNDS},
+    "web": {
+        "size": BIG_FILE,
+        "rounds": ROUNDS,
+        "listed_files": Size(full=10_000, tiny=200),
+        "scrolled_frames": Size(full=300, tiny=5),
+    },
+    "dav": {"size": BIG_FILE, "files": SMALL_FILES, "rounds": Size(full=1, tiny=1)},
+    "scale": {
+        "rows": ROWS,
+        "rounds": ROUNDS,
+        # Each kind of load runs for this long, times the rounds. So does the measurement of an idle gateway.
+        "load_s": Size(full=1, tiny=0.05),
+        "idle_s": Size(full=12, tiny=0.1),
+        # At full size, this is one round of upkeep.
+        "warm_up_s": Size(full=5, tiny=0),
+        "transfers_at_once": Size(full=(8, 64), tiny=(2,)),
+        "transfer_mib": Size(full=8, tiny=1),
+    },
+    "calls": {"rows": ROWS},
+    "photos": {
+        "rounds": ROUNDS,
+        "photos_per_round": Size(full=10, tiny=1),
+        "idle_s": Size(full=5, tiny=0.1),
+        "phone_photos": Size(full=3000, tiny=3),
+        # The timeline begins with this many different photos, and grows tenfold in each step.
+        "distinct_photos": Size(full=30, tiny=1),
+        "timeline_steps": Size(full=3, tiny=1),
+    },
+    "lines": {
+        # Each case is the speed of the nodes' lines in Mbit/s, and the size of the file in bytes.
+        "cases": Size(full=[(2.0, 3_000_000), (2.0, 8 * MIB), (0.5, 2_000_000)], tiny=[(2.0, 20_000)]),
+        "round_trip_ms": Size(full=300, tiny=10),
+    },
+}
+
+
+def sizes_of(benchmark: str, *, is_tiny: bool) -> dict[str, object]:
+    """Return the quantities of a benchmark by their names."""
+    return {name: size.tiny if is_tiny else size.full for name, size in SIZES[benchmark].items()}

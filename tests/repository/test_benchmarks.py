@@ -1,0 +1,77 @@
+"""Run every benchmark at its tiny size, so that the commands behind the manual's figures keep working."""
+
+from __future__ import annotations
+
+import os
+import re
+from pathlib import Path
+
+import pytest
+
+from bench.main import BENCHMARKS
+from bench.sizes import MAIN_TABLE, SIZES, sizes_of
+from support.benchmarks import run_tiny
+from support.installed import NEWER_RCLONE, installed
+
+pytestmark = pytest.mark.slow
+
+# These have tests of their own. That of "start" is in tests/executable, because it needs the executable.
+TESTED_APART = {MAIN_TABLE, "crowd", "dav", "start"}
+WITH_BROWSER = {"web", "photos"}
+WITHOUT_ROOT = {"web", "photos", "scale", "calls"}
+FIGURE = r"\d[\d,.]*"
+
+
+def require_root() -> None:
+    if os.geteuid():
+        pytest.skip("needs root for network namespaces")
+
+
+@pytest.mark.sample
+def test_every_benchmark_has_a_tiny_size() -> None:
+    assert set(SIZES) == set(BENCHMARKS)
+    for name in BENCHMARKS:
+        assert sizes_of(name, is_tiny=True) != sizes_of(name, is_tiny=False), name
+
+
+@pytest.mark.parametrize("name", sorted(set(BENCHMARKS) - TESTED_APART))
+def test_a_benchmark_prints_its_figures(name: str) -> None:
+    if name in WITH_BROWSER:
+        installed("chromium")
+    if name not in WITHOUT_ROOT:
+        require_root()
+    assert re.search(r"\d\.\d", run_tiny("--only", name))
+
+
+def test_the_crowd_is_compared_with_the_older_release() -> None:
+    require_root()
+    installed("caddy")
+    installed("ffmpeg")
+    table = run_tiny("--only", "crowd")
+    for row in ("the evening: cores of the gateway", "bytes from the nodes for a slow download", "nodes at home"):
+        assert re.search(rf"(?m)^\| {row}[^|]*\| {FIGURE} \| {FIGURE} \|", table), table
+    assert "| requests that failed or were refused | 0 |" in table
+    assert "| customers | cores | memory |" in table
+
+
+def test_the_main_table_has_our_figure_in_every_row() -> None:
+    require_root()
+    for program in ("chromium", "nginx", "curl"):
+        installed(program)
+    _headings, _rule, *rows = run_tiny("--parts", "near", "zip", "far").splitlines()
+    assert rows
+    assert [row for row in rows if not re.match(rf"\|[^|]+\| {FIGURE} \|", row)] == []
+
+
+def test_webdav_is_compared_with_a_bare_server() -> None:
+    rclone = Path(installed(NEWER_RCLONE))
+    assert "WebDAV to bare starlette: ratio" in run_tiny("--only", "dav", "--peers", str(rclone.parent))
+
+
+def test_the_main_table_has_the_figures_of_the_peers() -> None:
+    require_root()
+    peers = os.environ.get("CLOUDGRPC_PEERS")
+    if not peers:
+        pytest.skip("needs CLOUDGRPC_PEERS: the folder of programs that docs/running/performance.md installs")
+    table = run_tiny("--parts", "peers", "--peers", peers)
+    assert re.search(rf"(?m)^\| upload of [^|]+\|  \| {FIGURE} \| {FIGURE} \|", table), table
