@@ -15,6 +15,9 @@ def run_tiny(*words: str) -> str:
     """Return what the benchmark prints as its result. Fail the test if the benchmark fails."""
     command = [sys.executable, str(ROOT / "scripts" / "bench.py"), "--tiny", *words]
     variables = {**clean_environment(), "PATH": search_path()}
+
+    # A script imports the modules beside it.
+    del variables["PYTHONSAFEPATH"]
     with subprocess.Popen(
         command, env=variables, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True
     ) as benchmark:
