@@ -78,3 +78,9 @@ class Lease(Table):
     name = TextField(primary_key=True)  # name of the job
     holder = TextField()
     until_at = BigIntegerField()  # afterwards any gateway may take the lease
+
+
+class NamedLock(Table):
+    """A row that exists only to be locked, see `named_locks`."""
+
+    name = TextField(primary_key=True)

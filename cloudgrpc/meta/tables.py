@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from importlib import import_module
 
-from cloudgrpc.meta.models import Cluster, Lease, Table
+from cloudgrpc.meta.models import Cluster, Lease, NamedLock, Table
 
 TOPICS = (
     "clock database monitoring accounts nodes replication files sharing photos links webdav transfers payments events"
@@ -18,4 +18,9 @@ def _tables_of(topic: str) -> list[type[Table]]:
     return [one for one in own if issubclass(one, Table) and not one.__subclasses__()]
 
 
-TABLES: list[type[Table]] = [Cluster, Lease, *(table for topic in TOPICS.split() for table in _tables_of(topic))]
+TABLES: list[type[Table]] = [
+    Cluster,
+    Lease,
+    NamedLock,
+    *(table for topic in TOPICS.split() for table in _tables_of(topic)),
+]

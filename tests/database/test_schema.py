@@ -263,3 +263,14 @@ def test_backups_of_an_earlier_version_keep_their_chunks(empty: Meta) -> None:
     empty.sql("""INSERT INTO event (at, kind, message, details) VALUES (9, 'backup.made', '', '{"made_at": 7}')""")
     empty.run(schema.migrate)
     assert empty.rows("SELECT began_at, made_at FROM backup") == [(7, 7)]
+
+
+def test_used_challenges_and_the_warning_of_an_overload_move_to_their_own_tables(empty: Meta) -> None:
+    empty.run(schema.migrate, "0018_bad_days")
+    empty.sql("INSERT INTO pace VALUES ('challenge ab12', 7), ('share mails of x', 8)")
+    empty.sql("INSERT INTO lease VALUES ('overloaded', '', 9), ('upkeep', 'a', 10)")
+    empty.run(schema.migrate)
+    assert empty.rows("SELECT nonce, expires_at FROM used_challenge") == [("ab12", 7)]
+    assert empty.rows("SELECT until_at FROM overload_warning") == [(9,)]
+    assert empty.rows("SELECT name FROM pace") == [("share mails of x",)]
+    assert empty.rows("SELECT name FROM lease") == [("upkeep",)]

@@ -25,7 +25,7 @@ from cloudgrpc.client.outages import Outages
 from cloudgrpc.client.patient_session import PatientSession
 from cloudgrpc.client.session import Gateway
 from cloudgrpc.errors import Overloaded
-from cloudgrpc.meta.nodes import nodes
+from cloudgrpc.meta.monitoring import overload_warnings
 from cloudgrpc.meta.transfers.models import Upload
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.dav_client import Dav
@@ -86,12 +86,23 @@ def test_callers_who_are_not_known_yet_close_the_queue_and_every_gateway_warns_o
         await reads
         assert sum(isinstance(end, Overloaded) for end in ends) == WARNING_REFUSALS
         await overload.admit("later")
-        await until(lambda: database.run(nodes.is_leased, "overloaded"))
+        await until(lambda: database.run(overload_warnings.is_active))
         assert [concern.code for concern in await leader.concerns()] == ["overloaded"]
         telling.cancel()
         assert overload.turns.taken == 0
 
     asyncio.run(work())
+
+
+@pytest.mark.quick
+def test_the_warning_of_an_overload_ends_unless_it_is_renewed(database: Meta) -> None:
+    hour_us = 3_600_000_000
+    assert not database.read(overload_warnings.is_active)
+    for _ in range(2):
+        database.run(overload_warnings.renew, hour_us)
+        assert database.read(overload_warnings.is_active)
+        database.age("overload_warning", "until_at", 2 * hour_us)
+        assert not database.read(overload_warnings.is_active)
 
 
 @pytest.mark.quick

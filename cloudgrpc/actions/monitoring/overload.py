@@ -1,7 +1,10 @@
-"""Let calls that could also come later begin a few at a time, and refuse those that have waited too long.
+"""Keep an overloaded gateway responsive, by admission control and load shedding.
 
-They queue here, where they cost nothing, and not in the event loop or at the database. So all other calls pass them.
-Addresses take turns, so a flood is refused to its sender alone.
+Calls about files, which a client can repeat later, begin a few at a time. The others of them wait in a queue here,
+where they cost nothing, instead of in the event loop or at the database. Sign-in, payments and nodes do not enter this
+queue, so they pass all who wait in it. A call that has waited too long is refused with a time to retry.
+
+The queue is fair between network addresses, so only the sender of a flood has calls refused.
 """
 
 from __future__ import annotations
@@ -13,7 +16,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.core.monitoring.concerns import GatewayOverloaded
 from cloudgrpc.errors import CloudError, Overloaded
-from cloudgrpc.meta.nodes import nodes
+from cloudgrpc.meta.monitoring import overload_warnings
 from cloudgrpc.system import clock
 from cloudgrpc.system.turns import PATIENCE, Patience, Turns
 
@@ -22,55 +25,78 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.db import Database
     from cloudgrpc.system.turns import Share
 
-CALLS_PER_ROUND = 16  # of the event loop; a call needs about ten rounds
-LONG_QUEUE = 100  # calls that wait for the database
-LOOK_S = 0.01  # between two looks at a long queue
+# This many calls may begin in one iteration of the event loop. A call needs about ten iterations.
+CALLS_PER_ROUND = 16
+
+# While more calls than this wait for the database, an admitted call does not give its turn to the next one.
+LONG_QUEUE = 100
+QUEUE_POLL_INTERVAL_S = 0.01
+
 MAX_WAIT_S = 4.0
-RETRY_AFTER_S = (2, 3, 4, 5)  # in turn, so that the refused do not all return at once
-# so many refusals warn, until there was none for so long
+
+# Refusals name these delays in rotation, so that the refused clients do not all return at once.
+RETRY_AFTER_S = (2, 3, 4, 5)
+
+# The operator is warned after this many refusals. The count starts again when there was no refusal for WARNING_S.
 WARNING_REFUSALS = 50
 WARNING_S = 900.0
-LEASE = "overloaded"  # any gateway that warns renews it, and so the one that sends alerts learns of it
 
 
 class Overload:
+    """Admits the calls of one gateway, and warns the operator when it has to refuse many."""
+
     def __init__(self, database: Database) -> None:
         self._db = database
-        self.turns = Turns(CALLS_PER_ROUND, CALLS_PER_ROUND)
+        self.turns = Turns(capacity=CALLS_PER_ROUND, of_one=CALLS_PER_ROUND)
         self._refusals = 0
-        self._refused_at = -math.inf
+        self._last_refused_at = -math.inf
 
     async def admit(self, address: str) -> None:
-        """Wait until a call from this address may begin. Raises: Overloaded."""
+        """Wait until a call from this network address may begin. Raises: Overloaded."""
+        # At the database, too, this call lets more urgent ones pass.
         PATIENCE.set(Patience.FILES)
-        self._pass_on_soon(self.turns.try_take(account=address) or await self._wait(address))
+        turn = self.turns.try_take(account=address)
+        if turn is None:
+            turn = await self._wait_for_turn(address)
+        self._release_soon(turn)
 
-    async def run(self, round_s: float, lease_us: int) -> None:
-        """Tell all gateways while this one is overloaded, until cancelled."""
+    async def run(self, round_s: float, warning_us: int) -> None:
+        """Renew the warning in the database in each round in which this gateway is overloaded, until cancelled."""
         while True:
             await asyncio.sleep(round_s)
             if self._recent_refusals >= WARNING_REFUSALS:
+                # If the database fails, the next round tries again.
                 with suppress(CloudError):
-                    await self._db.run(nodes.take_lease, LEASE, "", lease_us)
+                    await self._db.run(overload_warnings.renew, warning_us)
 
     async def concerns(self) -> list[Concern]:
-        return [GatewayOverloaded()] if await self._db.read(nodes.is_leased, LEASE) else []
+        """Return the warning for the operator if any gateway is overloaded."""
+        if await self._db.read(overload_warnings.is_active):
+            return [GatewayOverloaded()]
+        return []
 
     @property
     def _recent_refusals(self) -> int:
-        return self._refusals if clock.monotonic() - self._refused_at < WARNING_S else 0
+        calm_s = clock.monotonic() - self._last_refused_at
+        return self._refusals if calm_s < WARNING_S else 0
 
-    async def _wait(self, address: str) -> Share:
+    async def _wait_for_turn(self, address: str) -> Share:
         try:
             async with asyncio.timeout(MAX_WAIT_S):
                 return await self.turns.take(account=address)
         except TimeoutError:
             self._refusals = self._recent_refusals + 1
-            self._refused_at = clock.monotonic()
-            raise Overloaded(seconds=RETRY_AFTER_S[self._refusals % len(RETRY_AFTER_S)]) from None
+            self._last_refused_at = clock.monotonic()
+            retry_after_s = RETRY_AFTER_S[self._refusals % len(RETRY_AFTER_S)]
+            raise Overloaded(seconds=retry_after_s) from None
 
-    def _pass_on_soon(self, turn: Share) -> None:
+    def _release_soon(self, turn: Share) -> None:
+        """Release the turn in the event loop's next iteration, or later, when the database's queue is short again.
+
+        A call does not keep its turn while it runs. The turns limit how fast calls begin, not how many are running.
+        """
+        loop = asyncio.get_running_loop()
         if self._db.queued > LONG_QUEUE:
-            asyncio.get_running_loop().call_later(LOOK_S, self._pass_on_soon, turn)
+            loop.call_later(QUEUE_POLL_INTERVAL_S, self._release_soon, turn)
         else:
-            asyncio.get_running_loop().call_soon(turn.release)
+            loop.call_soon(turn.release)

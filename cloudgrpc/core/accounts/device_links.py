@@ -14,6 +14,8 @@ from cloudgrpc.errors import CloudError, DeviceLinkEnded, Missing, PasskeyRefuse
 
 STREAM_US = 8 * 3600 * 1_000_000  # a film, with pauses
 CHALLENGE_US = 10 * 60 * 1_000_000
+# A challenge is valid for CHALLENGE_US before and after its own time, so its use is remembered for twice as long.
+USED_CHALLENGE_US = 2 * CHALLENGE_US
 
 
 class DeviceRequest(msgspec.Struct, frozen=True, array_like=True):

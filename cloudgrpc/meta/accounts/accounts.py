@@ -26,7 +26,7 @@ from cloudgrpc.errors import (
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts import invitations, mailboxes, overcommit, rate_limits
 from cloudgrpc.meta.accounts.mail_budget import Grant
-from cloudgrpc.meta.accounts.models import Account, OtpChallenge, Proof, Session
+from cloudgrpc.meta.accounts.models import Account, OtpChallenge, Proof, Session, UsedChallenge
 from cloudgrpc.meta.clock.confirmed import confirmed_now
 from cloudgrpc.meta.db import locked, now
 from cloudgrpc.meta.events import events
@@ -409,10 +409,11 @@ def check_enabled(disabled_at: int | None, reason: str) -> None:
 
 
 def sweep() -> None:
-    """Delete expired codes, proofs and sessions, and the state of rate limits that no longer delay any call."""
+    """Delete expired codes, proofs, challenges and sessions, and the rate limits that no longer delay any call."""
     moment = confirmed_now()
     _sweep_codes(moment)
     _sweep_proofs(moment)
+    _sweep_challenges(moment)
     # 0 marks a tombstone of account_admin.disable.
     for digest, account_id, email in _expired_sessions(moment):
         Session.delete().where(Session.digest == digest).execute()
@@ -463,6 +464,11 @@ def _account(email: str) -> Any:
 @prepared.change
 def _sweep_codes(moment: int) -> Any:
     return OtpChallenge.delete().where(OtpChallenge.expires_at < moment)
+
+
+@prepared.change
+def _sweep_challenges(moment: int) -> Any:
+    return UsedChallenge.delete().where(UsedChallenge.expires_at < moment)
 
 
 @prepared.change

@@ -19,7 +19,7 @@ from cloudgrpc.core.accounts.rate_limit import RateLimit, in_seconds, per_day, p
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.monitoring import concerns as warnings
 from cloudgrpc.errors import MailBudgetSpent
-from cloudgrpc.meta import prepared
+from cloudgrpc.meta import named_locks, prepared
 from cloudgrpc.meta.accounts import rate_limits
 from cloudgrpc.meta.accounts.models import Account, MailedCode
 from cloudgrpc.meta.clock.confirmed import earliest_now
@@ -142,7 +142,7 @@ def _closed(budget: MailBudget, sent: Mapping[int, int]) -> list[warnings.Concer
 
 
 def _lock() -> dict[int, int]:
-    rate_limits.lock("mail budget")
+    named_locks.lock("mail budget")
     _forget(earliest_now() - DAY_US)
     return sent_by_rank()
 

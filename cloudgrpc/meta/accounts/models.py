@@ -114,6 +114,15 @@ class Passkey(Table):
     last_used_at = BigIntegerField(null=True)
 
 
+class UsedChallenge(Table):
+    """A challenge with which a passkey has signed in. The row keeps the same response from being replayed."""
+
+    nonce = TextField(primary_key=True)
+
+    # By this time the challenge itself has expired, so the row can be deleted.
+    expires_at = BigIntegerField(index=True)
+
+
 class Pace(Table):
     """The state of one rate limit. `core.accounts.rate_limit` explains the algorithm."""
 

@@ -11,7 +11,7 @@ from peewee import fn
 from cloudgrpc.core.accounts import notices
 from cloudgrpc.core.accounts.rate_limit import per_day
 from cloudgrpc.core.clock import DAY_US
-from cloudgrpc.meta import prepared
+from cloudgrpc.meta import named_locks, prepared
 from cloudgrpc.meta.accounts import locales, mail_budget, rate_limits
 from cloudgrpc.meta.accounts.models import Account, ListedNotice
 from cloudgrpc.meta.db import now, rows
@@ -111,7 +111,7 @@ def is_sms_due() -> bool:
 
 def take_sms(limit: int, default_zone: tzinfo) -> Sms | None:
     """Return the next SMS, or None if it has to wait. Each attempt counts, as one without an answer may cost money."""
-    rate_limits.lock("sms")
+    named_locks.lock("sms")
     if (due := _due_sms(now())) is None:
         return None
     account = Account.get_by_id(due.account_id)

@@ -13,7 +13,7 @@ from cloudgrpc.core.accounts.mail_order import Rank
 from cloudgrpc.core.accounts.mailboxes import mailbox_digest
 from cloudgrpc.core.accounts.rate_limit import RateLimit
 from cloudgrpc.core.clock import DAY_US
-from cloudgrpc.meta import prepared
+from cloudgrpc.meta import named_locks, prepared
 from cloudgrpc.meta.accounts import locales, mail_budget, notice_lists, rate_limits
 from cloudgrpc.meta.accounts.models import Account, MutedMailbox, Notice
 from cloudgrpc.meta.clock.confirmed import confirmed_now
@@ -82,7 +82,7 @@ def take(every_us: int, budget: MailBudget | None, default_zone: tzinfo) -> Dige
 
     `every_us`: the shortest time between two mails of one kind to one address.
     """
-    rate_limits.lock("notices")
+    named_locks.lock("notices")
     if (due := _first(now())) is None:
         return None
     email, kind, rank = due

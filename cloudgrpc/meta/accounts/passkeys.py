@@ -6,12 +6,11 @@ from dataclasses import dataclass, fields
 from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.core import event_kinds as kinds
-from cloudgrpc.core.accounts.device_links import CHALLENGE_US
+from cloudgrpc.core.accounts.device_links import USED_CHALLENGE_US
 from cloudgrpc.core.accounts.notices import PasskeyAdded
-from cloudgrpc.core.accounts.rate_limit import RateLimit
 from cloudgrpc.errors import PasskeyRefused, TooManyPasskeys
-from cloudgrpc.meta.accounts import accounts, notices, rate_limits
-from cloudgrpc.meta.accounts.models import Account, Passkey, Session
+from cloudgrpc.meta.accounts import accounts, notices
+from cloudgrpc.meta.accounts.models import Account, Passkey, Session, UsedChallenge
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files import tree
@@ -71,8 +70,9 @@ def add(caller: Caller, credential_id: str, credential: str, host: str, visitor:
 def log_in(passkey: ListedPasskey, nonce: str, session: NewSession) -> Caller:
     """Open a session for a verified passkey. `nonce`: of its challenge. Raises: PasskeyRefused, AccountDisabled."""
     tree.lock([passkey.account_id])
-    is_replay = rate_limits.take([RateLimit(f"challenge {nonce}", 2 * CHALLENGE_US, 1)])
-    if is_replay or not Passkey.update(last_used_at=now()).where(Passkey.passkey_id == passkey.passkey_id).execute():
+    _use_challenge(nonce)
+    still_exists = Passkey.update(last_used_at=now()).where(Passkey.passkey_id == passkey.passkey_id).execute()
+    if not still_exists:
         raise PasskeyRefused
     caller = accounts.open_session(Account.get_by_id(passkey.account_id), session)
     update_row(Session.digest, session.digest, passkey_id=passkey.passkey_id)
@@ -99,6 +99,14 @@ def remove(account_id: str, *which: Any, **cause: Any) -> int:
         passkey.delete_instance()
         events.record(kinds.PasskeyRemoved(passkey_id=passkey.passkey_id), account_id=account_id, **cause)
     return len(found)
+
+
+def _use_challenge(nonce: str) -> None:
+    """Record that a challenge has been answered. Raises: PasskeyRefused if it was answered before."""
+    insert = UsedChallenge.insert(nonce=nonce, expires_at=now() + USED_CHALLENGE_US)
+    is_new = insert.on_conflict_ignore().as_rowcount().execute()
+    if not is_new:
+        raise PasskeyRefused
 
 
 def _listed() -> Any:

@@ -25,7 +25,7 @@ def take(rules: Sequence[RateLimit]) -> int:
     dues = {}
     wait = 0
     for rule in sorted(rules, key=lambda rule: rule.name):  # always in the same order, to avoid deadlocks
-        lock(rule.name)
+        _lock(rule.name)
         last_due_at = _due_at(rule.name)
         dues[rule.name], rule_wait = take_turn(rule, last_due_at, now())  # read after the wait for the lock
         wait = max(wait, rule_wait)
@@ -43,7 +43,7 @@ def wait(rules: Sequence[RateLimit]) -> int:
 
 
 @prepared.change
-def lock(name: str) -> Any:
+def _lock(name: str) -> Any:
     """Lock the row of a limit until the transaction ends. Create the row if it does not exist.
 
     An existing row is updated with its own value, which locks it. If the insert ignored the existing row instead,

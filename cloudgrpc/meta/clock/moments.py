@@ -48,6 +48,7 @@ from typing import Any
 from peewee import SQL, Cast, Select, fn
 
 from cloudgrpc.core.accounts import otp
+from cloudgrpc.core.accounts.device_links import USED_CHALLENGE_US
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.webdav.locks import LONGEST_S
 from cloudgrpc.meta import prepared
@@ -62,11 +63,13 @@ from cloudgrpc.meta.accounts.models import (
     OtpChallenge,
     Proof,
     Session,
+    UsedChallenge,
 )
 from cloudgrpc.meta.database.models import Backup
 from cloudgrpc.meta.files.models import Entry, Rewind
 from cloudgrpc.meta.links.models import Link, LinkDownload
 from cloudgrpc.meta.models import DATABASE, Cluster, Lease
+from cloudgrpc.meta.monitoring.models import OverloadWarning
 from cloudgrpc.meta.nodes.models import Invite, Node
 from cloudgrpc.meta.payments.models import Countdown, Payment, Plan, StorageGrant
 from cloudgrpc.meta.photos.models import WantedCopy
@@ -153,6 +156,10 @@ def _waits(spans: Spans) -> list[Limit]:
     """Return the limits of moments whose early end loses nothing."""
     return [
         Limit(Lease.until_at, spans.lease_us, ends=True),  # stops all maintenance
+        # The operator would be warned of an overload that is long over.
+        Limit(OverloadWarning.until_at, spans.lease_us, ends=True),
+        # The row would never be deleted.
+        Limit(UsedChallenge.expires_at, USED_CHALLENGE_US),
         Limit(Payment.look_at, spans.look_us, ends=True),  # leaves a payment open
         Limit(Plan.check_at, DAY_US, ends=True),  # keeps storage that has run out
         Limit(Node.last_heartbeat_at),  # keeps a dead node online

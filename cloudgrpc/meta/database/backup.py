@@ -21,14 +21,15 @@ from cloudgrpc.meta.accounts.models import (
     Passkey,
     Proof,
     Session,
+    UsedChallenge,
 )
 from cloudgrpc.meta.clock.models import Clock
 from cloudgrpc.meta.database.models import Backup, NodeBackup
 from cloudgrpc.meta.db import is_postgres, lift_timeouts, now
 from cloudgrpc.meta.files.models import DriveTotal, Entry, EntryChange, Rewind
 from cloudgrpc.meta.files.tree import below
-from cloudgrpc.meta.models import DATABASE, Cluster, Lease, Table, fields_of
-from cloudgrpc.meta.monitoring.models import AlertLog
+from cloudgrpc.meta.models import DATABASE, Cluster, Lease, NamedLock, Table, fields_of
+from cloudgrpc.meta.monitoring.models import AlertLog, OverloadWarning
 from cloudgrpc.meta.nodes.models import Invite
 from cloudgrpc.meta.payments.models import Countdown, MoneyChange
 from cloudgrpc.meta.photos.models import Thumbnail
@@ -47,10 +48,14 @@ BATCH = 2_000  # how many rows are in memory at once
 # Waiting mails would be sent twice. An access key may have been ended since the backup, because it was stolen.
 # A countdown to a deletion begins again, because the owner may have paid since.
 # A restore abandons unfinished uploads and rewinds, so tails are of no use. All totals are counted again.
+# Locks, the warning of an overload and used challenges matter only for minutes.
 LEFT_OUT: frozenset[type[Table]] = frozenset(
     {
         Pace,
         Lease,
+        NamedLock,
+        OverloadWarning,
+        UsedChallenge,
         Invite,
         OtpChallenge,
         Proof,

@@ -10,7 +10,7 @@ from peewee import fn
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.clock import SECOND_US
 from cloudgrpc.core.database.node_backups import kept, next_name
-from cloudgrpc.meta.accounts import rate_limits
+from cloudgrpc.meta import named_locks
 from cloudgrpc.meta.clock.confirmed import confirmed_now
 from cloudgrpc.meta.database import recent_backups
 from cloudgrpc.meta.database.models import Backup, NodeBackup
@@ -66,7 +66,7 @@ def has_access_ended(since_at: int) -> bool:
 
 def begin() -> str:
     """Record an attempt, and return the name of its backup."""
-    rate_limits.lock("node backups")
+    named_locks.lock("node backups")
     last = NodeBackup.select(fn.MAX(NodeBackup.name)).scalar() or ""
     name = next_name(last, now() // SECOND_US, new_id())
     NodeBackup.create(name=name, began_at=now())
@@ -78,7 +78,7 @@ def finish(name: str, hold_id: str, made: Made, node_ids: Sequence[str], *, is_e
 
     Only the newest one keeps full nodes from deleting its chunks. With all of them, they could never free any.
     """
-    rate_limits.lock("node backups")
+    named_locks.lock("node backups")
     earlier = list(NodeBackup.select().where(_FINISHED))
     recent_backups.let_yield([row.hold_id for row in earlier])
     number = max(((row.number or 0) + 1 for row in earlier), default=0)
@@ -103,7 +103,7 @@ def thin(name: str, grace_us: int) -> tuple[set[str], set[str] | None]:
     Return their names, and the names of all that may stay on the nodes. The latter is None while the series is younger
     than the grace period: the nodes may have backups from before a restore, which an operator can still prefer.
     """
-    rate_limits.lock("node backups")
+    named_locks.lock("node backups")
     found = list(NodeBackup.select())
     wanted = kept(row.number for row in found if row.number is not None and not row.failure)
     last = max((row.number for row in found if row.number is not None), default=-1)

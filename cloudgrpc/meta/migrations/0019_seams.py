@@ -20,8 +20,20 @@ JOB_STATEMENTS: list[str] = []
 JOB_FILLS: list[str] = []
 
 # Things that shared a table with something else before.
-OWN_TABLE_STATEMENTS: list[str] = []
-OWN_TABLE_FILLS: list[str] = []
+OWN_TABLE_STATEMENTS: list[str] = [
+    "CREATE TABLE named_lock (name TEXT NOT NULL PRIMARY KEY)",
+    "CREATE TABLE overload_warning (warning_id INTEGER NOT NULL PRIMARY KEY, until_at BIGINT NOT NULL)",
+    "CREATE TABLE used_challenge (nonce TEXT NOT NULL PRIMARY KEY, expires_at BIGINT NOT NULL)",
+    "CREATE INDEX used_challenge_expires_at ON used_challenge (expires_at)",
+]
+OWN_TABLE_FILLS: list[str] = [
+    "INSERT INTO overload_warning (warning_id, until_at) SELECT 1, until_at FROM lease WHERE name = 'overloaded'",
+    "DELETE FROM lease WHERE name = 'overloaded'",
+    # A used challenge was a rate limit called "challenge NONCE". The rate limits that were locks expire by themselves.
+    """INSERT INTO used_challenge (nonce, expires_at)
+        SELECT SUBSTR(name, 11), due_at FROM pace WHERE SUBSTR(name, 1, 10) = 'challenge '""",
+    "DELETE FROM pace WHERE SUBSTR(name, 1, 10) = 'challenge '",
+]
 
 STATEMENTS = REWIND_STATEMENTS + REVOCATION_STATEMENTS + NODE_STATEMENTS + JOB_STATEMENTS + OWN_TABLE_STATEMENTS
 FILLS = REWIND_FILLS + REVOCATION_FILLS + NODE_FILLS + JOB_FILLS + OWN_TABLE_FILLS

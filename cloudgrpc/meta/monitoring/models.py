@@ -1,10 +1,8 @@
-"""Define the table of alerts."""
+"""Define the tables of alerts, and of the warning that a gateway is overloaded."""
 
 from __future__ import annotations
 
-from peewee import (
-    TextField,
-)
+from peewee import BigIntegerField, IntegerField, TextField
 
 from cloudgrpc.meta.models import Table
 
@@ -14,3 +12,10 @@ class AlertLog(Table):
 
     channel = TextField(primary_key=True)
     state = TextField()  # core.monitoring.alerts.AlertState as JSON
+
+
+class OverloadWarning(Table):
+    """The time until which the operator is warned that a gateway refuses calls. There is at most one row."""
+
+    warning_id = IntegerField(primary_key=True)
+    until_at = BigIntegerField()

@@ -277,10 +277,6 @@ def take_lease(name: str, holder: str, lease_us: int) -> bool:
     return bool(_take_lease(name, holder, moment, until_at=moment + lease_us))
 
 
-def is_leased(name: str) -> bool:
-    return name in dict(_leases(now()))
-
-
 def list_gateway(address: str, lease_us: int) -> tuple[list[str], bool]:
     """List a gateway's address for nodes for a while, as a lease.
 
