@@ -383,10 +383,13 @@ def _add_pay(roles: argparse._SubParsersAction[argparse.ArgumentParser], common:
   history   list your payments
   cancel    cancel an open payment
   sandbox   simulate Campay on this machine, to try payments without money
+
+With --email WHO after it, a command first signs in to that account if needed.
 """,
         epilog="""examples:
   cloudgrpc pay tiers
   cloudgrpc pay buy --tier basic --phone 237670000001
+  cloudgrpc pay history --email alice@example.org
   cloudgrpc pay --gateway drive.example.org:443 --tls history
   cloudgrpc pay buy --help
 """,

@@ -337,6 +337,31 @@ def test_ctrl_c_leaves_the_payment_under_way_and_tells_how_to_look_later(alice: 
     assert [payment["status"] for payment in history(alice)] == ["processing"]
 
 
+def test_status_history_and_cancel_take_the_address_of_the_account(alice: Person, hers: User) -> None:
+    email = ("--email", hers.email.upper())
+    buy(alice, "starter", NEVER, "--no-wait", *email)
+    (listed,) = json.loads(alice.here("pay", "history", *email, "--json"))
+    status = json.loads(alice.here("pay", "status", "--payment-id", listed["payment_id"], *email, "--json"))
+    assert status["payment_id"] == listed["payment_id"]
+    assert "is cancelled" in alice.here("pay", "cancel", *email, "--yes")
+
+
+@pytest.mark.parametrize("words", ["tiers", "renew --yes", "redeem CODE", "status", "history", "cancel --yes"])
+def test_no_subcommand_acts_for_another_account_than_the_one_named(alice: Person, words: str) -> None:
+    said = alice.here("pay", *words.split(), "--email", "bob@example.org", exit_code=Exit.NOT_SIGNED_IN)
+    assert "not signed in as bob@example.org" in said
+
+
+def test_history_signs_in_first_if_the_address_is_another(alice: Person) -> None:
+    bob = alice.cluster.enroll(f"bob-{alice.folder.name}@example.org")
+    buy(alice, "starter", AT_ONCE)
+    terminal = alice.terminal("pay", "history", "--email", bob.email)
+    terminal.expect_exact("Code: ")
+    terminal.sendline(alice.codes(bob.email)[-1])
+    terminal.expect_exact("You have bought nothing yet.")
+    assert terminal.left() == Exit.OK
+
+
 def test_somebody_else_signs_in_first_and_a_script_cannot(alice: Person) -> None:
     bob = alice.cluster.enroll(f"bob-{alice.folder.name}@example.org")
     words = ("pay", "buy", "--email", bob.email, "--tier", "starter", "--phone", AT_ONCE, "--yes")

@@ -33,7 +33,6 @@ ID_HELP = "ID of the payment, or the start of it (default: the newest)"
 
 
 def _buy_words(buy: Parser) -> None:
-    buy.add_argument("--email", metavar="WHO", help="account to buy for; signs in to it first if needed")
     TIER.on(buy.add_argument("--tier", metavar="T", help="ID of the tier to buy, from pay tiers"))
     words = "so many times its storage and price, in one payment (default: 1)"
     buy.add_argument("--quantity", metavar="N", type=small_number, default=1, help=words)
@@ -106,9 +105,7 @@ class PayCommands:
         status = actions.add("status", self._status, "Show the status of a payment.", _STATUS_EXAMPLES)
         _payment_id(status, ID_HELP)
         _json(status)
-        history = actions.add(
-            "history", self._history, "List your payments, newest first.", "pay history\npay history -n 0 --json"
-        )
+        history = actions.add("history", self._history, "List your payments, newest first.", _HISTORY_EXAMPLES)
         history.add_argument(
             "-n",
             "--lines",
@@ -124,10 +121,12 @@ class PayCommands:
             "--yes", action="store_true", help="do not ask for confirmation; required without a terminal"
         )
         _json(cancel)
+        for action in (listing, buy, renew, redeem, status, history, cancel):
+            action.add_argument("--email", metavar="WHO", help="account to act for; signs in to it first if needed")
         return parser
 
     def _tiers(self, args: argparse.Namespace) -> None:
-        offer, is_mine = self._offers()
+        offer, is_mine = self._offers(args.email)
         needed_bytes = (args.need or 0) + offer.needed_bytes
         if args.json:
             found = offers.proposal(offer, needed_bytes) if needed_bytes > 0 else None
@@ -138,11 +137,13 @@ class PayCommands:
         if needed_bytes > 0:
             print(f"\n{offers.proposal_words(offer, needed_bytes)}")
 
-    def _offers(self) -> tuple[pb.GetStorageTiersResponse, bool]:
+    def _offers(self, email: str | None) -> tuple[pb.GetStorageTiersResponse, bool]:
         """Return the tiers on sale, and whether they include what this user has bought.
 
-        Prices are public, so this works without a session, too.
+        Prices are public, so this works without a session, too, unless `email` names an account.
         """
+        if email:
+            return tiers(self._gateway, self._session(email).token), True
         known = self._store.known(self._gateway.address)
         if known:
             try:
@@ -152,18 +153,18 @@ class PayCommands:
         return tiers(self._gateway, ""), False
 
     def _buy(self, args: argparse.Namespace) -> None:
-        session = self._session_of(args.email) if args.email else self._session()
+        session = self._session(args.email)
         options = PurchaseOptions(args.tier, args.provider, args.phone, args.yes, args.quantity)
         Purchase(session, self._user).run(options, wait_s=args.wait, is_json=args.json)
 
     def _renew(self, args: argparse.Namespace) -> None:
-        session = self._session()
+        session = self._session(args.email)
         given = PurchaseOptions(None, args.provider, args.phone, args.yes)
         options = renewal(tiers(self._gateway, session.token), given)
         Purchase(session, self._user).run(options, wait_s=args.wait, is_json=args.json)
 
     def _redeem(self, args: argparse.Namespace) -> None:
-        session = self._session()
+        session = self._session(args.email)
         code = "".join(args.code)
         if terminal.can_ask() and not (args.yes or args.json):
             preview = Payments(session).preview(code)
@@ -178,7 +179,7 @@ class PayCommands:
             Purchase(session, self._user).show_paid(payment, "Redeemed")
 
     def _status(self, args: argparse.Namespace) -> None:
-        payments = Payments(self._session())
+        payments = Payments(self._session(args.email))
         reply = payments.check(payments.id_of(args.payment_id))
         if args.json:
             render.print_json(receipt.facts(reply.payment) | {"quota_bytes": reply.quota_bytes})
@@ -187,7 +188,7 @@ class PayCommands:
         print(f"\n{render.printable(_next_words(reply))}")
 
     def _history(self, args: argparse.Namespace) -> None:
-        pages = Payments(self._session()).pages(args.lines)
+        pages = Payments(self._session(args.email)).pages(args.lines)
         if args.json:
             render.print_json_list(receipt.facts(payment) for page in pages for payment in page)
             return
@@ -202,7 +203,7 @@ class PayCommands:
             print("You have bought nothing yet. See the tiers with: pay tiers")
 
     def _cancel(self, args: argparse.Namespace) -> None:
-        payments = Payments(self._session())
+        payments = Payments(self._session(args.email))
         if not args.yes and not terminal.can_ask():
             raise UsageWrong(reason="cannot ask for confirmation without a terminal; add --yes")
         payment_id = payments.id_of(args.payment_id) if args.payment_id else _only(payments.under_way())
@@ -218,15 +219,14 @@ class PayCommands:
         print(f"Payment {short(payment)} is cancelled. Do not confirm it on your phone.")
         print("If you are charged anyway, the storage is added.")
 
-    def _session(self) -> Session:
-        """Return the current session. Raises: SessionEnded when nobody is signed in."""
-        return Session(self._gateway, self._store.signed_in(self._gateway.address).session_token)
+    def _session(self, email: str | None) -> Session:
+        """Return a session for the account `email`, and sign in first if necessary. None means the current account.
 
-    def _session_of(self, email: str) -> Session:
-        """Return a session for the user `email`. Sign in first if necessary.
-
-        Raises: SessionEnded in a script that is not signed in as `email`, or the errors of `SignInFlow.login`.
+        Raises: SessionEnded if nobody is signed in, or in a script that is not signed in as `email`; the errors of
+        `SignInFlow.login`.
         """
+        if not email:
+            return Session(self._gateway, self._store.signed_in(self._gateway.address).session_token)
         known = self._store.known(self._gateway.address)
         if known and known.email.lower() == email.strip().lower():
             return Session(self._gateway, known.session_token)
@@ -272,6 +272,12 @@ pay buy --email alice@example.org --tier basic
 _STATUS_EXAMPLES = """
 pay status
 pay status --payment-id 3f9c2a17
+pay status --payment-id 3f9c2a17 --email alice@example.org
+"""
+_HISTORY_EXAMPLES = """
+pay history
+pay history -n 0 --json
+pay history --email alice@example.org
 """
 _CANCEL_EXAMPLES = """
 pay cancel
