@@ -9,6 +9,7 @@ import time
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from cloudgrpc.core.encryption import placeholders
 from cloudgrpc.core.monitoring.concerns import SAVE_SECRETS
 from cloudgrpc.core.units import day
 from cloudgrpc.doctor.findings import Finding, failed, note, ok, wrong
@@ -37,6 +38,7 @@ OWN_DAYS = 14  # days before a certificate from an external issuer expires at wh
 
 
 def look_at_secrets(config: Config) -> Iterator[Finding]:
+    yield from _placeholders_in_settings(config)
     if foreign := _foreign_folder(SECRETS, folder_of(config)):
         yield foreign
         return
@@ -58,6 +60,14 @@ def look_at_secrets(config: Config) -> Iterator[Finding]:
     if is_generated(config, MASTER) and master - set(saved.fingerprints):
         words = "the only copy of the master key is on this machine; without it, no file can be read"
         yield note(SECRETS, words, f"Save a copy elsewhere: {SAVE_SECRETS}")
+
+
+def _placeholders_in_settings(config: Config) -> Iterator[Finding]:
+    cluster_secrets = [*config.cluster.secret.splitlines(), *config.cluster.old_secrets]
+    for warning in placeholders.warnings(
+        admin_key=config.admin.key, cluster_secrets=cluster_secrets, digest_key=config.gateway.digest_key
+    ):
+        yield note(SECRETS, str(warning), warning.advice)
 
 
 def _foreign_folder(check: str, folder: Path) -> Finding | None:

@@ -92,6 +92,11 @@ def steps() -> list[str]:
     return sorted(name for (name,) in DATABASE.execute_sql("SELECT name FROM schema_step").fetchall())
 
 
+def is_new() -> bool:
+    """Return whether no gateway has opened this database yet."""
+    return not Cluster.select().exists()
+
+
 def cluster_id() -> str:
     """Return the ID of the cluster to which this database belongs. In a new database, create the cluster.
 

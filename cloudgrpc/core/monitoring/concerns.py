@@ -342,6 +342,35 @@ class KeyUnsaved(Concern):
     extra_hint = "(Run it on the server. Then move that file, or the recovery.kit of the set-up, off the server.)"
 
 
+class PlaceholderAdminKey(Concern):
+    code = "placeholder_admin_key"
+    words = "The admin key is a placeholder, so anybody can guess it and control the drive."
+    gravity = "critical"
+    hint = (
+        "Remove ADMIN_KEY or [admin] key from the environment, .env and config.toml, delete secrets/admin.key in the"
+        " data folder, and restart the gateway. It then creates a random key in that file."
+    )
+    extra_hint = "Then look for keys that you did not add: cloudgrpc admin key list"
+
+
+class PlaceholderClusterSecret(Concern):
+    code = "placeholder_cluster_secret"
+    words = "The cluster secret is a placeholder, so anybody can guess it."
+    hint = (
+        "Set [cluster] secret to the same random text on the gateway and on every node, remove the placeholder from"
+        " old_secrets, and restart them."
+    )
+
+
+class PlaceholderDigestKey(Concern):
+    code = "placeholder_digest_key"
+    words = "The digest key is a placeholder, so anybody can guess it."
+    hint = (
+        "Set [gateway] digest_key to a random text, and restart the gateway. Everybody must then sign in again, also"
+        " in their apps."
+    )
+
+
 class CertificateEnding(Concern):
     name: str  # of the node or the authority
     ends_at: int

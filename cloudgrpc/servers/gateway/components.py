@@ -118,6 +118,7 @@ from cloudgrpc.servers.gateway import callback, offered_release, self_backup
 from cloudgrpc.servers.gateway.alerting import Probes, build_alerts
 from cloudgrpc.servers.gateway.join_endpoint import address_for_nodes, build_joining
 from cloudgrpc.servers.gateway.page_address import page_address
+from cloudgrpc.servers.gateway.placeholder_secrets import PlaceholderWatch
 from cloudgrpc.system import clock
 from cloudgrpc.system.memory import usable_bytes
 from cloudgrpc.system.meters import Meters
@@ -445,6 +446,7 @@ class MonitoringComponents:
         served = [name for name in services_of() if base.trust is None or not name.endswith(".NodeService")]
         self.health = HealthReporter(self.readiness.look, served)
         probes = Probes(config, base.external)
+        self.placeholders = PlaceholderWatch(config, base.secret)
         self.overviews = Overviews(
             database,
             cluster.nodes,
@@ -454,6 +456,7 @@ class MonitoringComponents:
             is_key_unsaved=built.is_key_unsaved,
             settings=config.database,
             watchers=[
+                self.placeholders.concerns,
                 cluster.clock.concerns,
                 cluster.names.concerns,
                 accounts.concerns,

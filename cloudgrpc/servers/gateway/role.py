@@ -19,6 +19,7 @@ from cloudgrpc.meta.nodes import nodes
 from cloudgrpc.meta.photos import media
 from cloudgrpc.network import rpc
 from cloudgrpc.servers.data_folder import ON_TRIAL, held
+from cloudgrpc.servers.gateway import placeholder_secrets
 from cloudgrpc.servers.gateway.components import Foundation, GatewayComponents
 from cloudgrpc.servers.gateway.credentials import GatewayTrust
 from cloudgrpc.servers.gateway.external import ExternalServices
@@ -44,10 +45,11 @@ from cloudgrpc.trust.secrets import (
 
 if TYPE_CHECKING:
     import argparse
-    from collections.abc import Coroutine
+    from collections.abc import Coroutine, Iterable
     from pathlib import Path
 
     from cloudgrpc.config import Config
+    from cloudgrpc.core.monitoring.concerns import Concern
     from cloudgrpc.integrations.campay.client import Campay
     from cloudgrpc.integrations.mail import Mailer
     from cloudgrpc.servers.tls_failures import FailedHandshake
@@ -79,11 +81,7 @@ async def serve(config: Config, *, exit_with_parent: bool = False, config_file: 
     MasterKeyMissing, MasterKeyElsewhere.
     """
     trust = GatewayTrust.open(config)
-    if trust is None:
-        rpc.check_listen(config.gateway.host, config.cluster.allow_plaintext)
-    _check_campay(config)
-    for concern in connection.concerns(config.database):
-        log.warning("%s", concern.message)
+    _check_settings(config, trust)
     stop = stop_event()
     with (
         held(config.data_folder, is_shared=config.gateway.processes > 1),
@@ -99,6 +97,7 @@ async def serve(config: Config, *, exit_with_parent: bool = False, config_file: 
         campay = _campay(config)
         external = _external(mailer, campay)
         components = GatewayComponents(Foundation(config, database, secret, cluster_id, external, trust, config_file))
+        _log_warnings(await components.monitoring.placeholders.concerns())
         await components.cluster.clock.check()
         await components.photos.scheduler.note_decoders()
         cleanup.enter_context(heard(lambda failed: _note_handshake(components, config, failed)))
@@ -138,6 +137,19 @@ async def serve(config: Config, *, exit_with_parent: bool = False, config_file: 
                 campay.close()
 
 
+def _check_settings(config: Config, trust: GatewayTrust | None) -> None:
+    """Refuse unsafe settings, and log those that are only unwise. Raises: PlaintextRefused, SettingsWrong."""
+    if trust is None:
+        rpc.check_listen(config.gateway.host, config.cluster.allow_plaintext)
+    _check_campay(config)
+    _log_warnings(connection.concerns(config.database))
+
+
+def _log_warnings(concerns: Iterable[Concern]) -> None:
+    for concern in concerns:
+        log.warning("%s", concern.message)
+
+
 def _work(config: Config, components: GatewayComponents, trust: GatewayTrust | None) -> list[Coroutine[Any, Any, None]]:
     renewal = min(config.upkeep.round_s, config.cluster.heartbeat_s), lease_us(config.upkeep.round_s)
     work = [
@@ -170,6 +182,10 @@ async def _prepare_database(config: Config, database: db.Database, stop: asyncio
     while not stop.is_set():
         try:
             await database.run(schema.migrate)
+
+            # This must precede the creation of the cluster, or a second start would find an existing drive.
+            if await database.run(schema.is_new):
+                placeholder_secrets.check_new_drive(config)
             cluster_id = await database.run(schema.cluster_id)
             await database.run(media.note_default_zone, round(config.web.utc_offset_h * 3600))
             await _bind_keys(config, database)

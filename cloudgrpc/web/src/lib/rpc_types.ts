@@ -2903,6 +2903,9 @@ export interface Concerns {
   "backup.missing": { node_id: string };
   "backup.old": { node_id: string; made_at: number };
   "key_unsaved": { node_id: string };
+  "placeholder_admin_key": { node_id: string };
+  "placeholder_cluster_secret": { node_id: string };
+  "placeholder_digest_key": { node_id: string };
   "certificate.node": { node_id: string; name: string; ends_at: number };
   "certificate.gateway": { node_id: string; name: string; ends_at: number };
   "certificate.file": { node_id: string; name: string; ends_at: number };

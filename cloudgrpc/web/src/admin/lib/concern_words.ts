@@ -68,6 +68,16 @@ export const frenchConcerns: Words<Concerns> = {
   "backup.old": `La sauvegarde sur les nœuds date du {made_at:day}${BACKUP}`,
   key_unsaved: "Sans la clé maîtresse, tous les fichiers sont perdus\n" +
     "Sauvegardez-la sur la machine de la passerelle, puis mettez le fichier ailleurs : cloudgrpc secrets backup FILE",
+  placeholder_admin_key:
+    "La clé d’administration est un texte d’exemple : n’importe qui peut la deviner et prendre le contrôle\n" +
+    "Retirez ADMIN_KEY ou [admin] key de l’environnement, de .env et de config.toml, supprimez secrets/admin.key " +
+    "du dossier de données, puis redémarrez la passerelle. Elle crée alors une clé aléatoire dans ce fichier.",
+  placeholder_cluster_secret: "Le secret du cluster est un texte d’exemple : n’importe qui peut le deviner\n" +
+    "Donnez à [cluster] secret le même texte aléatoire sur la passerelle et sur chaque nœud, retirez le texte " +
+    "d’exemple de old_secrets, puis redémarrez-les.",
+  placeholder_digest_key: "La clé des empreintes est un texte d’exemple : n’importe qui peut la deviner\n" +
+    "Donnez à [gateway] digest_key un texte aléatoire, puis redémarrez la passerelle. Chacun devra se reconnecter, " +
+    "y compris dans ses applications.",
   "certificate.node": `Le certificat de {name} ${UNRENEWED}`,
   "certificate.gateway": `Le certificat de la passerelle ${UNRENEWED}`,
   "certificate.file": "Le certificat de [tls] certificate_file expire le {ends_at:day}\nRemplacez-le.",

@@ -1,0 +1,76 @@
+"""Start gateways whose secrets are placeholders, as an operator leaves them who copies a template."""
+
+from __future__ import annotations
+
+from contextlib import closing
+
+import pytest
+
+from cloudgrpc.errors import Exit
+from cloudgrpc.pb import cloud_storage_pb2 as pb
+from support.clients.admin_cli import admin_key
+from support.clients.grpc_user import CALL_S
+from support.cluster import CALM, Cluster
+from support.program import free_port
+
+pytestmark = pytest.mark.slow
+
+PLACEHOLDER = "your_secure_admin_key_here"
+BEHIND_PROXY = {"gateway_behind_proxy": True}
+
+
+@pytest.fixture
+def drive(tmp_path):
+    with closing(Cluster(tmp_path, nodes=0, cluster_allow_plaintext=True, **CALM)) as cluster:
+        yield cluster
+
+
+def placeholder_warnings(cluster, key):
+    status = cluster.admin.GetSystemStatus(pb.SystemStatusRequest(admin_key=key), timeout=CALL_S, wait_for_ready=True)
+    return {one.kind for one in status.concerns if "placeholder" in one.kind}
+
+
+def test_a_new_drive_that_others_can_reach_refuses_a_placeholder_until_it_is_replaced(drive):
+    # Each refusal also shows that the one before it has not turned the drive into an existing one.
+    ways = [{"gateway_host": "0.0.0.0"}, {"web_host": "0.0.0.0", "web_port": free_port()}, BEHIND_PROXY]
+    for reachable in ways:
+        ran = drive.run("gateway", "--data-dir", str(drive.data), timeout_s=60, admin_key=PLACEHOLDER, **reachable)
+        assert ran.returncode == Exit.USAGE, ran.stderr
+        assert "The admin key is a placeholder" in ran.stderr
+        assert "ADMIN_KEY" in ran.stderr
+
+    drive.start_gateway(**BEHIND_PROXY)
+    assert placeholder_warnings(drive, admin_key(drive)) == set()
+
+
+def test_an_existing_drive_keeps_running_and_alerts_its_operator(drive, httpserver):
+    # A drive that only this machine can reach may begin with placeholders.
+    secrets = {
+        "admin_key": PLACEHOLDER,
+        "cluster_secret": "change-me-cluster-secret",
+        "gateway_digest_key": "YOUR_DIGEST_KEY_HERE",
+    }
+    drive.start_gateway(**secrets)
+    assert "The admin key is a placeholder" in drive.gateway.tail()
+    drive.stop_gateway()
+
+    httpserver.expect_request("/alerts").respond_with_data("")
+    alerts = {"alerts_webhook_url": httpserver.url_for("/alerts"), "alerts_delay_s": 0.3, "upkeep_round_s": 0.3}
+    drive.start_gateway(**secrets, **alerts, **BEHIND_PROXY)
+    assert placeholder_warnings(drive, PLACEHOLDER) == {
+        "placeholder_admin_key",
+        "placeholder_cluster_secret",
+        "placeholder_digest_key",
+    }
+
+    def alerted():
+        return "".join(request.get_data(as_text=True) for request, _ in httpserver.log)
+
+    drive.wait(lambda: "The admin key is a placeholder" in alerted(), what="the alert")
+    assert "Remove ADMIN_KEY" in alerted()
+    assert PLACEHOLDER not in alerted()
+
+
+def test_doctor_names_a_placeholder(drive):
+    ran = drive.run("doctor", "--data-dir", str(drive.data), admin_key=PLACEHOLDER)
+    assert "The admin key is a placeholder" in " ".join(ran.stdout.split())
