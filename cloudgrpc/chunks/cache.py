@@ -1,7 +1,11 @@
-"""Keep encrypted chunks on the gateway's disk, so that they need not come from the nodes again.
+"""Cache encrypted chunks on the gateway's disk, so that they need not come from the nodes again.
 
-The cache is no chunk store, and never counts as a copy. Nothing is flushed or verified here: decrypting a chunk finds
-every damage, and its key comes only with a checked access. So any file may be lost or cut short at any moment.
+Each priority has its own LRU list, and the lowest priority is evicted first. Files are written behind the caller's
+back, by one thread (write-behind).
+
+The cache never counts as a copy. It neither flushes nor verifies its files, so any of them may be lost or cut short at
+any moment. That is safe, because decrypting a chunk detects every damage. The cache checks no access either, because a
+reader gets the key to a chunk only after its access was checked.
 """
 
 from __future__ import annotations
@@ -15,7 +19,7 @@ from collections import Counter, OrderedDict
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from enum import IntEnum
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
 from cloudgrpc.system.turns import ACCOUNT
@@ -27,15 +31,24 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-FILE_NAME = re.compile(r"([0-9a-f]{32})\.([0-3])")  # the chunk's ID and its priority
-MIN_COUNTED_BYTES = 32 << 10  # for a shorter chunk, which bounds the index in memory
-PROTECTED_SHARE = 0.2  # of the cache, that each priority keeps against higher ones
-SHARE_OF_ONE = 0.5  # of a priority; an account that has more evicts its own chunks
-UNWRITTEN_BYTES = 32 << 20  # wait for the disk at most; further chunks are not kept
+# A file is named by the ID and the priority of its chunk.
+FILE_NAME = re.compile(r"(?P<chunk_id>[0-9a-f]{32})\.(?P<priority>[0-3])")
+
+# A shorter chunk counts as this long. That limits the number of chunks, and so the memory that their index takes.
+MIN_COUNTED_BYTES = 32 << 10
+
+# Each priority may keep this fraction of the cache, even if higher priorities need the space.
+PROTECTED_SHARE = 0.2
+
+# An account that uses more than this fraction of a priority's bytes evicts its own chunks, not those of others.
+MAX_SHARE_OF_ACCOUNT = 0.5
+
+# At most so many bytes wait in memory for the disk. While the disk is further behind, new chunks are not cached.
+MAX_UNWRITTEN_BYTES = 32 << 20
 
 
 class Priority(IntEnum):
-    """The lowest is evicted first."""
+    """How much a chunk is worth keeping. The lowest priority is evicted first."""
 
     CONTENT = 0
     VIDEO_START = 1
@@ -43,136 +56,202 @@ class Priority(IntEnum):
     THUMBNAIL = 3
 
 
+class _Indexed(NamedTuple):
+    """What the index knows of a chunk. `account` is the one that used the chunk last."""
+
+    counted_bytes: int
+    account: str
+
+
+class _FoundFile(NamedTuple):
+    """A file that an earlier process left in the folder. These tuples sort by age."""
+
+    modified_s: float
+    chunk_id: str
+    priority: Priority
+    counted_bytes: int
+
+
 class ChunkCache:
-    """The cache in a `folder` that no other process writes. `reserve_bytes` stay free on its disk."""
+    """A cache of up to `max_bytes`, in a folder that no other process writes. It leaves `reserve_bytes` of the disk."""
 
     def __init__(self, folder: Path, max_bytes: int, reserve_bytes: int) -> None:
         self._folder = folder
         self._max_bytes = max_bytes
         self._reserve_bytes = reserve_bytes
-        # The length of each chunk and the account that used it last, the least recently used first.
-        self._counted = {priority: OrderedDict[str, tuple[int, str]]() for priority in Priority}
-        self._used_by = {priority: Counter[str]() for priority in Priority}
-        self._used = dict.fromkeys(Priority, 0)
+        # Each priority lists its chunks by ID, the least recently used first.
+        self._index = {priority: OrderedDict[str, _Indexed]() for priority in Priority}
+        self._used_bytes = dict.fromkeys(Priority, 0)
+        self._used_bytes_by_account = {priority: Counter[str]() for priority in Priority}
         self._unwritten: dict[str, bytes | memoryview] = {}
         self._unwritten_bytes = 0
-        self._writer = ThreadPoolExecutor(1, "cache-writer")  # one thread, so that writes and deletions keep order
+        # A single thread writes and deletes all files, so that these operations keep their order.
+        self._writer = ThreadPoolExecutor(1, "cache-writer")
 
     def chunk_ids(self) -> list[str]:
-        return [chunk_id for counted in self._counted.values() for chunk_id in counted]
+        return [chunk_id for chunks in self._index.values() for chunk_id in chunks]
 
     def priority_of(self, chunk_id: str) -> Priority | None:
-        """Return None if the chunk is not here."""
-        return next((priority for priority, counted in self._counted.items() if chunk_id in counted), None)
+        """Return the priority with which a chunk is cached, or None if it is not cached."""
+        for priority, chunks in self._index.items():
+            if chunk_id in chunks:
+                return priority
+        return None
 
     async def get(self, chunk_id: str) -> bytes | memoryview | None:
-        """Return the unverified bytes of a chunk, or None."""
-        if (priority := self.priority_of(chunk_id)) is None:
+        """Return the unverified bytes of a chunk, or None if it is not cached."""
+        priority = self.priority_of(chunk_id)
+        if priority is None:
             return None
-        length = self._remove(chunk_id, priority)
-        self._add(chunk_id, priority, length)
+
+        # Adding the chunk again makes it the most recently used one, and charges it to the current account.
+        counted_bytes = self._remove_from_index(chunk_id, priority)
+        self._add_to_index(chunk_id, priority, counted_bytes)
+
         if chunk_id in self._unwritten:
             return self._unwritten[chunk_id]
         path = self._path(chunk_id, priority)
         try:
-            return _read(path, length) if length == MIN_COUNTED_BYTES else await asyncio.to_thread(_read, path, length)
+            # Reading a small file takes less time than handing the work to a thread.
+            if counted_bytes == MIN_COUNTED_BYTES:
+                return _read(path, counted_bytes)
+            return await asyncio.to_thread(_read, path, counted_bytes)
         except OSError:
+            # If the priority has changed during the read, the chunk has a new file, which may be sound.
             if self.priority_of(chunk_id) is priority:
                 self.discard(chunk_id)
             return None
 
     def put(self, chunk: Chunk, priority: Priority) -> None:
-        """Keep an encrypted chunk if it fits, or raise its priority. The caller does not wait for the disk."""
+        """Cache an encrypted chunk if it fits, or raise its priority. The caller does not wait for the disk."""
         chunk_id = chunk.chunk_id
-        length = max(len(chunk.data), MIN_COUNTED_BYTES)
-        known = self.priority_of(chunk_id)
-        is_disk_behind = self._unwritten_bytes + length > UNWRITTEN_BYTES or chunk_id in self._unwritten
-        if (known is not None and known >= priority) or is_disk_behind or length > self._max_bytes:
+        counted_bytes = max(len(chunk.data), MIN_COUNTED_BYTES)
+        present_priority = self.priority_of(chunk_id)
+        if present_priority is not None and present_priority >= priority:
             return
+        is_disk_behind = chunk_id in self._unwritten or self._unwritten_bytes + counted_bytes > MAX_UNWRITTEN_BYTES
+        if is_disk_behind or counted_bytes > self._max_bytes:
+            return
+
+        # The priority is part of the file's name, so a chunk with a lower priority loses its old file.
         self.discard(chunk_id)
-        self._add(chunk_id, priority, length)
+        self._add_to_index(chunk_id, priority, counted_bytes)
         self._unwritten[chunk_id] = chunk.data
-        self._unwritten_bytes += length
+        self._unwritten_bytes += counted_bytes
         self.trim()
 
-        def done(writing: asyncio.Future[None] | None) -> None:
-            del self._unwritten[chunk_id]
-            self._unwritten_bytes -= length
-            error = writing.exception() if writing else None
-            if error:
-                log.debug("chunk %s is not cached: %s", chunk_id, error)
-                self.discard(chunk_id)
-
-        if chunk_id in self._counted[priority]:
-            path = self._path(chunk_id, priority)
-            asyncio.wrap_future(self._writer.submit(self._write, path, chunk.data)).add_done_callback(done)
+        # Trimming may have evicted the new chunk itself.
+        if chunk_id in self._index[priority]:
+            self._write_behind(chunk, priority, counted_bytes)
         else:
-            done(None)
+            self._forget_unwritten(chunk_id, counted_bytes)
 
     def discard(self, chunk_id: str) -> None:
-        if (priority := self.priority_of(chunk_id)) is not None:
-            self._remove(chunk_id, priority)
-            self._writer.submit(self._path(chunk_id, priority).unlink)
+        """Remove a chunk from the cache, if it is there."""
+        priority = self.priority_of(chunk_id)
+        if priority is not None:
+            self._remove_from_index(chunk_id, priority)
+            self._delete_file(chunk_id, priority)
 
     def trim(self) -> None:
         """Evict chunks until the cache fits its size, and leaves the reserve of the disk free."""
-        written_bytes = sum(self._used.values()) - self._unwritten_bytes
-        limit = max(0, min(self._max_bytes, written_bytes + _free_bytes(self._folder) - self._reserve_bytes))
-        account = ACCOUNT.get()
-        while sum(self._used.values()) > limit:
-            priority = next(one for one in Priority if self._used[one] > limit * PROTECTED_SHARE)
-            is_dominant = self._used_by[priority][account] > self._used[priority] * SHARE_OF_ONE
-            chunks = self._counted[priority].items()
-            self.discard(next(chunk_id for chunk_id, (_, user) in chunks if user == account or not is_dominant))
+        written_bytes = self._total_bytes() - self._unwritten_bytes
+        allowed_by_disk_bytes = written_bytes + _free_bytes(self._folder) - self._reserve_bytes
+        limit_bytes = max(0, min(self._max_bytes, allowed_by_disk_bytes))
+        while self._total_bytes() > limit_bytes:
+            self.discard(self._next_to_evict(limit_bytes))
 
     async def load(self) -> None:
-        """Take over the chunks that an earlier process has left."""
-        for _, chunk_id, priority, length in await asyncio.wrap_future(self._writer.submit(self._newest_first)):
-            if (known := self.priority_of(chunk_id)) is None:
-                self._add(chunk_id, priority, length)
-                self._counted[priority].move_to_end(chunk_id, last=False)
-            elif known is not priority:
-                self._writer.submit(self._path(chunk_id, priority).unlink)
+        """Add the chunks that an earlier process left on the disk. They count as older than all that are cached now."""
+        files = await asyncio.wrap_future(self._writer.submit(self._files_newest_first))
+        for file in files:
+            present_priority = self.priority_of(file.chunk_id)
+            if present_priority is None:
+                self._add_to_index(file.chunk_id, file.priority, file.counted_bytes)
+                self._index[file.priority].move_to_end(file.chunk_id, last=False)
+            elif present_priority is not file.priority:
+                self._delete_file(file.chunk_id, file.priority)
 
-    def _add(self, chunk_id: str, priority: Priority, length: int) -> None:
-        account = ACCOUNT.get()  # "" for new previews, at which nobody has looked yet
-        self._counted[priority][chunk_id] = length, account
-        self._used[priority] += length
-        self._used_by[priority][account] += length
+    def _total_bytes(self) -> int:
+        return sum(self._used_bytes.values())
 
-    def _remove(self, chunk_id: str, priority: Priority) -> int:
-        length, account = self._counted[priority].pop(chunk_id)
-        self._used[priority] -= length
-        self._used_by[priority][account] -= length
-        return length
+    def _next_to_evict(self, limit_bytes: int) -> str:
+        """Return the least recently used chunk of the lowest priority that exceeds its protected share.
+
+        If the current account dominates that priority, choose among its own chunks, so that it cannot flush the cache.
+        """
+        protected_bytes = limit_bytes * PROTECTED_SHARE
+        priority = next(priority for priority in Priority if self._used_bytes[priority] > protected_bytes)
+        chunks = self._index[priority]
+        account = ACCOUNT.get()
+        if self._used_bytes_by_account[priority][account] > self._used_bytes[priority] * MAX_SHARE_OF_ACCOUNT:
+            return next(chunk_id for chunk_id, indexed in chunks.items() if indexed.account == account)
+        return next(iter(chunks))
+
+    def _add_to_index(self, chunk_id: str, priority: Priority, counted_bytes: int) -> None:
+        # The account is "" for a new preview, which nobody has looked at yet.
+        account = ACCOUNT.get()
+        self._index[priority][chunk_id] = _Indexed(counted_bytes, account)
+        self._used_bytes[priority] += counted_bytes
+        self._used_bytes_by_account[priority][account] += counted_bytes
+
+    def _remove_from_index(self, chunk_id: str, priority: Priority) -> int:
+        """Remove a chunk from the index, and return the bytes that it counted for."""
+        counted_bytes, account = self._index[priority].pop(chunk_id)
+        self._used_bytes[priority] -= counted_bytes
+        self._used_bytes_by_account[priority][account] -= counted_bytes
+        return counted_bytes
+
+    def _write_behind(self, chunk: Chunk, priority: Priority, counted_bytes: int) -> None:
+        """Let the writer's thread write a chunk. Until it has finished, `get` answers from memory."""
+
+        def finish(writing: asyncio.Future[None]) -> None:
+            self._forget_unwritten(chunk.chunk_id, counted_bytes)
+            if error := writing.exception():
+                log.debug("chunk %s is not cached: %s", chunk.chunk_id, error)
+                self.discard(chunk.chunk_id)
+
+        submitted = self._writer.submit(self._write_file, self._path(chunk.chunk_id, priority), chunk.data)
+        asyncio.wrap_future(submitted).add_done_callback(finish)
+
+    def _forget_unwritten(self, chunk_id: str, counted_bytes: int) -> None:
+        del self._unwritten[chunk_id]
+        self._unwritten_bytes -= counted_bytes
 
     def _path(self, chunk_id: str, priority: Priority) -> Path:
         return self._folder / f"{chunk_id}.{priority.value}"
 
-    def _write(self, path: Path, data: bytes | memoryview) -> None:
+    def _write_file(self, path: Path, data: bytes | memoryview) -> None:
         if not self._folder.is_dir():
             self._folder.mkdir(mode=0o700, parents=True)
         path.write_bytes(data)
 
-    def _newest_first(self) -> list[tuple[float, str, Priority, int]]:
+    def _delete_file(self, chunk_id: str, priority: Priority) -> None:
+        self._writer.submit(self._path(chunk_id, priority).unlink)
+
+    def _files_newest_first(self) -> list[_FoundFile]:
         found = []
         with suppress(OSError), os.scandir(self._folder) as files:
             for file in files:
-                if name := FILE_NAME.fullmatch(file.name):
-                    with suppress(OSError):
-                        facts = file.stat()
-                        length = max(facts.st_size, MIN_COUNTED_BYTES)
-                        found.append((facts.st_mtime, name[1], Priority(int(name[2])), length))
+                name = FILE_NAME.fullmatch(file.name)
+                if not name:
+                    continue
+                with suppress(OSError):
+                    status = file.stat()
+                    priority = Priority(int(name["priority"]))
+                    counted_bytes = max(status.st_size, MIN_COUNTED_BYTES)
+                    found.append(_FoundFile(status.st_mtime, name["chunk_id"], priority, counted_bytes))
         return sorted(found, reverse=True)
 
 
-def _read(path: Path, length: int) -> bytes:
+def _read(path: Path, counted_bytes: int) -> bytes:
+    # No chunk is twice as long as CHUNK_BYTES. The limit keeps a huge foreign file in the folder out of memory.
     with path.open("rb") as file:
-        return file.read(min(length, 2 * CHUNK_BYTES))
+        return file.read(min(counted_bytes, 2 * CHUNK_BYTES))
 
 
 def _free_bytes(folder: Path) -> int:
-    """Return the free space of the disk on which the folder is or will be."""
+    """Return the free space of the disk on which the folder is, or on which it will be created."""
     for place in (folder, *folder.parents):
         with suppress(OSError):
             return shutil.disk_usage(place).free

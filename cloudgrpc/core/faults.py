@@ -1,10 +1,14 @@
-"""List what can be wrong with a value that a person enters. Each is a `reason` of the error `InvalidField`."""
+"""List what can be wrong with a value that a person enters.
+
+This is a message catalogue, as `catalogue.py` describes it. Each entry serves as the `reason` of the error
+`InvalidField`. Its code lets the page show the reason in French.
+"""
 
 from cloudgrpc.catalogue import Entry
 
 
 class FieldFault(Entry):
-    """The words follow the name of the field."""
+    """A fault of one value. Its words are shown after the field's name, as in "name: must not be empty"."""
 
 
 class NotInRange(FieldFault):
@@ -157,5 +161,6 @@ class BadLogo(FieldFault):
 class BadSetting(FieldFault):
     code = "bad_setting"
     words = "{rule}"
-    setting: str  # a key of [site] or of a tier
+    # The setting is a key of [site] or of a tier.
+    setting: str
     rule: str

@@ -1,7 +1,8 @@
-"""Find code and facts in the sentences that releases before 0.4.0 stored without them, so that they can be translated.
+"""Recover the code and the facts from the English sentences that releases before 0.4.0 stored.
 
-The catalogues' English words serve as patterns. A name that quotes these words may be cut at the wrong place, so
-nothing but wording may depend on the result.
+The page needs a code and facts to show a message in French. This module reverses the catalogues' templates: it turns
+each into a regular expression, and matches the stored sentence against them. A file name that quotes a template's words
+may be cut at the wrong place, so only the wording of a message may depend on the result.
 """
 
 import functools
@@ -9,7 +10,7 @@ import re
 from collections.abc import Iterable
 from typing import Any
 
-from cloudgrpc.catalogue import OPTIONAL_PART, PLACE, Entry
+from cloudgrpc.catalogue import CONDITIONS, OPTIONAL_PART, PLACE, Entry
 from cloudgrpc.core import event_kinds
 from cloudgrpc.core.payments import reasons
 
@@ -17,43 +18,75 @@ _EVENTS = event_kinds.Event.entries()
 
 
 def event(kind: str, message: str) -> tuple[str, dict[str, Any]]:
-    """Return the code and the facts that a message names, or "" and none."""
+    """Return the code and the facts of a stored event, or "" and no facts if no template matches its message."""
     if kind.startswith(event_kinds.REFUSAL):
         return event_kinds.Refused.code, {"error": kind.removeprefix(event_kinds.REFUSAL)}
-    found = _matching(message, (entry for code, entry in _EVENTS.items() if code.partition("/")[0] == kind))
-    return (found.code, {name: fact for name, fact in found.facts.items() if name != "node_id"}) if found else ("", {})
+    # The code of an event is its kind, or "KIND/VARIANT".
+    variants = [entry for code, entry in _EVENTS.items() if code.partition("/")[0] == kind]
+    found = _matching(message, variants)
+    if found is None:
+        return "", {}
+    # An event has its node's ID in a column of its own.
+    facts = {name: fact for name, fact in found.facts.items() if name != "node_id"}
+    return found.code, facts
 
 
 def failure(reason: str) -> Entry | None:
-    found = reasons.reported(reason.removeprefix(str(reasons.Unconfirmed())))
-    ours = [reasons.NeverSent, reasons.Refused, *reasons.REFUSALS.values()]
-    return _matching(reason, ours) if isinstance(found, reasons.Failed) else found
+    """Return why a payment failed, from its stored reason, which is in Campay's words or in ours."""
+    # Where Campay gave no reason, the gateway stored the words of `Unconfirmed` in its place.
+    campay_reason = reason.removeprefix(str(reasons.Unconfirmed()))
+    reported = reasons.reported(campay_reason)
+    if not isinstance(reported, reasons.Failed):
+        return reported
+    own_failures = [reasons.NeverSent, reasons.Refused, *reasons.REFUSALS.values()]
+    return _matching(reason, own_failures)
 
 
 def attention(text: str) -> Entry | None:
+    """Return why a payment waits for an operator, from the stored sentence."""
     found = _matching(text, reasons.Attention.entries().values())
     if isinstance(found, reasons.Mismatch):
-        inner = attention(str(found.difference))
-        if isinstance(inner, reasons.Attention):
-            return reasons.Mismatch(difference=inner)
+        # The sentence of a mismatch contains another sentence, which names the difference.
+        difference = attention(str(found.difference))
+        if isinstance(difference, reasons.Attention):
+            return reasons.Mismatch(difference=difference)
     return found
 
 
 def _matching(sentence: str, entries: Iterable[type[Entry]]) -> Entry | None:
-    for entry in sorted(entries, key=lambda one: -len(one.words)):  # shorter words may also fit a variant
-        if found := _pattern(entry.words).fullmatch(sentence):
-            places = zip(PLACE.findall(entry.words), found.groups(), strict=True)
-            return entry(**{name: text for (name, form), text in places if text and not form})
+    """Return the entry whose template matches the sentence, with the facts that stand in the sentence as plain text."""
+    # The longest template is tried first, because a shorter one may match the sentence of a longer variant, too.
+    for entry in sorted(entries, key=lambda entry: len(entry.words), reverse=True):
+        match = _pattern(entry.words).fullmatch(sentence)
+        if not match:
+            continue
+        facts = {}
+        for (name, format_name), text in zip(PLACE.findall(entry.words), match.groups(), strict=True):
+            # A formatted fact, such as "1.5 GB", cannot be turned back into its value.
+            if text and not format_name:
+                facts[name] = text
+        return entry(**facts)
     return None
 
 
 @functools.cache
-def _pattern(words: str) -> re.Pattern[str]:
-    """Return a pattern with one group for each place."""
+def _pattern(template: str) -> re.Pattern[str]:
+    """Return a regular expression for a template, with one group for each placeholder."""
     pattern = ""
-    for at, part in enumerate(OPTIONAL_PART.split(words)):
-        pieces = PLACE.split(part)  # text, name, format, text ...
-        groups = ["()" if form in {"if", "unless"} else "(.+?)" for form in pieces[2::3]]
-        inner = "".join(re.escape(text) + group for text, group in zip(pieces[::3], [*groups, ""], strict=True))
-        pattern += f"(?:{inner})?" if at % 2 else inner
+    # Splitting yields required and optional parts in turn.
+    for index, part in enumerate(OPTIONAL_PART.split(template)):
+        is_optional = index % 2 == 1
+        pattern += f"(?:{_pattern_of_part(part)})?" if is_optional else _pattern_of_part(part)
     return re.compile(pattern, re.DOTALL)
+
+
+def _pattern_of_part(part: str) -> str:
+    pattern = ""
+    position = 0
+    for placeholder in PLACE.finditer(part):
+        pattern += re.escape(part[position : placeholder.start()])
+        # A condition writes nothing, so its group is empty.
+        format_name = placeholder[2]
+        pattern += "()" if format_name in CONDITIONS else "(.+?)"
+        position = placeholder.end()
+    return pattern + re.escape(part[position:])

@@ -1,19 +1,27 @@
-"""Check for production that customers have terms to accept, and know whose they are."""
+"""Check that a drive in production has terms for its customers to accept, and that the terms name the seller."""
 
 from collections.abc import Iterator
 
 from cloudgrpc.doctor.findings import Finding, note, ok, wrong
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
+# The template of the terms is complete only with these settings of the site.
 NEEDED = ("server_countries", "seller_name", "seller_address", "contact_email")
 
 
 def judge(site: pb.SiteSettings, *, is_selling: bool) -> Iterator[Finding]:
-    missing = [f"--{name.replace('_', '-')} …" for name in NEEDED if not getattr(site, name)]
+    """Yield one finding about the terms. Missing terms are a fault only on a drive that sells storage."""
     if site.terms_en or site.terms_fr:
         yield ok("terms", "customers accept your own text")
-    elif missing:
-        words = "the terms lack details" if site.server_countries else "customers have no terms to accept"
-        yield (wrong if is_selling else note)("terms", words, f"Run: cloudgrpc admin site set {' '.join(missing)}")
-    else:
+        return
+
+    missing = [name for name in NEEDED if not getattr(site, name)]
+    if not missing:
         yield note("terms", "the template is in force", "Let a lawyer read it, and save the result as your own text.")
+        return
+
+    # The template comes into force as soon as the countries are set.
+    problem = "the terms lack details" if site.server_countries else "customers have no terms to accept"
+    options = " ".join(f"--{name.replace('_', '-')} …" for name in missing)
+    finding = wrong if is_selling else note
+    yield finding("terms", problem, f"Run: cloudgrpc admin site set {options}")

@@ -1,4 +1,8 @@
-"""Speak WebAuthn with browsers. Options and responses are JSON, as the standard defines it."""
+"""Create and verify the messages of WebAuthn, the standard behind passkeys, with the library fido2.
+
+The gateway is the standard's "relying party". It sends options with a challenge to the browser, which answers with a
+response that the passkey has signed. Options and responses are JSON, as the standard defines it.
+"""
 
 from __future__ import annotations
 
@@ -16,20 +20,25 @@ from cloudgrpc.errors import PasskeyRefused
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-MAX_LETTERS = 16_000  # of a response
-MAX_ID_BYTES = 1023  # by the standard; PostgreSQL cannot index much more
-VERIFIED = webauthn.UserVerificationRequirement.REQUIRED  # holding the phone is not enough
+MAX_RESPONSE_LETTERS = 16_000
+
+# The standard sets this limit for the ID of a credential. PostgreSQL could not index a much longer one.
+MAX_ID_BYTES = 1023
+
+# The user must unlock the passkey, for example with a fingerprint or a PIN. Holding the phone is not enough.
+USER_VERIFICATION = webauthn.UserVerificationRequirement.REQUIRED
 
 
 def host_of(public_url: str) -> str:
-    """Return the name to which passkeys are bound, or "" if there is none. Browsers take no IP address."""
+    """Return the host name to which passkeys are bound, or "" if there is none. Browsers accept no IP address."""
     host = urlsplit(public_url).hostname or ""
-    return "" if ":" in host or host[-1:].isdigit() else host
+    is_ip_address = ":" in host or host[-1:].isdigit()
+    return "" if is_ip_address else host
 
 
 @dataclass(frozen=True)
 class Response:
-    """What a browser sent, not yet verified. `credential_id` is hexadecimal."""
+    """A browser's response, parsed but not yet verified. `credential_id` is hexadecimal."""
 
     credential_id: str
     challenge: str
@@ -37,20 +46,30 @@ class Response:
 
     @classmethod
     def parse(cls, text: str, *, is_new: bool) -> Response:
-        """Raises: PasskeyRefused."""
-        with _refusing():
-            fields = json.loads(text[:MAX_LETTERS])
-            parsed = (webauthn.RegistrationResponse if is_new else webauthn.AuthenticationResponse).from_dict(fields)
+        """Parse the response that creates a passkey (`is_new`), or one that signs in. Raises: PasskeyRefused."""
+        response_type = webauthn.RegistrationResponse if is_new else webauthn.AuthenticationResponse
+        with _refusing_on_any_error():
+            # A longer response is cut off, and then fails as invalid JSON.
+            fields = json.loads(text[:MAX_RESPONSE_LETTERS])
+            parsed = response_type.from_dict(fields)
             if len(parsed.raw_id) > MAX_ID_BYTES:
                 raise PasskeyRefused
-            return cls(parsed.raw_id.hex(), parsed.response.client_data.challenge.decode("ascii"), fields)
+            challenge = parsed.response.client_data.challenge.decode("ascii")
+            return cls(parsed.raw_id.hex(), challenge, fields)
 
 
 class RelyingParty:
-    """The drive at one address. A `credential` holds a passkey's ID and public key, in hexadecimal."""
+    """The server's side of WebAuthn, for the drive at one address.
+
+    A `credential` holds a passkey's ID and public key, in hexadecimal.
+
+    fido2 expects the server to store a state between the options and the response. That state follows from the
+    challenge, so the methods that verify a response build it again. Their caller must have verified the challenge.
+    """
 
     def __init__(self, public_url: str) -> None:
         self.host = host_of(public_url)
+        # Browsers report the origin in small letters, and without the default port.
         origin = public_url.lower().rstrip("/").removesuffix(":443")
         self._server = Fido2Server(
             webauthn.PublicKeyCredentialRpEntity(name=self.host, id=self.host),
@@ -59,37 +78,42 @@ class RelyingParty:
         )
 
     def creation_options(self, challenge: str, account_id: str, email: str, credentials: Sequence[str]) -> str:
-        return json.dumps(dict(self._begin_creation(challenge, account_id, email, credentials)[0].public_key))
+        """Return the options for creating a passkey. A device that has one of `credentials` creates no second one."""
+        options, _ = self._begin_creation(challenge, account_id, email, credentials)
+        return json.dumps(dict(options.public_key))
 
     def request_options(self, challenge: str) -> str:
-        return json.dumps(dict(self._begin_request(challenge)[0].public_key))
+        """Return the options for signing in with any passkey of this drive."""
+        options, _ = self._begin_request(challenge)
+        return json.dumps(dict(options.public_key))
 
     def new_credential(self, response: Response) -> str:
         """Verify a new passkey, and return its credential. Raises: PasskeyRefused."""
-        with _refusing():
-            state = self._begin_creation(response.challenge, "", "", [])[1]
+        with _refusing_on_any_error():
+            _, state = self._begin_creation(response.challenge, account_id="", email="", credentials=[])
             created = self._server.register_complete(state, response.fields).credential_data
             if created is None or created.credential_id.hex() != response.credential_id:
                 raise PasskeyRefused
             return created.hex()
 
     def verify(self, response: Response, credential: str) -> None:
-        """Check that this passkey has signed the response. Raises: PasskeyRefused."""
-        with _refusing():
-            state = self._begin_request(response.challenge)[1]
+        """Check that the passkey with this credential has signed the response. Raises: PasskeyRefused."""
+        with _refusing_on_any_error():
+            _, state = self._begin_request(response.challenge)
             self._server.authenticate_complete(state, [_unpacked(credential)], response.fields)
 
     def _begin_creation(self, challenge: str, account_id: str, email: str, credentials: Sequence[str]) -> Any:
         return self._server.register_begin(
             webauthn.PublicKeyCredentialUserEntity(id=account_id.encode(), name=email, display_name=email),
-            credentials=[_unpacked(one) for one in credentials],
-            resident_key_requirement=webauthn.ResidentKeyRequirement.REQUIRED,  # so that nobody types an address
-            user_verification=VERIFIED,
+            credentials=[_unpacked(credential) for credential in credentials],
+            # A resident key knows its account, so the user signs in without typing an address.
+            resident_key_requirement=webauthn.ResidentKeyRequirement.REQUIRED,
+            user_verification=USER_VERIFICATION,
             challenge=challenge.encode(),
         )
 
     def _begin_request(self, challenge: str) -> Any:
-        return self._server.authenticate_begin(user_verification=VERIFIED, challenge=challenge.encode())
+        return self._server.authenticate_begin(user_verification=USER_VERIFICATION, challenge=challenge.encode())
 
 
 def _unpacked(credential: str) -> webauthn.AttestedCredentialData:
@@ -97,8 +121,9 @@ def _unpacked(credential: str) -> webauthn.AttestedCredentialData:
 
 
 @contextmanager
-def _refusing() -> Iterator[None]:
+def _refusing_on_any_error() -> Iterator[None]:
+    """Turn every exception into PasskeyRefused. For malformed input, fido2 raises whatever its parsers raise."""
     try:
         yield
-    except Exception as error:  # for malformed input, the library raises whatever its parsers do
+    except Exception as error:
         raise PasskeyRefused from error

@@ -1,4 +1,8 @@
-"""Read the rule that each RPC declares in the proto: who may call it, and what it does."""
+"""Read the rule that each RPC declares in the proto: who may call it, and whether it changes anything.
+
+The rule is a custom option of protobuf. The gateway's access check, the clients' retries and the manual all read it
+from there, so that they cannot disagree.
+"""
 
 from __future__ import annotations
 
@@ -23,20 +27,25 @@ def rules(proto: FileDescriptor = pb.DESCRIPTOR) -> dict[str, pb.Rule]:
     for method in _methods(proto):
         options: Any = method.GetOptions()
         rule = options.Extensions[pb.rule]
-        found[name_of(method)] = rule
         if not (rule.callers and rule.effect):
             raise ValueError(f"{name_of(method)} needs the option (rule) with callers and effect")
+        found[name_of(method)] = rule
     return found
 
 
 def needs_next_role(rule: pb.Rule, request: object) -> bool:
-    return bool(rule.next_role_with and getattr(request, rule.next_role_with))
+    """Return whether the request sets the field for which its rule demands the next higher role of an operator."""
+    field_name = rule.next_role_with
+    return bool(field_name and getattr(request, field_name))
 
 
 def only_reads(request: object) -> bool:
     """Return whether sending this request changes nothing, so that a client may repeat it."""
     rule = _rules_by_request().get(type(request).__name__)
-    return rule is not None and rule.effect == pb.Rule.READS and not needs_next_role(rule, request)
+    if rule is None or rule.effect != pb.Rule.READS:
+        return False
+    # A field that needs a higher role may turn a reading RPC into one that changes something.
+    return not needs_next_role(rule, request)
 
 
 @functools.cache

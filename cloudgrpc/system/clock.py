@@ -1,6 +1,7 @@
-"""Tell the servers' code the time, by the clocks that the process was given: the machine's, or those of a test.
+"""Provide the time to all code of the servers, so that a test can move it.
 
-Only code can give a process other clocks. No setting, variable or request does.
+The process has one source of time, which is the machine's clocks unless a test injects others at the start. Only code
+can do that. No setting, environment variable or request changes the clocks.
 """
 
 from __future__ import annotations
@@ -13,12 +14,13 @@ _clocks = MachineClocks()
 
 
 def use(clocks: MachineClocks) -> None:
-    """Give this process its clocks. They must also drive the timers of its event loop."""
+    """Replace the clocks of this process. The caller must let them drive the timers of the event loop, too."""
     global _clocks  # noqa: PLW0603 - one for each process, like the event loop's time, with which it must agree
     _clocks = clocks
 
 
 def source() -> MachineClocks:
+    """Return the clocks that this process uses."""
     return _clocks
 
 
@@ -32,7 +34,7 @@ def monotonic_us() -> int:
 
 
 def wall_us() -> int:
-    """Return this machine's microseconds since 1970. Stored moments come from the database's clock instead."""
+    """Return the microseconds since 1970 by this machine's clock. For a time that is stored, use the database's."""
     return _clocks.wall()
 
 

@@ -1,4 +1,9 @@
-"""Add passkeys, and sign in with them. Challenges are signed instead of stored, so any gateway can take any step."""
+"""Add passkeys to an account, and sign in with them.
+
+WebAuthn is a challenge-response protocol with two steps: the gateway hands out a random challenge, and the browser
+returns it with the passkey's signature. The gateway signs each challenge instead of storing it, so the second step may
+reach another gateway than the first.
+"""
 
 from __future__ import annotations
 
@@ -20,8 +25,16 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.db import Database
 
 
+# A challenge for signing in belongs to no account, because only the passkey will tell who is signing in.
+ANY_ACCOUNT = ""
+
+
 class Passkeys:
-    """`public_url`: as in [web]. Without a host name in it there are no passkeys, and options are ""."""
+    """Runs both steps of creating a passkey, and both steps of signing in with one.
+
+    `public_url` is the setting of that name in [web]. Browsers bind a passkey to a host name. If the URL has none, the
+    drive offers no passkeys, and the methods return "" in place of the browser's options.
+    """
 
     def __init__(self, database: Database, links: DeviceLinks, sessions: Accounts, public_url: str) -> None:
         self._db = database
@@ -31,36 +44,51 @@ class Passkeys:
 
     async def list(self, caller: Caller) -> tuple[list[ListedPasskey], str]:
         """Return the caller's passkeys, and the options with which a browser creates another one."""
-        found = await self._db.read(passkeys.list_all, caller.account_id)
-        host = self._party.host
-        challenge = await self._challenge(caller.account_id)
-        held = [one.credential for one in found]
-        return found, host and self._party.creation_options(challenge, caller.account_id, caller.email, held)
+        existing = await self._db.read(passkeys.list_all, caller.account_id)
+        if not self._party.host:
+            return existing, ""
+        challenge = await self._new_challenge(caller.account_id)
+        credentials = [passkey.credential for passkey in existing]
+        options = self._party.creation_options(challenge, caller.account_id, caller.email, credentials)
+        return existing, options
 
     async def add(self, caller: Caller, text: str) -> None:
-        """Raises: PasskeyRefused, TooManyPasskeys."""
+        """Verify and store the new passkey that a browser sent as JSON. Raises: PasskeyRefused, TooManyPasskeys."""
         response = Response.parse(text, is_new=True)
-        self._links.read_challenge(response.challenge, caller.account_id, await self._db.look(now))
+        await self._verified_challenge(response, caller.account_id)
         credential = self._party.new_credential(response)
-        host = self._party.host
-        await self._db.run(passkeys.add, caller, response.credential_id, credential, host, VISITOR.get())
+        await self._db.run(passkeys.add, caller, response.credential_id, credential, self._party.host, VISITOR.get())
 
     async def remove(self, caller: Caller, passkey_id: str) -> None:
         await self._db.run(passkeys.remove_own, caller, passkey_id, VISITOR.get())
 
     async def begin_login(self) -> str:
         """Return the options with which a browser asks for a passkey."""
-        return self._party.host and self._party.request_options(await self._challenge(""))
+        if not self._party.host:
+            return ""
+        challenge = await self._new_challenge(ANY_ACCOUNT)
+        return self._party.request_options(challenge)
 
     async def log_in(self, text: str, email: str, *, stays: bool) -> tuple[str, Caller]:
-        """Do as `Accounts.log_in` with a passkey. `email`: "" for any account. Raises: PasskeyRefused."""
+        """Verify the signed challenge that a browser sent as JSON, and return a new session's token and its caller.
+
+        Unless `email` is "", the passkey must belong to the account with that address. `stays` means the same as in
+        `Accounts.log_in`. Raises: PasskeyRefused.
+        """
         response = Response.parse(text, is_new=False)
-        address = email and check_email(email)
-        challenge = self._links.read_challenge(response.challenge, "", await self._db.look(now))
+        address = check_email(email) if email else ""
+        challenge = await self._verified_challenge(response, ANY_ACCOUNT)
         passkey = await self._db.look(passkeys.find, response.credential_id, address)
         self._party.verify(response, passkey.credential)
         token, session = self._sessions.new_session(stays=stays)
-        return token, await self._db.run(passkeys.log_in, passkey, challenge.nonce, session)
+        caller = await self._db.run(passkeys.log_in, passkey, challenge.nonce, session)
+        return token, caller
 
-    async def _challenge(self, account_id: str) -> str:
-        return self._links.token(Challenge(account_id, secrets.token_hex(16), await self._db.look(now)))
+    async def _new_challenge(self, account_id: str) -> str:
+        nonce = secrets.token_hex(16)
+        issued_at = await self._db.look(now)
+        return self._links.token(Challenge(account_id, nonce, issued_at))
+
+    async def _verified_challenge(self, response: Response, account_id: str) -> Challenge:
+        """Return the response's challenge if a gateway issued it recently, for this account. Raises: PasskeyRefused."""
+        return self._links.read_challenge(response.challenge, account_id, await self._db.look(now))

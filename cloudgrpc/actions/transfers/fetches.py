@@ -1,4 +1,9 @@
-"""Fetch verified chunks from the cache, or from the first node with an intact copy. Equal fetches are joined."""
+"""Fetch the chunks of downloads, verified and decrypted.
+
+A chunk comes from the gateway's read-through cache if it is there. Otherwise it comes from the first node that has an
+intact copy, and a second node is asked if the first one lags (a hedged request). Downloads that need the same chunk at
+the same time share one fetch (request coalescing, also known as single flight).
+"""
 
 from __future__ import annotations
 
@@ -18,114 +23,152 @@ from cloudgrpc.network.rpc import PIECE_BYTES
 
 if TYPE_CHECKING:
     import asyncio
-    from collections.abc import Callable, Iterable
+    from collections.abc import Awaitable, Callable, Iterable
 
     from cloudgrpc.actions.nodes.nodes import NodeStore
     from cloudgrpc.actions.transfers.held_chunk import Bytes
     from cloudgrpc.actions.transfers.intake import Parts
     from cloudgrpc.meta.files.chunk_lists import Holder, Piece
 
-    Keep = Callable[[Chunk, NodeStore], None]  # gets an encrypted chunk that has proved intact, and its node
+    # This callback receives an encrypted chunk that has proved intact, and the node that delivered it.
+    OnVerified = Callable[[Chunk, NodeStore], None]
 
 
 class Fetches:
+    """Starts fetches, and counts the downloads that read each one."""
+
     def __init__(self, parts: Parts) -> None:
         self._parts = parts
         self._db = parts.db
         self._nodes = parts.nodes
         self._cache = parts.cache
-        self._joinable: dict[str, HeldChunk] = {}  # by chunk ID
+        # Further downloads may join these fetches. The keys are chunk IDs.
+        self._joinable: dict[str, HeldChunk] = {}
 
     async def hold(self, piece: Piece, priority: Priority | None, *, is_proof: bool, earlier: int) -> HeldChunk | None:
-        """Begin to fetch a chunk, or join its fetch. The caller must `release` it.
+        """Begin to fetch a chunk, or join a running fetch of it. The caller must `release` the result.
 
-        `priority`: in the cache; None keeps only a chunk from a slow node. `is_proof`: only a node may answer.
-        `earlier`: how many chunks the caller holds. If any, return None when this one is not to be fetched yet.
+        `priority` is the chunk's priority in the cache. With None, the chunk is cached only if its node is slow.
+        `is_proof` means that the caller wants evidence that a node has the chunk, so neither the cache nor another
+        fetch may answer. `earlier` is the number of chunks that the caller already holds. If it holds any, this fetch
+        is a read-ahead, and the result is None when memory or the node's line cannot afford it now.
         """
         is_cached = not is_proof and self._cache.priority_of(piece.chunk_id) is not None
         stores = [] if is_cached else await self._ranked(piece.holders, piece.length)
+
+        # No `await` may follow, or two downloads could both start the same fetch.
         held = None if is_proof else self._joinable.get(piece.chunk_id)
         if held is None or held.is_gone:
-            lane = stores[0].line.inward if stores else None
-            is_lagging = lane is not None and lane.is_slow and piece.length >= MEASURED_BYTES
-            if earlier > 1 and lane is not None and lane.expected_s() >= LAG_S:
-                return None  # other downloads would wait behind it
-            share = self._parts.budget.ahead(piece.length, is_lagging=is_lagging) if earlier else None
-            if earlier and not share:
-                return None
             fetch = partial(self._from_nodes, piece) if is_proof else partial(self._through_cache, piece, priority)
-            held = HeldChunk(self._parts, piece.length, fetch, share, is_lagging=is_lagging)
+            held = self._start(piece, fetch, stores, earlier)
+            if held is None:
+                return None
             if not is_proof:
                 self._joinable[piece.chunk_id] = held
         held.readers += 1
         return held
 
     def release(self, piece: Piece, held: HeldChunk) -> None:
+        """Note that one reader has finished with a chunk. After the last reader, free the chunk."""
         held.readers -= 1
-        if not held.readers:
-            held.close()
-            if self._joinable.get(piece.chunk_id) is held:
-                del self._joinable[piece.chunk_id]
+        if held.readers:
+            return
+        held.close()
+        if self._joinable.get(piece.chunk_id) is held:
+            del self._joinable[piece.chunk_id]
+
+    def _start(
+        self, piece: Piece, fetch: Callable[[], Awaitable[Bytes]], stores: list[NodeStore], earlier: int
+    ) -> HeldChunk | None:
+        """Start a fetch that will ask `stores` in this order. Return None for a read-ahead that must wait."""
+        lane = stores[0].line.inward if stores else None
+        is_lagging = lane is not None and lane.is_slow and piece.length >= MEASURED_BYTES
+        if not earlier:
+            # The client needs this chunk next, so the fetch waits for memory instead of giving up.
+            return HeldChunk(self._parts, piece.length, fetch, share=None, is_lagging=is_lagging)
+
+        # Reading far ahead on a congested line would make other downloads wait behind this one.
+        if earlier > 1 and lane is not None and lane.expected_s() >= LAG_S:
+            return None
+        share = self._parts.budget.ahead(piece.length, is_lagging=is_lagging)
+        if share is None:
+            return None
+        return HeldChunk(self._parts, piece.length, fetch, share, is_lagging=is_lagging)
 
     async def _through_cache(self, piece: Piece, priority: Priority | None) -> Bytes:
-        data = await self._cache.get(piece.chunk_id) if piece.seal else None
-        if piece.seal and data is not None:
-            chunk = Chunk(piece.chunk_id, data, piece.checksum)
-            try:
-                plain = await decrypted(piece.seal, piece.position, chunk, piece.length, PIECE_BYTES)
-            except ChunkCorrupt:
-                self._cache.discard(piece.chunk_id)
-            else:
-                self._cache.put(chunk, priority or Priority.CONTENT)
-                return plain
+        """Return the chunk from the cache. On a miss, fetch it from the nodes, and cache it if that is worthwhile."""
+        cached = await self._from_cache(piece, priority or Priority.CONTENT)
+        if cached is not None:
+            return cached
 
-        def keep(chunk: Chunk, store: NodeStore) -> None:
+        def cache_if_worthwhile(chunk: Chunk, store: NodeStore) -> None:
             if priority is not None or store.line.inward.is_slow:
                 self._cache.put(chunk, priority or Priority.CONTENT)
 
-        return await self._from_nodes(piece, keep)
+        return await self._from_nodes(piece, cache_if_worthwhile)
 
-    async def _from_nodes(self, piece: Piece, keep: Keep = lambda *_: None) -> Bytes:
-        """Raises: NodeUnavailable, ChunkMissing, ChunkCorrupt."""
+    async def _from_cache(self, piece: Piece, priority: Priority) -> Bytes | None:
+        """Return the decrypted chunk if the cache has it intact, and raise its priority there to `priority`."""
+        # The cache holds only encrypted chunks.
+        if not piece.seal:
+            return None
+        data = await self._cache.get(piece.chunk_id)
+        if data is None:
+            return None
+        chunk = Chunk(piece.chunk_id, data, piece.checksum)
         try:
-            return await self._fetch_from(piece.holders, piece, keep)
+            plain = await decrypted(piece.seal, piece.position, chunk, piece.length, PIECE_BYTES)
+        except ChunkCorrupt:
+            self._cache.discard(piece.chunk_id)
+            return None
+        self._cache.put(chunk, priority)
+        return plain
+
+    async def _from_nodes(self, piece: Piece, on_verified: OnVerified = lambda *_: None) -> Bytes:
+        """Fetch the chunk from any node that holds it. Raises: NodeUnavailable, ChunkMissing, ChunkCorrupt."""
+        try:
+            return await self._fetch_from(piece.holders, piece, on_verified)
         except (NodeUnavailable, ChunkMissing, ChunkCorrupt) as error:
-            return await self._fetch_elsewhere(piece, error, keep)
+            return await self._fetch_from_new_holders(piece, error, on_verified)
 
-    async def _fetch_elsewhere(self, piece: Piece, error: CloudError, keep: Keep) -> Bytes:
-        """Fetch the chunk from copies that the database did not have yet when this download looked them up."""
+    async def _fetch_from_new_holders(self, piece: Piece, first_error: CloudError, on_verified: OnVerified) -> Bytes:
+        """Fetch the chunk from nodes that received a copy after this download had looked its holders up."""
         tried = {holder.node_id for holder in piece.holders}
-        held = (await self._db.read(copies.holders, [piece.chunk_id]))[piece.chunk_id]
-        if tried >= {holder.node_id for holder in held}:
-            raise error
+        holders_by_chunk = await self._db.read(copies.holders, [piece.chunk_id])
+        untried = [holder for holder in holders_by_chunk[piece.chunk_id] if holder.node_id not in tried]
+        if not untried:
+            raise first_error
         try:
-            return await self._fetch_from([holder for holder in held if holder.node_id not in tried], piece, keep)
+            return await self._fetch_from(untried, piece, on_verified)
         except (ChunkMissing, ChunkCorrupt):
-            raise error from None
+            raise first_error from None
 
-    async def _fetch_from(self, holders: Iterable[Holder], piece: Piece, keep: Keep) -> Bytes:
+    async def _fetch_from(self, holders: Iterable[Holder], piece: Piece, on_verified: OnVerified) -> Bytes:
         """Fetch the chunk from the first of these nodes that delivers an intact copy."""
         blameless: set[str] = set()
         readings: dict[str, Reading] = {}
 
-        def get(store: NodeStore) -> asyncio.Task[Bytes]:
-            task = store.line.inward.start(piece.length, lambda: _decrypted(piece, blameless, store, keep))
-            readings[store.name] = Reading(store.line.inward, piece.length)
+        def start_reading(store: NodeStore) -> asyncio.Task[Bytes]:
+            lane = store.line.inward
+            task = lane.start(piece.length, lambda: _decrypted(piece, blameless, store, on_verified))
+            readings[store.name] = Reading(lane, piece.length)
             return task
 
-        def report(node_id: str, chunk_id: str, error: CloudError) -> None:
+        def report_failure(node_id: str, chunk_id: str, error: CloudError) -> None:
             if node_id not in blameless:
                 self._nodes.report(node_id, chunk_id, error)
 
-        def lags(asked: NodeStore, other: NodeStore) -> bool:
+        def is_slower(asked: NodeStore, other: NodeStore) -> bool:
             return readings[asked.name].lags_behind(other.line.inward)
 
-        return await first_whole(await self._ranked(holders, piece.length), piece.chunk_id, get, report, lags)
+        stores = await self._ranked(holders, piece.length)
+        return await first_whole(stores, piece.chunk_id, start_reading, report_failure, is_slower)
 
     async def _ranked(self, holders: Iterable[Holder], length: int) -> list[NodeStore]:
         """Return the holders in the order in which to ask them.
 
-        An offline node may still answer, and a bad copy may be readable again, so they come last.
+        Offline nodes and bad copies come last. They stay in the list, because an offline node may still answer, and a
+        bad copy may be readable again.
         """
         view = await self._nodes.view()
         known = [holder for holder in holders if holder.node_id in view]
@@ -133,31 +176,37 @@ class Fetches:
         return [self._nodes.store(view[holder.node_id]) for holder in known]
 
 
-async def _decrypted(piece: Piece, blameless: set[str], store: NodeStore, keep: Keep) -> Bytes:
+async def _decrypted(piece: Piece, blameless: set[str], store: NodeStore, on_verified: OnVerified) -> Bytes:
     """Return the plain bytes of a store's copy. Raises: ChunkCorrupt if it does not match or does not decrypt.
 
-    A client can upload bytes that do not decrypt. A store that has kept them unchanged is added to `blameless`.
+    A client can upload bytes that do not decrypt. A store that has kept such bytes unchanged is not at fault, so this
+    function adds its name to `blameless`.
     """
     if piece.seal is None:
-        plain = memoryview(expected(await store.get(piece.chunk_id), piece.checksum).data)
+        chunk = expected(await store.get(piece.chunk_id), piece.checksum)
+        plain = memoryview(chunk.data)
         return [plain[start : start + PIECE_BYTES] for start in range(0, len(plain), PIECE_BYTES)]
+
     # The authentication tag of the encryption detects damage more reliably than a checksum. Computing the checksum as
     # well cost 2 % of a download's CPU time.
-    chunk = expected(await _fetched(piece, store), piece.checksum)
+    chunk = expected(await _fetch_unverified(piece, store), piece.checksum)
     try:
         pieces = await decrypted(piece.seal, piece.position, chunk, piece.length, PIECE_BYTES)
     except ChunkCorrupt:
         if checksum_of(chunk.data) == piece.checksum:
             blameless.add(store.name)
         raise
-    keep(chunk, store)
+    on_verified(chunk, store)
     return pieces
 
 
-async def _fetched(piece: Piece, store: NodeStore) -> Chunk:
-    if piece.length >= MEASURED_BYTES or not store.line.inward.is_slow:
+async def _fetch_unverified(piece: Piece, store: NodeStore) -> Chunk:
+    is_small = piece.length < MEASURED_BYTES
+    if not (is_small and store.line.inward.is_slow):
         return await store.fetch(piece.chunk_id)
-    (outcome,) = await store.fetch_each([piece.chunk_id])  # this passes the large chunks on the line
+
+    # On a slow line a small chunk goes by the call for batches, which overtakes the large chunks that wait there.
+    (outcome,) = await store.fetch_each([piece.chunk_id])
     if isinstance(outcome, CloudError):
         raise outcome
     return outcome

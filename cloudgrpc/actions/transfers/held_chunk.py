@@ -1,6 +1,8 @@
-"""Hold a fetched chunk for its readers: in memory for a moment, and then on the disk for as long as they need.
+"""Hold a fetched chunk until its readers have sent it to their clients.
 
-So a slow client neither keeps memory that others wait for, nor has a chunk fetched twice.
+A slow client may need minutes for one chunk. Keeping the chunk in memory so long would starve other transfers, and
+dropping it would mean fetching it twice. So the chunk stays in memory for a moment, and then spills to a temporary file
+on the disk (a spool).
 """
 
 from __future__ import annotations
@@ -20,24 +22,32 @@ if TYPE_CHECKING:
     from cloudgrpc.actions.transfers.spool import Spool
     from cloudgrpc.system.turns import Share
 
-    Bytes = Sequence[memoryview]  # of a chunk, in pieces of PIECE_BYTES
+    # The content of a chunk, cut into pieces of PIECE_BYTES.
+    Bytes = Sequence[memoryview]
 
-MEMORY_S = 0.5  # the longest time in memory
-IDLE_S = 0.1  # the same without a read, if others wait for memory
-SMALL_BYTES = 256 << 10  # a slow client holds as much outside the budget, so a shorter chunk stays in memory
+# A chunk spills to the disk after this time at the latest.
+MEMORY_S = 0.5
+
+# While other transfers wait for memory, a chunk already spills when nobody has read it for this time.
+IDLE_S = 0.1
+
+# A chunk up to this size never spills. A slow client holds as many bytes outside the memory budget anyway.
+SMALL_BYTES = 256 << 10
 
 
 class HeldChunk:
-    """A chunk of `length` bytes that `fetch` returns. `share`: its memory, or None to wait for that.
+    """Runs `fetch`, which returns a chunk of `length` bytes, and lets any number of readers read the result.
 
-    `is_lagging`: it is expected to wait for a slow node.
+    `share` is the memory that the caller has reserved for the chunk. With None, the fetch first waits for memory.
+    `is_lagging` says that the chunk comes from a slow node, for which the budget has a separate pool.
     """
 
     def __init__(
         self, parts: Parts, length: int, fetch: Callable[[], Awaitable[Bytes]], share: Share | None, *, is_lagging: bool
     ) -> None:
         self.readers = 0
-        self.settled = asyncio.Event()  # the chunk has arrived, or cannot be fetched
+        # This event is set when the chunk has arrived, or its fetch has failed.
+        self.settled = asyncio.Event()
         self._budget = parts.budget
         self._spool_folder = parts.spool_folder
         self._length = length
@@ -55,7 +65,7 @@ class HeldChunk:
 
     @property
     def is_gone(self) -> bool:
-        """Whether the chunk could not be fetched, or found no place to wait."""
+        """Whether the fetch failed, or the chunk was dropped because neither the disk nor the memory could hold it."""
         return self.settled.is_set() and not (self._pieces or self._spool)
 
     async def read(self, offset: int, max_bytes: int) -> memoryview | None:
@@ -65,22 +75,28 @@ class HeldChunk:
             raise self._error
         self._was_read = True
         if self._pieces:
-            return self._pieces[offset // PIECE_BYTES][offset % PIECE_BYTES :][:max_bytes]
-        with suppress(OSError):
-            data = await asyncio.to_thread(self._spool.read_at, offset, max_bytes) if self._spool else None
-            if data:
-                return data
+            index, start = divmod(offset, PIECE_BYTES)
+            return self._pieces[index][start : start + max_bytes]
+        if self._spool:
+            with suppress(OSError):
+                data = await asyncio.to_thread(self._spool.read_at, offset, max_bytes)
+                if data:
+                    return data
+        # The spool is missing or unreadable. Forgetting it makes `is_gone` true, so that nobody joins this chunk.
         self._spool = None
         return None
 
     def close(self) -> None:
+        """Cancel the fetch, and free the memory and the spool."""
         self._task.cancel()
         self._pieces = ()
-        self._release()
-        with suppress(OSError):  # a full disk refuses the file's buffer
+        self._release_share()
+        # Closing a file writes its buffer, which fails on a full disk.
+        with suppress(OSError):
             self._files.close()
 
     async def _run(self, fetch: Callable[[], Awaitable[Bytes]], *, is_lagging: bool) -> None:
+        """Reserve memory, fetch the chunk, wake the readers, and later spill the chunk if it is large."""
         share = self._share or await self._budget.to_send(self._length, is_lagging=is_lagging)
         self._share = share
         try:
@@ -89,31 +105,37 @@ class HeldChunk:
         except Exception as error:  # noqa: BLE001 - each reader raises it
             self._error = error
         except asyncio.CancelledError:
-            share.release()  # it may have moved since `close`
+            # `close` has released the share, but `making_way` may have acquired it again in another pool since then.
+            share.release()
             raise
         self.settled.set()
         if self._pieces and self._length > SMALL_BYTES:
-            await self._leave_memory()
+            await self._wait_for_fast_readers()
+            await self._spill()
         else:
-            self._release()
+            self._release_share()
 
-    async def _leave_memory(self) -> None:
+    async def _wait_for_fast_readers(self) -> None:
+        """Wait for MEMORY_S, or less if nobody reads the chunk while other transfers need its memory."""
         for _ in range(round(MEMORY_S / IDLE_S)):
             self._was_read = False
             await asyncio.sleep(IDLE_S)
-            if not self._was_read and self._share and self._share.turns.waiting:
-                break
+            is_memory_wanted = self._share and self._share.turns.waiting
+            if is_memory_wanted and not self._was_read:
+                return
+
+    async def _spill(self) -> None:
+        """Move the chunk to the disk. If the disk is full, keep the chunk in spare memory, or else drop it."""
         with suppress(OSError, BodyTooLarge):
             spool = self._files.enter_context(spooled(self._spool_folder, MIN_RESERVE_BYTES))
             for piece in self._pieces:
                 await spool.write(piece)
             self._spool = spool
-        # With a full disk, only memory that is to spare keeps the chunk.
-        self._release()
+        self._release_share()
         self._share = None if self._spool else self._budget.ahead(self._length, is_lagging=True)
         if not self._share:
             self._pieces = ()
 
-    def _release(self) -> None:
+    def _release_share(self) -> None:
         if self._share:
             self._share.release()

@@ -1,4 +1,4 @@
-"""`admin move`: stop the drive for a move to another server, call that off, or take over on the new server."""
+"""`admin move`: stop the drive for a move to another server, cancel that, or take the drive over on the new server."""
 
 from __future__ import annotations
 
@@ -15,26 +15,36 @@ if TYPE_CHECKING:
     from cloudgrpc.admin.client import AdminClient
 
 
+# The operator confirms each action of the RPC with its own question.
+QUESTIONS = {"stop": "Stop all changes?", "cancel": "Accept changes again?", "take_over": "Take the drive over?"}
+
+
 def parser_of(subcommand: str) -> Parser:
     prog = f"cloudgrpc admin {subcommand}"
-    words = "Stop all changes and make a last backup on the nodes, from which another server takes over."
-    parser = Parser(prog, words, f"{prog}\n{prog} --cancel\n{prog} --from BACKUP")
+    description = "Stop all changes and make a last backup on the nodes, from which another server takes over."
+    examples = f"{prog}\n{prog} --cancel\n{prog} --from BACKUP"
+    parser = Parser(prog, description, examples)
     parser.set_defaults(handler=_run)
-    add_move_flags(parser).add_argument(
-        "--from", dest="backup", metavar="BACKUP", help="take over, on an empty gateway"
-    )
+    step_flags = add_move_flags(parser)
+    step_flags.add_argument("--from", dest="backup", metavar="BACKUP", help="take over, on an empty gateway")
     common.add_json(parser)
     return parser
 
 
 def _run(client: AdminClient, args: argparse.Namespace) -> None:
-    if args.cancel:
-        action = "cancel"
-    elif args.backup is None:
-        action = "stop"
+    action = _requested_action(args)
+    if not common.confirm_unless_yes(args, [], QUESTIONS[action]):
+        return
+    reply = client.move(action, args.backup or "", force=args.force)
+    if args.json:
+        render.print_json({"backup": reply.backup or None})
     else:
-        action = "take_over"
-    questions = {"stop": "Stop all changes?", "cancel": "Accept changes again?", "take_over": "Take the drive over?"}
-    if common.confirm_unless_yes(args, [], questions[action]):
-        reply = client.move(action, args.backup or "", force=args.force)
-        render.print_json({"backup": reply.backup or None}) if args.json else common.print_status(reply.message)
+        common.print_status(reply.message)
+
+
+def _requested_action(args: argparse.Namespace) -> str:
+    if args.cancel:
+        return "cancel"
+    if args.backup is None:
+        return "stop"
+    return "take_over"

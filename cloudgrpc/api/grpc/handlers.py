@@ -1,4 +1,8 @@
-"""Offer guarded RPCs on a gRPC server."""
+"""Register the gateway's RPCs with a gRPC server.
+
+gRPC's generated functions would register a servicer's methods directly. Here the handlers are built from the proto's
+descriptors instead, so that every call goes through `GuardedRpc`, which enforces the RPC's access rule.
+"""
 
 from __future__ import annotations
 
@@ -15,42 +19,54 @@ if TYPE_CHECKING:
     from cloudgrpc.api.calls import GuardedRpc
     from cloudgrpc.api.grpc.interceptors import Context, Handler
 
-# These RPCs receive or send serialized messages, which saves copies of a file's bytes: see network/wire.py.
-UPLOADS = {"UploadFile": "metadata", "PutChunks": "header"}  # with the field that the first message must have
+# These RPCs receive or send messages as raw bytes, which saves copies of a file's content: see network/wire.py.
+# Each upload stands here with the field that its first message must have.
+UPLOADS = {"UploadFile": "metadata", "PutChunks": "header"}
 DOWNLOAD = "DownloadFile"
 
 
 def add_rpcs(server: grpc.aio.Server, rpcs: Iterable[GuardedRpc], silence_s: float) -> None:
-    """Add the RPCs to a server. `silence_s`: how long an upload may take to send its first message."""
-    services: dict[str, dict[str, Handler]] = {}
+    """Add the RPCs to a server. An upload must send its first message within `silence_s`."""
+    handlers_by_service: dict[str, dict[str, Handler]] = {}
     for rpc in rpcs:
-        services.setdefault(rpc.method.containing_service.full_name, {})[rpc.method.name] = _handler(rpc, silence_s)
-    for name, handlers in services.items():
-        server.add_generic_rpc_handlers([grpc.method_handlers_generic_handler(name, handlers)])
-        server.add_registered_method_handlers(name, handlers)
+        service_name = rpc.method.containing_service.full_name
+        handlers = handlers_by_service.setdefault(service_name, {})
+        handlers[rpc.method.name] = _handler(rpc, silence_s)
+
+    # gRPC's generated code registers each service in both of these ways, too.
+    for service_name, handlers in handlers_by_service.items():
+        server.add_generic_rpc_handlers([grpc.method_handlers_generic_handler(service_name, handlers)])
+        server.add_registered_method_handlers(service_name, handlers)
 
 
 def _handler(rpc: GuardedRpc, silence_s: float) -> Handler:
+    """Return the kind of gRPC handler that fits the RPC: unary, with a stream of requests, or with one of responses.
+
+    For a stream of requests the handler reads the first message itself, because the access check needs it.
+    """
     method = rpc.method
-    kind: Any = GetMessageClass(method.input_type)
+    request_type: Any = GetMessageClass(method.input_type)
+    parse = request_type.FromString
     serialize = GetMessageClass(method.output_type).SerializeToString
 
-    async def upload(_stream: object, context: Context) -> object:
-        messages = MessageStream(context, silence_s, kind, UPLOADS[method.name])
-        return await rpc.answer(await messages.head(), messages)
+    async def answer_upload(_stream: object, context: Context) -> object:
+        messages = MessageStream(context, silence_s, request_type, UPLOADS[method.name])
+        first = await messages.head()
+        return await rpc.answer(first, messages)
 
-    async def receive(requests: AsyncIterator[object], _context: Context) -> object:
-        return await rpc.answer(await anext(requests, kind()), requests)
+    async def answer_stream(requests: AsyncIterator[object], _context: Context) -> object:
+        first = await anext(requests, request_type())
+        return await rpc.answer(first, requests)
 
-    async def answer(request: object, _context: Context) -> object:
+    async def answer_request(request: object, _context: Context) -> object:
         return await rpc.answer(request)
 
     if method.name in UPLOADS:
-        return grpc.stream_unary_rpc_method_handler(upload, None, serialize)
+        return grpc.stream_unary_rpc_method_handler(answer_upload, response_serializer=serialize)
+    if method.name == DOWNLOAD:
+        return grpc.unary_stream_rpc_method_handler(rpc.answer, request_deserializer=parse)
     if method.client_streaming:
-        return grpc.stream_unary_rpc_method_handler(receive, kind.FromString, serialize)
+        return grpc.stream_unary_rpc_method_handler(answer_stream, parse, serialize)
     if method.server_streaming:
-        return grpc.unary_stream_rpc_method_handler(
-            rpc.answer, kind.FromString, None if method.name == DOWNLOAD else serialize
-        )
-    return grpc.unary_unary_rpc_method_handler(answer, kind.FromString, serialize)
+        return grpc.unary_stream_rpc_method_handler(rpc.answer, parse, serialize)
+    return grpc.unary_unary_rpc_method_handler(answer_request, parse, serialize)

@@ -1,4 +1,9 @@
-"""Write the terms and the privacy notice: the operator's own, or a template that is filled from the settings."""
+"""Write the terms and the privacy notice that customers accept.
+
+An operator may supply a text. Otherwise a template is filled from the settings, so that it states the drive's real
+retention times and outside services. The version of the terms is a digest of their words (content addressing), so every
+change of the words asks customers to accept again.
+"""
 
 import hashlib
 import math
@@ -10,7 +15,10 @@ from cloudgrpc.config import Config
 from cloudgrpc.core.accounts.site import SiteSettings
 from cloudgrpc.core.database.node_backups import KEPT_OF_EACH, STRIDES
 
-# Any change of these words makes every customer accept again.
+DAY_S = 86_400
+VERSION_DIGITS = 12
+
+# These templates have the syntax of `catalogue.Entry`. Any change of their words makes every customer accept again.
 ENGLISH = """This text is a template. A lawyer must read it before anybody relies on it.\n
 Terms
 {title} stores your files. It is run by {seller}.[ Write to us at {contact}.][ See also {url}.] Your files \
@@ -58,7 +66,7 @@ données, et redemandons votre accord si ce texte change."""
 
 
 class Terms(NamedTuple):
-    """`version`: a digest of both texts, or "" if the drive has no terms."""
+    """The terms in both languages. `version` is a digest of both texts, or "" if the drive has no terms."""
 
     version: str = ""
     english: str = ""
@@ -66,42 +74,56 @@ class Terms(NamedTuple):
 
 
 def of(site: SiteSettings, config: Config) -> Terms:
-    """Return the terms in force. An operator's text in one language also stands for the other."""
+    """Return the terms in force. If the operator has written only one language, all customers get that text."""
     if not site.has_terms:
         return Terms()
-    facts = _facts(site, config)
-    own = site.terms_en or site.terms_fr
-    english = own or facts.fill(ENGLISH)
-    french = site.terms_fr or own or facts.fill(FRENCH)
-    return Terms(hashlib.sha256(f"{english}\0{french}".encode()).hexdigest()[:12], english, french)
+    facts = _template_facts(site, config)
+    english = site.terms_en or site.terms_fr or facts.fill(ENGLISH)
+    french = site.terms_fr or site.terms_en or facts.fill(FRENCH)
+    digest = hashlib.sha256(f"{english}\0{french}".encode()).hexdigest()
+    return Terms(digest[:VERSION_DIGITS], english, french)
 
 
 def preview(site: SiteSettings, config: Config) -> Terms:
-    """Return the terms in force, or else the template without a version, for an operator to read first."""
+    """Return the terms in force. If there are none, return the template without a version, for the operator to read."""
     if site.has_terms:
         return of(site, config)
-    return of(site.with_values({"server_countries": "…"}), config)._replace(version="")
+    # Naming the countries of the servers is what puts the template in force, so the preview pretends to name them.
+    with_countries = site.with_values({"server_countries": "…"})
+    return of(with_countries, config)._replace(version="")
 
 
-def _facts(site: SiteSettings, config: Config) -> Entry:
-    services = {
-        "e-mail": config.mail.is_on and config.mail.host,
-        "Mobile Money": config.campay.mode and "Campay",
-        "SMS": urlsplit(config.sms.url).hostname,
-        "supervision": urlsplit(config.alerts.webhook_url).hostname,
-    }
+def _template_facts(site: SiteSettings, config: Config) -> Entry:
+    seller_lines = [line for line in site.seller.split("\n") if line]
     return Entry(
         title=site.title,
-        seller=", ".join(filter(None, site.seller.split("\n"))),
+        seller=", ".join(seller_lines),
         contact=site.contact_email,
         url=site.terms_url,
         is_encrypted=config.encryption.at_rest,
         countries=site.server_countries,
-        services=", ".join(f"{name} ({purpose})" for purpose, name in services.items() if name),
+        services=_outside_services(config),
         trash_days=math.ceil(config.drive.trash_days),
-        closed_days=math.ceil(config.upkeep.closed_account_s / 86400),
+        closed_days=math.ceil(config.upkeep.closed_account_s / DAY_S),
         event_days=math.ceil(config.upkeep.event_days),
-        backup_days=math.ceil(max(config.upkeep.grace_s, config.upkeep.backup_s * KEPT_OF_EACH * STRIDES[-1]) / 86400),
+        backup_days=_days_until_erased(config),
         excess_days=math.ceil(config.payments.remove_excess_days),
         idle_days=math.ceil(config.payments.expire_idle_days),
     )
+
+
+def _outside_services(config: Config) -> str:
+    """Name the configured services that receive data, as in "Campay (Mobile Money)". The words suit both languages."""
+    names_by_purpose = {
+        "e-mail": config.mail.host if config.mail.is_on else None,
+        "Mobile Money": "Campay" if config.campay.mode else None,
+        "SMS": urlsplit(config.sms.url).hostname,
+        "supervision": urlsplit(config.alerts.webhook_url).hostname,
+    }
+    return ", ".join(f"{name} ({purpose})" for purpose, name in names_by_purpose.items() if name)
+
+
+def _days_until_erased(config: Config) -> int:
+    """Return how long deleted data remains: as chunks in their grace period, or as metadata in the oldest backup."""
+    oldest_backup_age_s = config.upkeep.backup_s * KEPT_OF_EACH * STRIDES[-1]
+    return math.ceil(max(config.upkeep.grace_s, oldest_backup_age_s) / DAY_S)

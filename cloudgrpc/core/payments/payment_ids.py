@@ -1,8 +1,11 @@
-"""Make IDs from which a payment can be rebuilt, because Campay keeps the ID even if the database is lost.
+"""Make payment IDs from which a payment can be rebuilt after the database is lost.
 
-    random (14)   mark of the buyer (10)   mark of the purchase (8)          hexadecimal digits
+Campay keeps the ID of each payment, so the ID itself records who bought what. Its 32 hexadecimal digits are:
 
-A mark is a digest. It tells Campay nothing, and the gateway finds its meaning by trying its accounts and tiers.
+    salt (14)   mark of the buyer (10)   mark of the offer (8)
+
+A mark is a salted and truncated hash. It tells Campay nothing. The gateway finds its meaning by hashing each of its
+accounts and offers with the same salt.
 """
 
 from __future__ import annotations
@@ -13,28 +16,38 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from cloudgrpc.core.payments.offers import Offer
 
-# where these parts end
-RANDOM = 14
-BUYER = 24
+SALT_DIGITS = 14
+BUYER_DIGITS = 10
+OFFER_DIGITS = 8
 
 
 def written(random_digits: str, cluster_id: str, email: str, offer: Offer) -> str:
-    start = random_digits[:RANDOM]
-    return start + _buyer_mark(start, cluster_id, email) + _offer_mark(start, offer)
+    """Return the ID for a new payment, in which the account with this address buys this offer."""
+    salt = random_digits[:SALT_DIGITS]
+    return salt + _buyer_mark(salt, cluster_id, email) + _offer_mark(salt, offer)
 
 
 def names_buyer(payment_id: str, cluster_id: str, email: str) -> bool:
-    return payment_id[RANDOM:BUYER] == _buyer_mark(payment_id[:RANDOM], cluster_id, email)
+    """Return whether the ID was made for the account with this address, in this cluster."""
+    salt = payment_id[:SALT_DIGITS]
+    mark = payment_id[SALT_DIGITS : SALT_DIGITS + BUYER_DIGITS]
+    return mark == _buyer_mark(salt, cluster_id, email)
 
 
 def names_offer(payment_id: str, offer: Offer) -> bool:
-    return payment_id[BUYER:] == _offer_mark(payment_id[:RANDOM], offer)
+    """Return whether the ID was made for this tier, with the same storage, duration and price."""
+    salt = payment_id[:SALT_DIGITS]
+    mark = payment_id[SALT_DIGITS + BUYER_DIGITS :]
+    return mark == _offer_mark(salt, offer)
 
 
-def _buyer_mark(start: str, cluster_id: str, email: str) -> str:
-    return hashlib.sha256(f"{start} {cluster_id} {email}".encode()).hexdigest()[: BUYER - RANDOM]
+def _buyer_mark(salt: str, cluster_id: str, email: str) -> str:
+    return _hash(f"{salt} {cluster_id} {email}")[:BUYER_DIGITS]
 
 
-def _offer_mark(start: str, offer: Offer) -> str:
-    facts = f"{start} {offer.tier_id} {offer.storage_bytes} {offer.days} {offer.amount_xaf}"
-    return hashlib.sha256(facts.encode()).hexdigest()[: 32 - BUYER]
+def _offer_mark(salt: str, offer: Offer) -> str:
+    return _hash(f"{salt} {offer.tier_id} {offer.storage_bytes} {offer.days} {offer.amount_xaf}")[:OFFER_DIGITS]
+
+
+def _hash(text: str) -> str:
+    return hashlib.sha256(text.encode()).hexdigest()

@@ -1,7 +1,8 @@
-"""Recognise Nextcloud's phone apps, and decide what Android must hear so that it gives no photo up.
+"""Recognise Nextcloud's phone apps by their User-Agent, and work around their handling of failures.
 
-Its automatic upload tries again after 503, 404, 401 or a broken connection. After any other failure it marks the photo
-as done without having sent it.
+The automatic upload of the Android app retries after 503, 404, 401 or a broken connection. After any other failure it
+marks the photo as done without having sent it. So the gateway replaces the status of such a failure with one after
+which the app retries.
 """
 
 from __future__ import annotations
@@ -10,32 +11,59 @@ import re
 from http import HTTPStatus as Status
 
 ANDROID = "Android"
+
+# The keys are parts of a User-Agent.
 NAMES = {"Nextcloud-android": ANDROID, "Nextcloud-iOS": "iPhone"}
-PATIENCE = 10  # times the usual silence of a sender; a mobile line stalls for minutes, and a photo cannot be resumed
-_TARGET = re.compile(r"/+remote\.php/+(?:dav/+(?P<parts>uploads)|webdav|dav/+files/[^/]*)(?P<below>/.*|)", re.DOTALL)
-_PASSING = {Status.REQUEST_TIMEOUT, Status.LOCKED, Status.TOO_MANY_REQUESTS, *range(500, 600)}
+
+# A phone may be silent so many times longer than other senders. A mobile line stalls for minutes, and the apps cannot
+# resume the upload of a photo.
+SILENCE_FACTOR = 10
+
+# These are the app's WebDAV paths. The group `parts` marks an upload in parts, and `below` is the rest of the path.
+_DAV_PATH = re.compile(r"/+remote\.php/+(?:dav/+(?P<parts>uploads)|webdav|dav/+files/[^/]*)(?P<below>/.*|)", re.DOTALL)
+
+_TRANSIENT_FAILURES = {Status.REQUEST_TIMEOUT, Status.LOCKED, Status.TOO_MANY_REQUESTS, *range(500, 600)}
 
 
 def phone_of(agent: str) -> str:
-    """Return the name of the phone whose app has this User-Agent, or ""."""
-    return next((name for mark, name in NAMES.items() if mark in agent), "")
+    """Return the name of the phone whose app has this User-Agent, or "" for any other client."""
+    for mark, name in NAMES.items():
+        if mark in agent:
+            return name
+    return ""
 
 
 def silence_allowed_s(agent: str, usual_s: float) -> float:
-    return usual_s * PATIENCE if phone_of(agent) else usual_s
+    """Return how long a client with this User-Agent may send nothing during an upload."""
+    return usual_s * SILENCE_FACTOR if phone_of(agent) else usual_s
 
 
 def status_for(agent: str, method: str, path: str, status: int, *, has_condition: bool) -> int:
-    """Return the status to send in place of a failure's. `has_condition`: the request has If-Match."""
-    target = _TARGET.fullmatch(path) if phone_of(agent) == ANDROID else None
+    """Return the status to send for a request that failed with `status`. Only the Android app gets another one.
+
+    `has_condition` means that the request has the header If-Match.
+    """
+    target = _DAV_PATH.fullmatch(path) if phone_of(agent) == ANDROID else None
     if target is None or status == Status.NOT_FOUND:
         return status
-    checks_key = not target["below"].strip("/") and status in {Status.UNAUTHORIZED, Status.FORBIDDEN}
-    if method == "HEAD" and path.endswith("/") and not checks_key:
-        return Status.OK  # every failure of a folder's check loses the photo, so the next request gets the refusal
-    if status == Status.UNAUTHORIZED or (method, status) == ("HEAD", Status.FORBIDDEN):  # 403 would mean "it exists"
+
+    # Before an upload the app checks the folder, and gives the photo up after any failure of that check. So the check
+    # succeeds, and the next request gets the refusal. But the app also tests its key with a check of the root folder.
+    is_folder_check = method == "HEAD" and path.endswith("/")
+    is_root = not target["below"].strip("/")
+    is_key_refused = is_root and status in {Status.UNAUTHORIZED, Status.FORBIDDEN}
+    if is_folder_check and not is_key_refused:
+        return Status.OK
+
+    # The app would take 403 after HEAD to mean that the file exists already.
+    if status == Status.UNAUTHORIZED or (method == "HEAD" and status == Status.FORBIDDEN):
         return Status.UNAUTHORIZED
-    if status == Status.PRECONDITION_FAILED and has_condition:  # the app asks which of two edits to keep
+
+    # After this status the app asks its user which of two edits to keep.
+    if status == Status.PRECONDITION_FAILED and has_condition:
         return status
-    is_sending = method == "PUT" or target["parts"]
-    return Status.SERVICE_UNAVAILABLE if is_sending or status in _PASSING else status
+
+    is_upload = method == "PUT" or target["parts"] is not None
+    if is_upload or status in _TRANSIENT_FAILURES:
+        return Status.SERVICE_UNAVAILABLE
+    return status

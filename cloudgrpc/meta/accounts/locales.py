@@ -1,4 +1,4 @@
-"""Find the language and the time zone of an account."""
+"""Build the `Locale` of an account from the language and the time zone that its browser last reported."""
 
 from __future__ import annotations
 
@@ -14,12 +14,17 @@ if TYPE_CHECKING:
 
 
 def of(account: Account | None, default_zone: tzinfo) -> Locale:
-    return Locale(account.language, zone(account.time_zone, default_zone)) if account else Locale("", default_zone)
+    """Return the locale of an account. A reader without an account has an unknown language and the default zone."""
+    if account is None:
+        return Locale(language="", zone=default_zone)
+    return Locale(account.language, zone(account.time_zone, default_zone))
 
 
 def zone(name: str, default: tzinfo) -> tzinfo:
-    """Return the zone of this name, or the default if this machine does not know it."""
+    """Return the zone with a name such as "Africa/Douala", or the default if this machine does not know the name."""
+    if not name:
+        return default
     try:
-        return ZoneInfo(name) if name else default
+        return ZoneInfo(name)
     except (KeyError, ValueError, OSError):
         return default

@@ -1,9 +1,13 @@
-"""Decide which versions would survive the loss of the server, so that a device may delete its own copies of them."""
+"""Find the versions that would survive the loss of the server, so that a device may delete its own copies of them.
+
+A version needs two things for that. Its chunks must be fully replicated, with a copy on another machine than the
+server. And a backup of the metadata on another machine must contain it, because chunks without metadata are useless.
+"""
 
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from peewee import fn
 
@@ -17,31 +21,67 @@ from cloudgrpc.meta.replication.models import Chunk, Copy
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-COMMIT_US = MINUTE_US  # a version gets its time before its transaction commits, so a snapshot may have missed it
+# A row gets its time before its transaction commits. So a backup may lack rows that are up to this much older than it.
+COMMIT_US = MINUTE_US
 
 
 @dataclass(frozen=True)
 class Requirement:
-    copies: int  # of each chunk, on trusted online nodes
-    remote_node_ids: Sequence[str]  # the online nodes on other machines; one must hold each chunk, and one the backup
+    """What a durable version needs.
+
+    Each chunk has `copies` good copies on trusted online nodes. `remote_node_ids` are the online nodes on other
+    machines than the server. One of them must hold each chunk, and one of them the backup.
+    """
+
+    copies: int
+    remote_node_ids: Sequence[str]
 
 
 def durable(version_ids: Sequence[str], required: Requirement) -> set[str]:
-    """Return the versions that have all their copies, and that the newest backup on the nodes contains."""
-    before = _backed_up_at(required.remote_node_ids) - COMMIT_US
-    good = Copy.select(fn.COUNT(Copy.node)).join(Node)
-    good = good.where(Copy.chunk == Extent.chunk, Copy.state == "good", Node.is_online, Node.distrusted_at.is_null())
-    remote = good.where(Copy.node.in_(required.remote_node_ids))
-    # Encryption replaces the chunks of old versions, and the backup knows only those of its time.
-    is_weak = (Chunk.created_at >= before) | (fn.COALESCE(good, 0) < required.copies) | (fn.COALESCE(remote, 0) == 0)
-    weak = Extent.select(Extent.position).join(Chunk).where(Extent.version == Version.version_id, IS_CONTENT, is_weak)
-    found = Version.select(Version.version_id).join(Entry).where(Version.version_id.in_(version_ids))
-    return set(found.where(Version.created_at < before, Entry.created_at < before, ~fn.EXISTS(weak)).scalars())
+    """Return those of the versions that have all their copies, and that the newest backup on the nodes contains."""
+    backed_up_before = _backed_up_at(required.remote_node_ids) - COMMIT_US
+    query = (
+        Version.select(Version.version_id)
+        .join(Entry)
+        .where(
+            Version.version_id.in_(version_ids),
+            Version.created_at < backed_up_before,
+            Entry.created_at < backed_up_before,
+            ~fn.EXISTS(_endangered_extents(required, backed_up_before)),
+        )
+    )
+    return set(query.scalars())
+
+
+def _endangered_extents(required: Requirement, backed_up_before: int) -> Any:
+    """Return a subquery for those extents of the outer query's version that might not survive the server."""
+    good_copies = (
+        Copy.select(fn.COUNT(Copy.node))
+        .join(Node)
+        .where(Copy.chunk == Extent.chunk, Copy.state == "good", Node.is_online, Node.distrusted_at.is_null())
+    )
+    remote_copies = good_copies.where(Copy.node.in_(required.remote_node_ids))
+    lacks_copies = fn.COALESCE(good_copies, 0) < required.copies
+    lacks_remote_copy = fn.COALESCE(remote_copies, 0) == 0
+
+    # Encrypting an old version replaces its chunks, and the backup knows only the chunks of its own time.
+    is_newer_than_backup = Chunk.created_at >= backed_up_before
+
+    is_endangered = is_newer_than_backup | lacks_copies | lacks_remote_copy
+    extents = Extent.select(Extent.position).join(Chunk)
+    return extents.where(Extent.version == Version.version_id, IS_CONTENT, is_endangered)
 
 
 def _backed_up_at(remote_node_ids: Sequence[str]) -> int:
     """Return when the newest finished backup began, or 0 if it could not be restored without this machine."""
-    newest = NodeBackup.select().where(NodeBackup.number.is_null(False)).order_by(NodeBackup.number.desc()).first()
-    if not newest or newest.failure or not newest.is_elsewhere or newest.began_at > now():
+    finished = NodeBackup.select().where(NodeBackup.number.is_null(False))
+    newest = finished.order_by(NodeBackup.number.desc()).first()
+    if not newest or newest.failure or not newest.is_elsewhere:
         return 0
-    return int(newest.began_at) if set(newest.node_ids.split(",")) & set(remote_node_ids) else 0
+    # A backup from the future was dated by a wrong clock, so its time does not say which versions it contains.
+    if newest.began_at > now():
+        return 0
+    holders = set(newest.node_ids.split(","))
+    if holders.isdisjoint(remote_node_ids):
+        return 0
+    return int(newest.began_at)

@@ -1,11 +1,16 @@
-"""Tell the proxy whether to send requests to this gateway."""
+"""Tell the reverse proxy whether to send requests to this gateway.
+
+The proxy polls a readiness check of each gateway, and balances requests among those that pass it. A gateway that is
+told to stop first fails the check, and then finishes its running requests (connection draining). So the gateways of a
+machine can restart one after the other without failing a request.
+"""
 
 from __future__ import annotations
 
 import asyncio
 import http.client
 import time
-from contextlib import closing, suppress
+from contextlib import closing
 from typing import TYPE_CHECKING
 
 from cloudgrpc.errors import CloudError
@@ -17,54 +22,76 @@ if TYPE_CHECKING:
     from cloudgrpc.config import Config
 
 IN_SERVICE_PATH = "/in-service"
-CALL_S = 5.0
-NOTICE_S = 2.0  # the proxy asks every second
-DRAIN_S = 60.0  # two photos on a slow line, and less than the 90 s after which systemd kills
-NODES_S = 7.0  # two probes; then the first gateway serves without the nodes
+CHECK_TIMEOUT_S = 5.0
+
+# The proxy checks every second, so after this time it has noticed that a gateway is out of service.
+NOTICE_S = 2.0
+
+# Running requests get this long to finish. It is enough for two photos on a slow line, and less than the 90 s after
+# which systemd kills a service.
+DRAIN_S = 60.0
+
+# The first gateway waits this long for the nodes, which is enough for two probes. Then it serves without them.
+NODES_S = 7.0
 
 
 class Rotation:
-    """A gateway is in service when it has reached the nodes, until it is told to stop.
+    """Decides whether this gateway is in service: from when it has reached the nodes, until it is told to stop.
 
-    So a further gateway whose port for nodes is closed in the firewall stays idle, and fails no request.
+    If the firewall blocks the nodes' port of an additional gateway, that gateway stays idle and fails no request.
     """
 
     def __init__(self, config: Config, nodes: Nodes, stop: asyncio.Event) -> None:
         self._config = config
         self._nodes = nodes
         self._stop = stop
-        self._began = time.monotonic()
-        self._is_watched = False
+        self._started_s = time.monotonic()
+        self._is_watched_by_proxy = False
 
     async def is_in_service(self) -> bool:
-        self._is_watched = True
+        """Answer the proxy's readiness check."""
+        self._is_watched_by_proxy = True
         if self._stop.is_set():
             return False
-        if self._config.gateway.number == 1 and time.monotonic() - self._began > NODES_S:
+        # One gateway must serve even while nodes are down, or nobody could reach the drive.
+        is_first_gateway = self._config.gateway.number == 1
+        if is_first_gateway and time.monotonic() - self._started_s > NODES_S:
             return True
-        with suppress(CloudError):
+        try:
             return await self._nodes.have_all_answered()
-        return False
+        except CloudError:
+            return False
 
     async def drained(self, is_busy: Callable[[], bool]) -> None:
-        """Return when the proxy knows that the gateway stops. If another one serves, wait for running requests."""
+        """Wait until the gateway is told to stop, the proxy has noticed that, and the running requests have ended."""
         await self._stop.wait()
-        count = self._config.gateway.processes
         deadline = time.monotonic() + DRAIN_S
-        if self._is_watched:
+        if self._is_watched_by_proxy:
             await asyncio.sleep(NOTICE_S)
-        if count > 1 and len(await asyncio.to_thread(idle_gateways, self._config)) < count:
-            while is_busy() and time.monotonic() < deadline:  # noqa: ASYNC110 - no event says that a port is idle
-                await asyncio.sleep(0.1)
+        # Without another gateway, waiting for the running requests would only prolong the outage for all others.
+        if not await self._is_another_in_service():
+            return
+        while is_busy() and time.monotonic() < deadline:  # noqa: ASYNC110 - no event says that a port is idle
+            await asyncio.sleep(0.1)
+
+    async def _is_another_in_service(self) -> bool:
+        gateway_count = self._config.gateway.processes
+        if gateway_count <= 1:
+            return False
+        idle = await asyncio.to_thread(idle_gateways, self._config)
+        return len(idle) < gateway_count
 
 
 def idle_gateways(config: Config) -> list[int]:
     """Return the numbers of this machine's gateways to which the proxy sends no requests."""
-    return [number for number, host in enumerate(config.gateway.hosts, 1) if not _is_in_service(host, config.http.port)]
+    numbered_hosts = enumerate(config.gateway.hosts, start=1)
+    return [number for number, host in numbered_hosts if not _passes_check(host, config.http.port)]
 
 
-def _is_in_service(host: str, port: int) -> bool:
-    with suppress(OSError, http.client.HTTPException), closing(http.client.HTTPConnection(host, port, CALL_S)) as line:
-        line.request("GET", IN_SERVICE_PATH)
-        return line.getresponse().status == 200
-    return False
+def _passes_check(host: str, port: int) -> bool:
+    try:
+        with closing(http.client.HTTPConnection(host, port, timeout=CHECK_TIMEOUT_S)) as connection:
+            connection.request("GET", IN_SERVICE_PATH)
+            return connection.getresponse().status == http.HTTPStatus.OK
+    except (OSError, http.client.HTTPException):
+        return False
