@@ -411,9 +411,9 @@ class AdminClient:
         request = pb.ListReportsRequest(admin_key=self._key, user=user)
         return self._gateway.call(self._admin.ListReports, request, VIEW_TIMEOUT_S)
 
-    def handle_report(self, link: str, action: str, reason: str) -> str:
-        request = pb.HandleReportRequest(admin_key=self._key, link=link, action=action, reason=reason)
-        return self._gateway.call(self._admin.HandleReport, request, COUNT_TIMEOUT_S).url
+    def handle_report(self, link: str, action: str, reason: str, paths: list[str]) -> pb.HandleReportResponse:
+        request = pb.HandleReportRequest(admin_key=self._key, link=link, action=action, reason=reason, paths=paths)
+        return self._gateway.call(self._admin.HandleReport, request, COUNT_TIMEOUT_S)
 
     # Access keys
 

@@ -65,7 +65,7 @@ class TooManyLinks(Limit):
 
 class LinkPaused(TooMany):
     code = "link_paused"
-    words = "The links of this account have used their daily allowance. Come back in {seconds} s."
+    words = "The owner's links and invitations have used their daily allowance. Come back in {seconds} s."
 
 
 class LinksOff(NotAllowed):
@@ -78,6 +78,12 @@ class LinksSuspended(NotAllowed):
     code = "links_suspended"
     words = "An operator has suspended the links of this account."
     hint = "Contact the operator of this drive."
+
+
+class InvitationStopped(NotAllowed):
+    code = "invitation_stopped"
+    words = "An operator has stopped the invitation link by which you joined this folder, so you cannot get its files."
+    hint = "Ask the folder's owner, or contact the operator of this drive."
 
 
 class ContentTakenDown(NotAllowed):

@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: be969fc567dcc43d1da94cd116f59c51293ac672846331d4a68d819c4c65136c
+# sha256 of the proto: 0f7795a86eb59bd80f006456735ead783420ae8ebc44e9e024ba606d0dd9265e

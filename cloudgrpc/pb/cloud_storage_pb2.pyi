@@ -9940,6 +9940,7 @@ class LinkReport(_message.Message):
     IS_OPEN_FIELD_NUMBER: _builtins.int
     IS_TAKEN_DOWN_FIELD_NUMBER: _builtins.int
     ARE_LINKS_SUSPENDED_FIELD_NUMBER: _builtins.int
+    PATHS_FIELD_NUMBER: _builtins.int
     link_id: _builtins.str
     """the link may have ended since"""
     name: _builtins.str
@@ -9953,6 +9954,10 @@ class LinkReport(_message.Message):
     def notes(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
         """the latest, as visitors typed them"""
 
+    @_builtins.property
+    def paths(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
+        """up to 5 of the paths below the link that were reported; "/" is the whole link"""
+
     def __init__(
         self,
         *,
@@ -9965,10 +9970,11 @@ class LinkReport(_message.Message):
         is_open: _builtins.bool = ...,
         is_taken_down: _builtins.bool = ...,
         are_links_suspended: _builtins.bool = ...,
+        paths: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["are_links_suspended", b"are_links_suspended", "count", b"count", "is_open", b"is_open", "is_taken_down", b"is_taken_down", "link_id", b"link_id", "name", b"name", "notes", b"notes", "owner_email", b"owner_email", "reported_at", b"reported_at"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["are_links_suspended", b"are_links_suspended", "count", b"count", "is_open", b"is_open", "is_taken_down", b"is_taken_down", "link_id", b"link_id", "name", b"name", "notes", b"notes", "owner_email", b"owner_email", "paths", b"paths", "reported_at", b"reported_at"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -10009,6 +10015,7 @@ class HandleReportRequest(_message.Message):
     LINK_FIELD_NUMBER: _builtins.int
     ACTION_FIELD_NUMBER: _builtins.int
     REASON_FIELD_NUMBER: _builtins.int
+    PATHS_FIELD_NUMBER: _builtins.int
     admin_key: _builtins.str
     link: _builtins.str
     """its ID or address"""
@@ -10016,6 +10023,12 @@ class HandleReportRequest(_message.Message):
     """"review", "dismiss", "take_down", "suspend", or "restore" and "resume", which undo those two"""
     reason: _builtins.str
     """the owner is told it; required to take down and to suspend"""
+    @_builtins.property
+    def paths(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
+        """For "take_down": the files and folders below the link whose contents are blocked; "/" is all. Without paths, the
+        reported ones are blocked, or all if none was reported. With paths, a second takedown replaces what the first blocked.
+        """
+
     def __init__(
         self,
         *,
@@ -10023,10 +10036,11 @@ class HandleReportRequest(_message.Message):
         link: _builtins.str = ...,
         action: _builtins.str = ...,
         reason: _builtins.str = ...,
+        paths: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["action", b"action", "admin_key", b"admin_key", "link", b"link", "reason", b"reason"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["action", b"action", "admin_key", b"admin_key", "link", b"link", "paths", b"paths", "reason", b"reason"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -10034,23 +10048,28 @@ Global___HandleReportRequest: _TypeAlias = HandleReportRequest  # noqa: Y015
 
 @_typing.final
 class HandleReportResponse(_message.Message):
-    """`url`: for "review". It opens the link for an hour, whatever its password, limit and state."""
+    """`url`: for "review". It opens the link for an hour, whatever its password, limit and state.
+    `blocked_count`: how many contents the link's takedown blocks now.
+    """
 
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
     URL_FIELD_NUMBER: _builtins.int
+    BLOCKED_COUNT_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     url: _builtins.str
+    blocked_count: _builtins.int
     def __init__(
         self,
         *,
         success: _builtins.bool = ...,
         url: _builtins.str = ...,
+        blocked_count: _builtins.int = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["success", b"success", "url", b"url"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["blocked_count", b"blocked_count", "success", b"success", "url", b"url"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -11881,6 +11900,26 @@ Global___RestoredAccess: _TypeAlias = RestoredAccess  # noqa: Y015
 class ReviewRestoredAccessResponse(_message.Message):
     DESCRIPTOR: _descriptor.Descriptor
 
+    @_typing.final
+    class RevocationsEntry(_message.Message):
+        DESCRIPTOR: _descriptor.Descriptor
+
+        KEY_FIELD_NUMBER: _builtins.int
+        VALUE_FIELD_NUMBER: _builtins.int
+        key: _builtins.str
+        value: _builtins.int
+        def __init__(
+            self,
+            *,
+            key: _builtins.str = ...,
+            value: _builtins.int = ...,
+        ) -> None: ...
+        _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+        def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+        _ClearFieldArgType: _TypeAlias = _typing.Literal["key", b"key", "value", b"value"]  # noqa: Y015
+        def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+        def WhichOneof(self, oneof_group: _Never) -> None: ...
+
     SUCCESS_FIELD_NUMBER: _builtins.int
     BACKUP_MADE_AT_FIELD_NUMBER: _builtins.int
     CHANGED_FIELD_NUMBER: _builtins.int
@@ -11888,6 +11927,7 @@ class ReviewRestoredAccessResponse(_message.Message):
     SUSPENDED_FIELD_NUMBER: _builtins.int
     ENTRIES_FIELD_NUMBER: _builtins.int
     NEXT_PAGE_TOKEN_FIELD_NUMBER: _builtins.int
+    REVOCATIONS_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     backup_made_at: _builtins.str
     next_page_token: _builtins.str
@@ -11903,6 +11943,12 @@ class ReviewRestoredAccessResponse(_message.Message):
     def suspended(self) -> Global___AccessCounts: ...
     @_builtins.property
     def entries(self) -> _containers.RepeatedCompositeFieldContainer[Global___RestoredAccess]: ...
+    @_builtins.property
+    def revocations(self) -> _containers.ScalarMap[_builtins.str, _builtins.int]:
+        """What was revoked after the backup, and was taken over from the nodes. It is counted for the whole drive, by kind:
+        "takedown", "account", "link", "share", "album_member", "access_key", "passkey", "certificate", "invitation".
+        """
+
     def __init__(
         self,
         *,
@@ -11913,10 +11959,11 @@ class ReviewRestoredAccessResponse(_message.Message):
         suspended: Global___AccessCounts | None = ...,
         entries: _abc.Iterable[Global___RestoredAccess] | None = ...,
         next_page_token: _builtins.str = ...,
+        revocations: _abc.Mapping[_builtins.str, _builtins.int] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["changed", b"changed", "suspended", b"suspended", "working", b"working"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["backup_made_at", b"backup_made_at", "changed", b"changed", "entries", b"entries", "next_page_token", b"next_page_token", "success", b"success", "suspended", b"suspended", "working", b"working"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["backup_made_at", b"backup_made_at", "changed", b"changed", "entries", b"entries", "next_page_token", b"next_page_token", "revocations", b"revocations", "success", b"success", "suspended", b"suspended", "working", b"working"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

@@ -12,16 +12,20 @@ import zipfile
 from contextlib import closing, contextmanager, suppress
 from urllib.parse import urljoin, urlsplit
 
+import grpc
 import pytest
 import requests
 
 from cloudgrpc.errors import Exit
 from cloudgrpc.pb import cloud_storage_pb2 as pb
+from cloudgrpc.pb.cloud_storage_pb2_grpc import DirectServiceStub
 from support.clients.admin_cli import admin, admin_json, warning_codes
+from support.clients.app_client import App
+from support.clients.cookie_client import Browser
 from support.clients.file_transfers import content, someone
 from support.clients.grpc_user import refused, small_file
 from support.cluster import CALM
-from support.media_files import jpeg
+from support.media_files import heic, jpeg
 from support.program import free_port
 
 MB, DAY_S = 1 << 20, 86400
@@ -57,9 +61,9 @@ def queue(owner):
     return admin_json(owner.cluster, "reports", "--user", owner.email)
 
 
-def decide(owner, action, link):
+def decide(owner, action, link, *options):
     reason = ["--reason", "It asks for PINs"] if action in {"take-down", "suspend"} else []
-    return admin(owner.cluster, "reports", action, link.link_id, *reason).strip()
+    return admin(owner.cluster, "reports", action, link.link_id, *reason, *options).strip()
 
 
 def told(owner):
@@ -191,7 +195,6 @@ def test_every_page_offers_a_report_which_reaches_the_queue_until_it_is_dismisse
     owner.end_link(link.link_id)
     assert "/Bank (open, 2 reports)" in admin(drive, "reports")
     assert report(link.url).status_code == 404
-    admin(drive, "reports", "take-down", link.link_id, "--reason", "late", exit_code=Exit.BAD_INPUT)
     decide(owner, "suspend", link)
     assert not requests.get(others[1].url).ok
 
@@ -314,6 +317,219 @@ def test_a_folder_in_the_trash_is_taken_down_with_all_below_it_but_empty_files(o
     with refused("PERMISSION_DENIED", "content_taken_down"):
         owner.link(owner.upload("again", BAD).file_id)
     assert fetch(owner.link(owner.upload("empty", b"").file_id).url).ok
+
+
+def can_link(owner, data):
+    """Return whether the owner can link this content under a new name."""
+    try:
+        owner.link(owner.upload(f"again {next(ADDRESSES)}", data).file_id)
+    except grpc.RpcError as error:
+        assert "taken down" in error.details()  # noqa: PT017 - success is allowed, too
+        return False
+    return True
+
+
+@pytest.mark.parametrize("is_reported", [True, False])
+def test_a_takedown_blocks_all_that_a_file_was_while_it_had_the_link(owner, is_reported):
+    for data in (b"a private draft", BAD):
+        file_id = owner.upload("page", data).file_id
+    link = owner.link(file_id)
+    if is_reported:
+        report(link.url)
+    owner.upload("page", b"harmless")
+    decide(owner, "take-down", link)
+    owner.cluster.history.RestoreVersion(
+        pb.RestoreVersionRequest(session_token=owner.token, file_id=file_id, version=2)
+    )
+    with refused("PERMISSION_DENIED", "content_taken_down"):
+        owner.link(file_id)
+    assert can_link(owner, b"a private draft")
+
+
+@pytest.mark.parametrize("path", ["", "/page"])
+@pytest.mark.parametrize("escape", ["move", "delete", "end the link"])
+def test_a_takedown_blocks_what_was_reported_although_it_has_left_the_link(owner, escape, path):
+    folder = owner.mkdir("kit")
+    file_id = owner.upload("page", BAD, folder=folder).file_id
+    link = owner.link(folder)
+    report(link.url + path)
+    if escape == "move":
+        owner.move(file_id, owner.mkdir("elsewhere"))
+    elif escape == "delete":
+        owner.delete(file_id, permanent=True)
+    else:
+        owner.end_link(link.link_id)
+    decide(owner, "take-down", link)
+    assert not can_link(owner, BAD)
+
+
+@pytest.mark.parametrize("kind", ["folder", "album"])
+def test_a_takedown_spares_the_files_that_nobody_has_reported(owner, kind):
+    folder = owner.mkdir("all")
+    bad = owner.upload("bad", BAD, folder=folder).file_id
+    good = owner.upload("good", b"a wedding", folder=folder).file_id
+    link = owner.link(folder) if kind == "folder" else owner.link_several(bad, good)
+    path = "/bad" if kind == "folder" else "/1"
+    report(link.url + path)
+    decide(owner, "take-down", link)
+    assert not fetch(link.url).ok
+    assert not can_link(owner, BAD)
+    assert fetch(owner.link(good).url).content == b"a wedding"
+    assert queue(owner)["reports"][0]["paths"] == [path]
+
+
+def test_an_operator_narrows_the_takedown_of_a_folder_to_the_files_that_they_name(drive, owner):
+    folder = owner.mkdir("all")
+    owner.upload("bad", BAD, folder=owner.mkdir("kit", folder))
+    owner.upload("good", b"a wedding", folder=folder)
+    link = owner.link(folder)
+    # The owner's own report of a harmless file does not hide the report of the whole folder.
+    report(f"{link.url}/good")
+    report(link.url)
+    assert "2 contents" in decide(owner, "take-down", link)
+    assert not can_link(owner, b"a wedding")
+
+    mistyped = ["--reason", "PINs", "--file", "kit/bat"]
+    assert "kit/bat" in admin(drive, "reports", "take-down", link.link_id, *mistyped, exit_code=Exit.BAD_INPUT)
+    assert "1 content" in decide(owner, "take-down", link, "--file", "kit/bad")
+    assert can_link(owner, b"a wedding")
+    assert not can_link(owner, BAD)
+    assert told(owner).count("/all: It asks for PINs") == 1
+
+
+def test_an_ended_link_that_nobody_has_reported_cannot_be_taken_down(drive, owner):
+    link = owner.link(owner.upload("a", BAD).file_id)
+    report(link.url)
+    decide(owner, "dismiss", link)
+    owner.end_link(link.link_id)
+    admin(drive, "reports", "take-down", link.link_id, "--reason", "late", exit_code=Exit.BAD_INPUT)
+
+
+def player_address(app, path):
+    return app.ocs("POST", "/apps/dav/api/v1/direct", fileId=app.details(path)["oc:fileid"])["url"]
+
+
+def test_the_address_for_a_player_obeys_takedowns_and_suspensions(owner):
+    link = owner.link(owner.upload("bad.mp3", BAD).file_id)
+    owner.upload("good.mp3", b"a song")
+    app = App(owner, for_device=True)
+    bad, good = player_address(app, "/bad.mp3"), player_address(app, "/good.mp3")
+    decide(owner, "take-down", link)
+    assert [fetch(bad).status_code, fetch(good).status_code] == [403, 200]
+    decide(owner, "suspend", link)
+    assert fetch(good).status_code == 403
+    assert app.read("/bad.mp3") == BAD
+    decide(owner, "resume", link)
+    assert fetch(good).content == b"a song"
+
+
+def test_the_address_for_a_player_counts_against_the_allowance(owner):
+    owner.upload("film.mp4", content(21 * MB))
+    address = player_address(App(owner, for_device=True), "/film.mp4")
+    assert [fetch(address).status_code for _ in range(2)] == [200, 200]
+    assert counted(owner, 42 * MB) == (42 * MB, 42 * MB)
+    assert fetch(address).status_code == 429
+
+
+class Member:
+    """Somebody who has joined a folder by an invitation link, with every way in which they can get its photo."""
+
+    def __init__(self, owner):
+        self.folder = owner.mkdir("club")
+        self.file_id = owner.upload("a.heic", heic(), folder=self.folder).file_id
+        self.invitation = owner.link(self.folder, access="join_read")
+        self.user = someone(owner.cluster)
+        self.user.join(self.invitation.url)
+        self.browser = Browser(self.user)
+        self.app = App(self.user, for_device=True)
+        self.path = f"/shared/{owner.email}/club/a.heic"
+        (self.number,) = owner.cluster.rows(f"SELECT entry_number FROM entry WHERE entry_id = '{self.file_id}'")[0]
+        self.address = self.app.ocs("POST", "/apps/dav/api/v1/direct", fileId=self.number)["url"]
+
+    def received_bytes(self):
+        """Try each way of downloading, and return how many bytes each one gave."""
+        pages = {
+            "file": f"/files/{self.file_id}/a",
+            "thumbnail": f"/thumbnails/{self.file_id}",
+            "preview": f"/previews/{self.file_id}",
+            "JPEG": f"/jpegs/{self.file_id}",
+        }
+        for_apps = {"WebDAV": f"/dav{self.path}", "app's preview": f"/index.php/core/preview?fileId={self.number}"}
+        credentials = (self.user.email, self.app.key)
+        answers = {name: self.browser.get(page) for name, page in pages.items()}
+        answers |= {name: requests.get(self.app.origin + path, auth=credentials) for name, path in for_apps.items()}
+        answers["player"] = requests.get(self.address)
+        received = {name: len(answer.content) if answer.ok else 0 for name, answer in answers.items()}
+
+        received |= {"zip": 0, "gRPC": 0, "batch": 0}
+        archive = self.browser.get("/zip", params={"id": self.folder})
+        if archive.ok:
+            received["zip"] = sum(one.file_size for one in zipfile.ZipFile(io.BytesIO(archive.content)).infolist())
+        with suppress(grpc.RpcError):
+            received["gRPC"] = len(self.user.download(self.file_id))
+        with suppress(grpc.RpcError):
+            request = pb.DownloadFilesRequest(session_token=self.user.token, file_ids=[self.file_id])
+            received["batch"] = sum(len(one.content) for one in self.user.cluster.files.DownloadFiles(request).files)
+        return received
+
+    def working_ways(self):
+        ways = {name for name, size_bytes in self.received_bytes().items() if size_bytes}
+        for name, entry_id in (("copy", self.file_id), ("folder's copy", self.folder)):
+            request = pb.CopyFileRequest(session_token=self.user.token, file_id=entry_id, new_name=next(ADDRESSES))
+            with suppress(grpc.RpcError):
+                self.user.cluster.files.CopyFile(request)
+                ways.add(name)
+        return ways
+
+
+def test_all_that_an_invited_member_downloads_counts_against_the_owners_allowance(drive, owner):
+    member = Member(owner)
+    received = member.received_bytes()
+    assert all(received.values()), received
+    total = sum(received.values())
+    assert counted(owner, total) == (total, total)
+    assert owner.links()[0].sent_bytes == total
+
+    drive.change(f"UPDATE account SET link_day_bytes = {90 * MB} WHERE email = '{owner.email}'")
+    assert not any(member.received_bytes().values())
+    with refused("RESOURCE_EXHAUSTED", "link_paused"):
+        member.user.download(member.file_id)
+
+
+@pytest.mark.parametrize("decision", ["suspension", "takedown of the invitation", "takedown of the content"])
+def test_an_invited_member_gets_no_byte_of_what_an_operator_has_stopped(drive, owner, decision):
+    member = Member(owner)
+    friend = someone(drive)
+    owner.share(member.folder, friend.email)
+    link = owner.link(member.file_id) if decision == "takedown of the content" else member.invitation
+    stop, undo = ("suspend", "resume") if decision == "suspension" else ("take-down", "restore")
+    decide(owner, stop, link)
+    assert member.working_ways() == set()
+    assert member.user.names(member.folder) == ["a.heic"]
+    assert friend.download(member.file_id) == owner.download(member.file_id)
+    decide(owner, undo, link)
+    assert len(member.working_ways()) == 12
+
+
+def test_an_invited_member_gets_no_tickets_until_the_owner_shares_with_them_by_name(drive, owner):
+    def tickets():
+        request = pb.GetDownloadTicketsRequest(session_token=member.user.token, file_id=film, length=9 * MB)
+        return DirectServiceStub(drive.channel).GetDownloadTickets(request).chunks
+
+    member = Member(owner)
+    film = owner.upload("film", content(9 * MB), folder=member.folder).file_id
+    assert not tickets()
+    owner.share(member.folder, member.user.email)
+    decide(owner, "suspend", member.invitation)
+    assert tickets()
+
+
+def test_a_running_download_ends_when_its_content_is_taken_down_through_another_link(owner):
+    file_id = owner.upload("film", content(39 * MB)).file_id
+    with begun(owner.link(file_id).url) as answer:
+        decide(owner, "take-down", owner.link(file_id))
+        with pytest.raises((http.client.IncompleteRead, ConnectionError)):
+            answer.read()
 
 
 def test_suspension_stops_all_links_of_an_account_until_they_are_resumed(drive, owner):

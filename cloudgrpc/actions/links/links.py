@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import secrets
+from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.actions.page_tokens import read_token, write_token
@@ -31,7 +32,8 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.files.tree import Person
     from cloudgrpc.meta.links.joining import Invitation
     from cloudgrpc.meta.links.links import ListedLink
-    from cloudgrpc.meta.links.models import Report
+    from cloudgrpc.meta.links.reports import Decision, Handled, ListedReport
+    from cloudgrpc.meta.links.traffic import AccountTraffic
 
     Options = Mapping[str, Any]  # the fields of the proto's LinkOptions that are set
 
@@ -115,25 +117,21 @@ class Links:
             raise LinkUnknown
         return count
 
-    async def reports(self, user: str) -> tuple[list[Report], list[tuple[str, int, int]]]:
+    async def reports(self, user: str) -> tuple[list[ListedReport], list[AccountTraffic]]:
         """Return `reports.listed` and `traffic.busiest`. Raises: UserUnknown."""
         return await self._db.read(lambda: (reports.listed(user), traffic.busiest(user)))
 
-    async def handle_report(self, link: str, action: str, reason: str, operator: str) -> str:
-        """Do as `reports.handle`. For a review, return the address that opens the link."""
-        reason = reason.strip()
-        if (
-            len(reason) > REASON_LETTERS
-            or not is_one_line(reason)
-            or (action in {"take_down", "suspend"} and not reason)
-        ):
+    async def handle_report(self, link: str, decision: Decision, operator: str) -> Handled:
+        """Carry out an operator's decision about the link with this ID or address. Raises: see `reports.handle`."""
+        reason = decision.reason.strip()
+        lacks_reason = decision.action in {"take_down", "suspend"} and not reason
+        if lacks_reason or len(reason) > REASON_LETTERS or not is_one_line(reason):
             raise InvalidField(field="reason", reason=faults.BadText(maximum=REASON_LETTERS))
-        link_id = await self._db.run(reports.handle, _filter("", link), action, reason, operator)
-        return (
-            self.page + PATH + self._key.review_token(link_id, clock.wall_us() + REVIEW_US)
-            if action == "review"
-            else ""
-        )
+        return await self._db.run(reports.handle, _filter("", link), replace(decision, reason=reason), operator)
+
+    def review_address(self, link_id: str) -> str:
+        """Return the address at which an operator opens a link, after `handle_report` has allowed the review."""
+        return self.page + PATH + self._key.review_token(link_id, clock.wall_us() + REVIEW_US)
 
     async def concerns(self) -> list[Concern]:
         return [LinksReported(count=count)] if (count := await self._db.read(reports.count_open)) else []

@@ -103,11 +103,11 @@ class Visits:
         ACCOUNT.set(guests_of(link.guest.account_id))
         return link
 
-    async def report(self, token: str, note: str) -> None:
-        """Queue a link for the operators. This needs no password. Raises: LinkEnded, TooManyCalls."""
+    async def report(self, token: str, path: str, note: str) -> None:
+        """Queue a path below a link for the operators, without its password. Raises: LinkEnded, TooManyCalls."""
         line = " ".join("".join(one if one.isprintable() else " " for one in note[:NOTE_LETTERS]).split())
         limits = wrong_guesses("reports", VISITOR.get(), REPORTS_PER_HOUR)
-        await self._db.run(reports.add, token_digest(token), line, limits)
+        await self._db.run(reports.add, token_digest(token), path, line, limits)
 
     async def given(self, visit: Visit, items: list[Item]) -> list[Item]:
         """Leave out the files whose content was taken down."""

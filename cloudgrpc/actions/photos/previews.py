@@ -53,9 +53,15 @@ class Previews:
     async def read(
         self, person: Person, file_id: str, version: int, size: Size, is_known: IsKnown = lambda _: False
     ) -> Picture:
-        """Do as `of` for a version, also in the person's trash; 0 is the newest. Raises: also VersionUnknown."""
+        """Do as `of` for a version, also in the person's trash; 0 is the newest.
+
+        Raises: also VersionUnknown, and as `Gate.admit`.
+        """
         file, found = await self._db.look(previews.find_of_file, person, file_id, version, size)
-        return await self.of(file, size, is_known, found)
+        payer = await self._downloads.gate.admit(person, file)
+        picture = await self.of(file, size, is_known, found)
+        self._downloads.gate.count(payer, len(picture.content))
+        return picture
 
     async def of(self, file: File, size: Size, is_known: IsKnown, first: Found | None = None) -> Picture:
         """Return a picture of a file whose access the caller has checked. One that is waiting is made now.

@@ -11,10 +11,9 @@ from weakref import WeakValueDictionary
 from cloudgrpc.core.files.archive_names import FolderNames
 from cloudgrpc.core.files.paged_lists import Passes
 from cloudgrpc.core.nodes.peers import VISITOR
-from cloudgrpc.errors import ArchiveTooLarge, Missing, PositionStays
+from cloudgrpc.errors import ArchiveTooLarge, ContentTakenDown, Missing, PositionStays
 from cloudgrpc.meta.files import files, folder_lists, tree
 from cloudgrpc.meta.files.descriptions import File, Folder
-from cloudgrpc.meta.links import contents
 from cloudgrpc.meta.links.visits import Guest
 from cloudgrpc.meta.transfers import access
 from cloudgrpc.network.rpc import BATCH_FILES, PIECE_BYTES, SMALL_FILE_BYTES
@@ -113,28 +112,26 @@ class Archiving:
                 with suppress(Missing):
                     found = await downloads.batch(person, file_ids) if file_ids else []
                 await self._db.look(access.check_person, person)
-        withheld = await self._withheld(person, [file for file, _ in found])
-        return {file.file_id: (file, content) for file, content in found if file not in withheld}
+        return {file.file_id: (file, content) for file, content in found}
 
     async def _open(
         self, person: Person, member: Member, file_id: str, downloads: Downloads
     ) -> tuple[Member, Content] | None:
-        """Return None for a file that was deleted since it was listed, or that a link withholds."""
+        """Return None for a file that was deleted since it was listed, or that was taken down."""
         async with self._turn(person):
             try:
                 opened = await downloads.open(person, file_id)
             except PositionStays:
                 opened = None
+            except ContentTakenDown:
+                return None
             except Missing:
                 if await self._is_deleted(person, member):
                     return None
                 raise
             await self._db.look(access.check_person, person)
         entry = opened.file if opened else member.entry
-        return None if await self._withheld(person, [entry]) else (Member(member.path, entry, member.folder_id), opened)
-
-    async def _withheld(self, person: Person, entries: Sequence[File | Folder]) -> list[File]:
-        return await self._db.look(contents.withheld, person, entries) if isinstance(person, Guest) else []
+        return Member(member.path, entry, member.folder_id), opened
 
     async def _is_deleted(self, person: Person, member: Member) -> bool:
         """Return whether a missing member was deleted. Otherwise, the person lost access to it."""

@@ -62,6 +62,9 @@ class DirectDownloads:
         first = opened.offset // CHUNK_BYTES
         if file.seal is None or file.size_bytes <= DIRECT_BYTES or not opened.length:
             return TicketPage()
+        # A ticket can be used many times and passed on, and the gateway would count none of that.
+        if opened.payer:
+            return TicketPage()
         count = min(PAGE_CHUNKS, chunk_count(opened.end) - first)
         pieces = await self._db.look(chunk_lists.pieces, file.version_id, first - 1, count, file.seal)
         if len(pieces) != count:  # the file is being purged

@@ -42,6 +42,7 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.files.chunk_lists import Piece
     from cloudgrpc.meta.files.descriptions import File
     from cloudgrpc.meta.files.tree import Person
+    from cloudgrpc.meta.links.traffic import Payer
 
     Write = Callable[[memoryview], Awaitable[None]]  # returns when the client can take more
 
@@ -61,6 +62,8 @@ class Opened:
     file: File
     offset: int
     length: int
+    # `Gate.admit` returns this. It has no default, so that nothing is opened past the gate.
+    payer: Payer | None
     first: Piece | None = None  # the first chunk, if it was looked up together with the file
     first_position: int = 0  # of its chunks; another for a video's small copy
 
@@ -70,7 +73,7 @@ class Opened:
 
     @property
     def suits_direct(self) -> bool:
-        return self.file.seal is not None and self.length > DIRECT_BYTES
+        return self.file.seal is not None and self.length > DIRECT_BYTES and self.payer is None
 
     def priority(self, piece: Piece) -> Priority | None:
         """Return the priority in the cache of a chunk that is likely to be wanted again.
@@ -79,8 +82,9 @@ class Opened:
         """
         file = self.file
         is_ranged = self.length < file.size_bytes or (file.media is not None and file.media.kind == "video")
+        is_public = isinstance(self.reader, Guest) or self.payer is not None
         is_edge = piece.position - self.first_position in {self.offset // CHUNK_BYTES, chunk_count(self.end) - 1}
-        return Priority.CONTENT if isinstance(self.reader, Guest) or (is_ranged and is_edge) else None
+        return Priority.CONTENT if is_public or (is_ranged and is_edge) else None
 
 
 @dataclass(frozen=True)
@@ -142,6 +146,7 @@ class Downloads:
 
     def __init__(self, parts: Parts, fetches: Fetches | None = None) -> None:
         self.fetches = fetches or Fetches(parts)
+        self.gate = parts.gate
         self._db = parts.db
         self._silence_s = parts.silence_s
         self._batches = SmallDownloads(parts)
@@ -154,7 +159,7 @@ class Downloads:
         """Find a part of a file, to be sent by `send`.
 
         `version`: 0 for the newest; `length`: None for the rest of the file. No part extends past the file's end.
-        Raises: Missing, InvalidField.
+        Raises: Missing, InvalidField, and as `Gate.admit`.
         """
         for field, value in (("version", version), ("offset", offset), ("length", length)):
             if value is not None and value < 0:
@@ -163,7 +168,8 @@ class Downloads:
         left = file.size_bytes - offset
         if left < 0:
             raise InvalidField(field="offset", reason=f"is past the end of the file, which has {file.size_bytes} bytes")
-        return Opened(person, file, offset, left if length is None else min(length, left))
+        payer = await self.gate.admit(person, file)
+        return Opened(person, file, offset, left if length is None else min(length, left), payer)
 
     async def date_history(self, opened: Opened) -> DateHistory:
         return await self._db.read(dates.history, opened.reader, opened.file)
@@ -183,13 +189,14 @@ class Downloads:
         piece_bytes = PIECE_BYTES
         page = functools.partial(chunk_lists.pieces, file.version_id, seal=file.seal)
         chunks = Chunks(file.name, first + chunk_count(opened.end), page, opened.priority)
-        recheck = Recheck(self._db, functools.partial(access.check_download, opened.reader, file.file_id))
+        recheck = Recheck(self._db, functools.partial(access.check_download, opened.reader, file))
         async with contextlib.aclosing(self._readings(chunks, first + offset // CHUNK_BYTES)) as readings:
             async for reading in readings:
                 start = (reading.piece.position - first) * CHUNK_BYTES
                 while offset < min(opened.end, start + reading.piece.length):
                     data = await reading.read(offset - start, min(piece_bytes, opened.end - offset))
                     await recheck.admit(len(data))
+                    self.gate.count(opened.payer, len(data), has_more=offset + len(data) < opened.end)
                     began = clock.monotonic()
                     await self.pass_on(write, data, delivered_bytes)
                     if clock.monotonic() - began > SLOW_S:
@@ -206,6 +213,7 @@ class Downloads:
         if content is None:
             content = await self.piece(file.name, piece, opened.priority(piece))
         self._count(opened.length)
+        self.gate.count(opened.payer, opened.length)
         return content[opened.offset : opened.end]
 
     async def batch(self, person: Person, file_ids: Sequence[str]) -> list[tuple[File, bytes]]:

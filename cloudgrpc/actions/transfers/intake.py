@@ -33,6 +33,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from cloudgrpc.actions.nodes.nodes import Nodes
+    from cloudgrpc.actions.strangers.gate import Gate
     from cloudgrpc.actions.transfers.budget import Budget
     from cloudgrpc.actions.transfers.storing import Storing
     from cloudgrpc.chunks.base import Chunk
@@ -69,6 +70,7 @@ class Parts:
     spool_folder: Path  # where arriving chunks wait if memory is short
     spool_wait_s: float = SPOOL_WAIT_S  # for a turn at that folder
     may_compress: Callable[[], bool] = lambda: True
+    gate: Gate = field(kw_only=True)
 
 
 @dataclass(frozen=True)

@@ -31,18 +31,24 @@ class SmallDownloads:
         self._nodes = parts.nodes
         self._budget = parts.budget
         self._cache = parts.cache
+        self._gate = parts.gate
         self._count_out = parts.meters.transferred_bytes.labels("out").inc
 
     async def download(self, person: Person, file_ids: Sequence[str]) -> list[tuple[File, bytes]]:
-        """Return files with their verified contents. Raises: Missing, MasterKeyMissing, KeyDamaged.
+        """Return files with their verified contents. Raises: Missing, MasterKeyMissing, KeyDamaged, as `Gate`.
 
-        Files that do not fit or have no good copy within reach are left to `Downloads`, which tries harder.
+        Files that do not fit, have no good copy within reach or were taken down are left to `Downloads`, which tries
+        harder or says why.
         """
         found = list(_fitting(await self._db.read(small_downloads.find, person, file_ids)))
+        payers = await self._gate.admit_all(person, [file for file, _ in found])
+        found = [(file, piece) for file, piece in found if file.file_id in payers]
         contents = await self._contents([piece for _, piece in found if piece], is_kept=isinstance(person, Guest))
         read = ((file, contents[piece.chunk_id] if piece else b"") for file, piece in found)
         whole = [(file, content) for file, content in read if content is not None and len(content) == file.size_bytes]
         self._count_out(sum(file.size_bytes for file, _ in whole))
+        for file, _ in whole:
+            self._gate.count(payers[file.file_id], file.size_bytes)
         return whole
 
     async def fetch(self, pieces: Sequence[Piece]) -> dict[str, bytes]:

@@ -13,6 +13,7 @@ from cloudgrpc.meta.webdav import app_reading, places, reading, writing
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Mapping, Sequence
 
+    from cloudgrpc.actions.strangers.gate import Gate
     from cloudgrpc.config import Drive
     from cloudgrpc.core.files.attributes import Attributes
     from cloudgrpc.core.webdav.locks import LockTerms
@@ -25,8 +26,9 @@ if TYPE_CHECKING:
 
 
 class Resources:
-    def __init__(self, database: Database, settings: Drive) -> None:
+    def __init__(self, database: Database, settings: Drive, gate: Gate) -> None:
         self._db = database
+        self._gate = gate
         self._limits = limits_of(settings)
 
     async def find(self, request: DavRequest, *, with_usage: bool) -> tuple[Place, Resource]:
@@ -62,13 +64,14 @@ class Resources:
         return await self.by_ids(person, [one.entry_id for one in await self._db.read(stamps.received, person)])
 
     async def open(self, request: DavRequest) -> Opened | None:
-        """Return a file that is ready to be sent, or None for a folder."""
+        """Return a file that is ready to be sent, or None for a folder. Raises: also as `Gate.admit`."""
         read = self._db.look if request.is_plain else self._db.read
         found = await read(reading.content, request)
         if found is None:
             return None
         file, pieces = found
-        return Opened(request.person, file, 0, file.size_bytes, pieces[0] if pieces else None)
+        payer = await self._gate.admit(request.person, file)
+        return Opened(request.person, file, 0, file.size_bytes, payer, pieces[0] if pieces else None)
 
     async def make_folder(self, request: DavRequest, attributes: Attributes) -> Written:
         # rclone asks for the folder before every upload. That answer should not wait for the commits of others.

@@ -1,4 +1,8 @@
-"""Give a phone's player an address that opens one file without a password, for some hours and while the key works."""
+"""Give a phone's player an address that opens one file, because the player cannot send the app's password.
+
+The address is a signed URL. Its token names the access key, the file and the time, so nothing is stored. It works for
+some hours, and only while the key does. Anybody can pass it on, so its holder counts as a stranger at the gate.
+"""
 
 from __future__ import annotations
 
@@ -8,7 +12,8 @@ from cloudgrpc.core.accounts.device_links import StreamRequest
 from cloudgrpc.errors import SessionNeeded
 from cloudgrpc.meta.accounts import key_holders
 from cloudgrpc.meta.db import now
-from cloudgrpc.system.turns import ACCOUNT
+from cloudgrpc.meta.links.gate import Player
+from cloudgrpc.system.turns import ACCOUNT, guests_of
 
 if TYPE_CHECKING:
     from cloudgrpc.core.accounts.device_links import DeviceLinks
@@ -22,13 +27,19 @@ class StreamLinks:
         self._links = links
 
     def token(self, caller: Caller, file_id: str) -> str:
+        """Return the token for a file that the caller reaches with an access key. Raises: SessionNeeded."""
         if caller.key is None:
             raise SessionNeeded
-        return self._links.token(StreamRequest(caller.key.key_id, file_id, caller.read_at))
+        request = StreamRequest(caller.key.key_id, file_id, caller.read_at)
+        return self._links.token(request)
 
-    async def open(self, token: str) -> tuple[Caller, str]:
-        """Return who asked for the address, and the file's ID. Raises: Missing, and as `key_holders.find`."""
-        request = self._links.read_stream(token, await self._db.look(now))
-        caller = await self._db.look(key_holders.find_by_id, request.key_id)
-        ACCOUNT.set(caller.account_id)
-        return caller, request.file_id
+    async def open(self, token: str) -> tuple[Player, str]:
+        """Return the holder of a token, and the ID of its file. Raises: Missing, and as `key_holders.find`."""
+        moment = await self._db.look(now)
+        request = self._links.read_stream(token, moment)
+        issuer = await self._db.look(key_holders.find_by_id, request.key_id)
+
+        # Players take turns with the visitors of the account's links, so that they cannot slow down its owner.
+        ACCOUNT.set(guests_of(issuer.account_id))
+        player = Player(account_id=issuer.account_id, email=issuer.email, root_id=issuer.root_id, key=issuer.key)
+        return player, request.file_id

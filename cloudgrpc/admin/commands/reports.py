@@ -1,4 +1,4 @@
-"""`admin reports …`: list reported links and decide about them."""
+"""`admin reports …`: list the moderation queue of reported links, and decide about them."""
 
 from __future__ import annotations
 
@@ -16,16 +16,19 @@ if TYPE_CHECKING:
     import argparse
 
     from cloudgrpc.admin.client import AdminClient
+    from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 PROG = "cloudgrpc admin reports"
 ACTIONS = {
     "review": "Print an address that opens a reported link for an hour.",
     "dismiss": "Close the report, and leave the link as it is.",
-    "take-down": "Stop the link, and keep its owner from linking its content again.",
+    "take-down": "Stop the link, and keep its owner from linking the reported files again.",
     "restore": "Undo take-down.",
     "suspend": "Stop all links of the link's owner, and close their reports.",
     "resume": "Undo suspend.",
 }
+ACTIONS_WITH_REASON = {"take-down", "suspend"}
+FILE_HELP = "block this file or folder of the link instead of the reported ones; / for all; repeatable"
 
 
 def parser_of(_subcommand: str) -> Parser:
@@ -33,36 +36,59 @@ def parser_of(_subcommand: str) -> Parser:
     parser.set_defaults(handler=_list)
     parser.add_argument("--user", metavar="WHO", default="", help="only those of this account")
     common.add_json(parser)
-    actions = Actions(parser, lambda _: None)
-    for name, words in ACTIONS.items():
-        has_reason = name in {"take-down", "suspend"}
-        example = f"{PROG} {name} 8c0e5f2d" + (" --reason phishing" if has_reason else "")
-        action = actions.add(name, lambda _: None, words, example)
-        action.set_defaults(handler=_handle, decision=name.replace("-", "_"), reason="")
+
+    actions = Actions(parser, _add_no_options)
+    for name, description in ACTIONS.items():
+        example = f"{PROG} {name} 8c0e5f2d"
+        if name in ACTIONS_WITH_REASON:
+            example += " --reason phishing"
+        action = actions.add(name, _add_no_options, description, example)
+        action.set_defaults(handler=_decide, decision=name.replace("-", "_"), reason="", paths=[])
         action.add_argument("link", metavar="LINK", help="a link's ID or address")
-        if has_reason:
+        if name in ACTIONS_WITH_REASON:
             action.add_argument("--reason", metavar="TEXT", required=True, help="the owner is told this")
+        if name == "take-down":
+            action.add_argument("--file", metavar="NAME", dest="paths", action="append", help=FILE_HELP)
     return parser
+
+
+def _add_no_options(_parser: object) -> None:
+    pass
 
 
 def _list(client: AdminClient, args: argparse.Namespace) -> None:
     found = client.reports(args.user)
     if args.json:
         facts = MessageToDict(found, preserving_proto_field_name=True, always_print_fields_with_no_presence=True)
-        render.print_json({name: facts[name] for name in ("reports", "busiest")})
+        render.print_json({"reports": facts["reports"], "busiest": facts["busiest"]})
         return
+
     lines = [] if found.reports else ["No link was reported."]
-    for one in found.reports:
-        flags = {"open": one.is_open, "taken down": one.is_taken_down, "suspended": one.are_links_suspended}
-        state = ", ".join(name for name, is_set in flags.items() if is_set) or "dismissed"
-        lines.append(f"{one.link_id}  {one.owner_email}  {one.name} ({state}, {render.count(one.count, 'report')})")
-        lines += [f"  > {note}" for note in one.notes]
-    for its in found.busiest:
-        lines.append(
-            f"Links of {its.email}: {format_size(its.today_bytes)} today, {format_size(its.sent_bytes)} in all"
-        )
-    print("\n".join(map(render.printable, lines)))
+    for report in found.reports:
+        lines += _report_lines(report)
+    for traffic in found.busiest:
+        today = format_size(traffic.today_bytes)
+        total = format_size(traffic.sent_bytes)
+        lines.append(f"Links of {traffic.email}: {today} today, {total} in all")
+
+    # Visitors typed the notes, so they may contain sequences that would control the terminal.
+    for line in lines:
+        print(render.printable(line))
 
 
-def _handle(client: AdminClient, args: argparse.Namespace) -> None:
-    print(client.handle_report(args.link, args.decision, args.reason) or "Done.")
+def _report_lines(report: pb.LinkReport) -> list[str]:
+    flags = {"open": report.is_open, "taken down": report.is_taken_down, "suspended": report.are_links_suspended}
+    state = ", ".join(name for name, is_set in flags.items() if is_set) or "dismissed"
+    count = render.count(report.count, "report")
+    lines = [f"{report.link_id}  {report.owner_email}  {report.name} ({state}, {count})"]
+    if report.paths:
+        lines.append(f"  Reported: {', '.join(report.paths)}")
+    return lines + [f"  > {note}" for note in report.notes]
+
+
+def _decide(client: AdminClient, args: argparse.Namespace) -> None:
+    reply = client.handle_report(args.link, args.decision, args.reason, args.paths)
+    print(reply.url or "Done.")
+    if args.decision == "take_down" and reply.blocked_count:
+        print(f"The owner can no longer link {render.count(reply.blocked_count, 'content')}, under any name.")
+        print("To block other files of this link instead, repeat the command with --file NAME.")

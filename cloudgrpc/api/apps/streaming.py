@@ -1,4 +1,8 @@
-"""Answer the phones' request for an address from which a player reads a video or song."""
+"""Answer the phones' request for an address from which a player reads a video or song.
+
+The app asks with its password, as in Nextcloud's "direct" API. It hands the address to the phone's player, which then
+reads the file in ranges without any password. `StreamLinks` signs and checks the address.
+"""
 
 from __future__ import annotations
 
@@ -24,15 +28,18 @@ PATH = "/remote.php/direct"
 def routes(
     keys: KeyCalls, links: StreamLinks, resources: Resources, files: FileDownload, public_url: str
 ) -> list[Route]:
-    async def address(request: Request, caller: Caller) -> object:
-        number = to_number((await ocs.fields_of(request)).get("fileId", ""), "fileId")
-        token = links.token(caller, await resources.id_by_number(caller, number))
-        return {"url": f"{ocs.origin_of(request, public_url)}{PATH}/{token}"}
+    async def issue_address(request: Request, caller: Caller) -> object:
+        fields = await ocs.fields_of(request)
+        entry_number = to_number(fields.get("fileId", ""), "fileId")
+        file_id = await resources.id_by_number(caller, entry_number)
+        origin = ocs.origin_of(request, public_url)
+        return {"url": f"{origin}{PATH}/{links.token(caller, file_id)}"}
 
-    async def send(request: Request) -> Response:
-        return await files.content(request, *await links.open(request.path_params["token"]))
+    async def send_file(request: Request) -> Response:
+        player, file_id = await links.open(request.path_params["token"])
+        return await files.content(request, player, file_id)
 
     return [
-        ocs.route(keys, "POST", "/apps/dav/api/v1/direct", address, "FileService/GetFileMetadata"),
-        keys.calls.route(f"{PATH}/{{token}}", send, "FileService/DownloadFile"),
+        ocs.route(keys, "POST", "/apps/dav/api/v1/direct", issue_address, "FileService/GetFileMetadata"),
+        keys.calls.route(f"{PATH}/{{token}}", send_file, "FileService/DownloadFile"),
     ]

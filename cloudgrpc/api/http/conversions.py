@@ -1,6 +1,10 @@
-"""Send files in formats that every phone shows: /videos/{file_id}?version=N and /jpegs/{file_id}?version=N.
+"""Send photos and videos in formats that every phone shows.
 
-With &state=1, a video's address answers with the state of its copy. &play=1 asks for one.
+    /jpegs/{file_id}?version=N            a HEIC photo as JPEG, which is converted on request
+    /videos/{file_id}?version=N           the small copy of a video, which was transcoded in the background
+    /videos/{file_id}?version=N&state=1   the state of that copy as JSON; with &play=1, it also asks for one
+
+Public links use the same answers. Each begins with the opened original, so it has passed the checks of a download.
 """
 
 from __future__ import annotations
@@ -15,6 +19,7 @@ from cloudgrpc.api.http import conditional, parameters
 from cloudgrpc.api.http.content_headers import content_headers
 from cloudgrpc.api.http.downloads import FileDownload
 from cloudgrpc.api.http.streamed_response import StreamedResponse
+from cloudgrpc.core.clock import SECOND_US
 from cloudgrpc.core.photos.media import MIME_TYPE
 from cloudgrpc.core.transfers.preconditions import Validators
 
@@ -30,9 +35,11 @@ if TYPE_CHECKING:
     from cloudgrpc.api.http.http_calls import HttpCalls
     from cloudgrpc.api.http.streamed_response import Write
 
+ETAG_DIGITS = 32
+
 
 class Conversions:
-    """No result has the position where it was taken."""
+    """Answers requests for converted files. None of them contains the position where it was taken."""
 
     def __init__(self, calls: HttpCalls, downloads: Downloads, videos: VideoCopies, jpegs: Jpegs) -> None:
         self._calls = calls
@@ -41,17 +48,7 @@ class Conversions:
         self.jpegs = jpegs
 
     def routes(self) -> list[Route]:
-        def route(folder: str, answer: Callable[[Request, Opened], Awaitable[Response]]) -> Route:
-            async def send(request: Request) -> Response:
-                caller = await self._calls.caller_of(request)
-                version = parameters.number(request, "version") or 0
-                return await answer(
-                    request, await self._downloads.open(caller, request.path_params["file_id"], version)
-                )
-
-            return self._calls.route(f"/{folder}/{{file_id}}", send, "FileService/DownloadFile")
-
-        return [route("videos", self.video), route("jpegs", self.jpeg)]
+        return [self._route("/videos/{file_id}", self.video), self._route("/jpegs/{file_id}", self.jpeg)]
 
     async def video(self, request: Request, original: Opened) -> Response:
         """Return a video's small copy, or its state. Raises: Missing."""
@@ -59,22 +56,37 @@ class Conversions:
             state = await self.videos.state(original.file, is_played=parameters.is_set(request, "play"))
             return JSONResponse({"state": state}, headers=conditional.CHECKED)
         copy, tag = await self.videos.open(original)
-        modified_s = copy.file.modified_at // 10**6
-        return await FileDownload(self._calls, self._downloads).answer(request, copy, (f'"{tag}"',), modified_s)
+        etag = f'"{tag}"'
+        modified_s = copy.file.modified_at // SECOND_US
+        return await FileDownload(self._calls, self._downloads).answer(request, copy, (etag,), modified_s)
 
     async def jpeg(self, request: Request, original: Opened) -> Response:
-        """Return a HEIC photo as JPEG. Raises: as `Jpegs.of`."""
-        headers = content_headers(f"{original.file.name.rpartition('.')[0]}.jpg", MIME_TYPE, download=True)
+        """Return a HEIC photo as JPEG, or the range of it that the request asks for. Raises: as `Jpegs.of`."""
         jpeg = await self.jpegs.of(original.file)
-        current = Validators((f'"{jpeg.digest.hexdigest()[:32]}"',))
-        chosen = conditional.select(request, current, jpeg.spool.size_bytes, {**headers, **conditional.CHECKED})
+        stem = original.file.name.rpartition(".")[0]
+        headers = {**content_headers(f"{stem}.jpg", MIME_TYPE, download=True), **conditional.CHECKED}
+        etag = f'"{jpeg.digest.hexdigest()[:ETAG_DIGITS]}"'
+        chosen = conditional.select(request, Validators((etag,)), jpeg.spool.size_bytes, headers)
         if isinstance(chosen, Response):
             return chosen
 
         async def write_body(write: Write) -> None:
-            for offset in chosen.part[::SLOW_PIECE_BYTES]:
-                length = min(SLOW_PIECE_BYTES, chosen.part.stop - offset)
+            end = chosen.part.stop
+            for offset in range(chosen.part.start, end, SLOW_PIECE_BYTES):
+                length = min(SLOW_PIECE_BYTES, end - offset)
                 piece = await asyncio.to_thread(jpeg.spool.read_at, offset, length)
+                self._downloads.gate.count(original.payer, length, has_more=offset + length < end)
                 await self._downloads.pass_on(write, piece, write.delivered_bytes)
 
         return StreamedResponse(write_body, {**chosen.headers, "Content-Length": str(len(chosen.part))}, chosen.status)
+
+    def _route(self, path: str, answer: Callable[[Request, Opened], Awaitable[Response]]) -> Route:
+        """Return a route that opens the original for the signed-in person, and lets `answer` convert it."""
+
+        async def endpoint(request: Request) -> Response:
+            caller = await self._calls.caller_of(request)
+            version = parameters.number(request, "version") or 0
+            original = await self._downloads.open(caller, request.path_params["file_id"], version)
+            return await answer(request, original)
+
+        return self._calls.route(path, endpoint, "FileService/DownloadFile")

@@ -76,8 +76,9 @@ class ZipDownload:
         return conditional.generated(request, await self.archive(caller, selected, name))
 
     async def archive(self, caller: Person, entry_ids: Sequence[str], name: str = "") -> Response:
-        """Return these files and folders as one archive. Raises: Missing, ArchiveTooLarge, InvalidField."""
+        """Return these files and folders as one archive. Raises: Missing, ArchiveTooLarge, InvalidField, as `Gate`."""
         selected = await self._archiving.select(caller, entry_ids)
+        await self._downloads.gate.check_archive(caller, entry_ids)
         name = name or (len(selected) == 1 and selected[0].name) or ALL
         name = paths.check_name(name.removesuffix(ENDING), "name")
 

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, TypeVar
 
 from starlette.responses import Response
 
+from cloudgrpc.actions.strangers.gate import REFUSALS
 from cloudgrpc.actions.webdav.path_uploads import Incoming
 from cloudgrpc.api.http import conditional
 from cloudgrpc.api.http.compression import Compressed
@@ -160,7 +161,9 @@ class Methods:
         has_members = depth != "0" and not isinstance(resource.entry, File)
         has_checksums = properties.CHECKSUMS in wanted.names and not dav.is_by_app
         if not (has_members or has_checksums):
-            resource = await self._measured(dav, resource, wanted)
+            # A stranger who may not get the picture still sees the other properties.
+            with suppress(*REFUSALS):
+                resource = await self._measured(dav, resource, wanted)
             return replies.multistatus(await self.describe(dav, [resource], wanted))
         if has_members and depth == INFINITY:
             raise DepthInfinite

@@ -113,8 +113,11 @@ class TakenDown(Notice):
     page = "/shared?by=me"
     subject = "An operator has taken down one of your links", "Un responsable a retiré un de vos liens"
     closing = (
-        "You keep the files, but no link can give them. If this is a mistake, contact the operator.",
-        "Vous gardez les fichiers, mais aucun lien ne peut les donner. En cas d'erreur, contactez le responsable.",
+        "You keep all files, but no link can give the blocked ones. If this is a mistake, contact the operator.",
+        (
+            "Vous gardez tous vos fichiers, mais aucun lien ne peut donner ceux qui sont bloqués."
+            " En cas d'erreur, contactez le responsable."
+        ),
     )
     name: str
     reason: str

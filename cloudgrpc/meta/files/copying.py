@@ -20,6 +20,7 @@ from cloudgrpc.meta.files.changes import inside, record
 from cloudgrpc.meta.files.models import Entry, Version
 from cloudgrpc.meta.files.names import name_columns
 from cloudgrpc.meta.files.new_versions import Twin, add_copies
+from cloudgrpc.meta.links import gate
 from cloudgrpc.meta.models import new_id
 from cloudgrpc.meta.prepared import records
 
@@ -91,10 +92,11 @@ def copy(person: Person, entry_id: str, to: CopyTo, limits: Limits, keep: int) -
     If the copy replaces an existing file, `keep` is the number of versions that this file may have.
 
     Raises: Missing, ReadOnlyShare (the target folder), NameTaken, VersionMoved, FolderCycle, CopyTooLarge,
-    QuotaExceeded, TooDeep, PathTooLong, InvalidField, TooManyEntries, TooManyVersions.
+    QuotaExceeded, TooDeep, PathTooLong, InvalidField, TooManyEntries, TooManyVersions, and as `gate.check_copy`.
     """
     tree.lock([tree.reach(person, entry_id).owner_id, tree.reach_folder(person, to.folder_id).owner_id])
     source = tree.reach(person, entry_id)
+    gate.check_copy(person, source)
     target = tree.reach_folder(person, to.folder_id).check_writable()
     name = to.name or source.name
     if source.is_folder and tree.is_within(source.entry_id, target.entry_id):
@@ -119,6 +121,7 @@ def copy_onto(person: Person, source: Reached, file: Reached, keep: int) -> None
 
     The caller must have locked both drives and checked the access. It then prunes, and repays an overdraft.
     """
+    gate.check_copy(person, source)
     _, size_bytes = _add_version(person, source, file, file, keep)
     _record(person, source, file, "", Copied(file.entry_id, 1, 0, size_bytes), action="changed")
 

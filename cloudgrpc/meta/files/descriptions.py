@@ -62,6 +62,7 @@ class File:
     media: MediaInfo | None = None  # of a picture, video or PDF
     entry_number: int = 0
     made_by: str = ""  # see `authors.shown`
+    owner_id: str = ""
 
 
 @dataclass(frozen=True)
@@ -225,6 +226,7 @@ def file_to_list(
         attributes=_attributes(row, person),
         media=media.info(row),
         made_by=authors.shown(row["made_by"], person),
+        owner_id=row["owner_id"],
         entry_number=row["entry_number"],
     )
 

@@ -29,6 +29,7 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.files.descriptions import File
     from cloudgrpc.meta.files.tree import Person
 
+NUMBER_DIGITS = 9
 MAX_MEMBERS = 10_000  # of one album, whose link adds them all up for its page
 HAS_TILE = Media.kind.in_(("picture", "video")) & Media.state.in_(("waiting", "ready"))  # as `MediaInfo.has_tile`
 
@@ -120,6 +121,12 @@ def members(
     entries = _entries(person, [entry_id for _, entry_id, _ in live])
     found = {number: Found(entries[entry_id], path) for number, entry_id, path in live}
     return found, read[limit - 1][0] if len(read) > limit else 0
+
+
+def member_at(album_id: str, step: str) -> str | None:
+    """Do as `member_id` for a part of a visitor's address, which may be any text."""
+    is_number = step.isascii() and step.isdigit() and len(step) <= NUMBER_DIGITS
+    return member_id(album_id, int(step)) if is_number else None
 
 
 def member_id(album_id: str, number: int) -> str | None:

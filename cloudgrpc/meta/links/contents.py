@@ -9,7 +9,7 @@ from cloudgrpc.errors import ContentTakenDown, Missing
 from cloudgrpc.meta.files import descriptions, files
 from cloudgrpc.meta.files.descriptions import File, Folder
 from cloudgrpc.meta.files.models import Entry
-from cloudgrpc.meta.links import albums, takedowns
+from cloudgrpc.meta.links import albums, gate
 from cloudgrpc.text.collation import sort_key
 
 if TYPE_CHECKING:
@@ -17,7 +17,6 @@ if TYPE_CHECKING:
 
     from cloudgrpc.meta.links.visits import Guest
 
-NUMBER_DIGITS = 9
 LOOK_AHEAD = 8  # members, of which some may be in the trash
 
 
@@ -39,9 +38,9 @@ def resolve(guest: Guest, names: Sequence[str]) -> File | Folder:
 
 def withheld(guest: Guest, entries: Sequence[File | Folder]) -> list[File]:
     """Return the files that a link does not give, because their content was taken down."""
-    found = [one for one in entries if isinstance(one, File) and not guest.is_operator]
-    taken_down = takedowns.among(guest.account_id, [one.version_id for one in found])
-    return [one for one in found if one.version_id in taken_down]
+    found = [one for one in entries if isinstance(one, File)]
+    admitted = gate.admit_all(guest, found)
+    return [one for one in found if one.file_id not in admitted]
 
 
 def _resolve(guest: Guest, names: Sequence[str]) -> File | Folder:
@@ -53,8 +52,7 @@ def _resolve(guest: Guest, names: Sequence[str]) -> File | Folder:
         counts = (album.file_count, album.folder_count)
         return Folder(album.album_id, "", album.name, at, at, *counts, size_bytes=album.size_bytes)
     number = names[0]
-    is_number = number.isascii() and number.isdigit() and len(number) <= NUMBER_DIGITS
-    if entry_id := is_number and albums.member_id(guest.root_id, int(number)):
+    if entry_id := albums.member_at(guest.root_id, number):
         return files.resolve(guest, entry_id, names[1:]).entry
     raise Missing(what=number)
 

@@ -112,6 +112,20 @@ class Report(Table):
     is_taken_down = BooleanField(default=False)
 
 
+class ReportedFile(Table):
+    """The content that a file had when a visitor reported it, or a folder with it. It outlives file and link."""
+
+    reported_id = TextField(primary_key=True)
+    account = ForeignKeyField(Account, on_delete="CASCADE")
+    link_id = TextField(index=True)
+    # The page from which the report was sent, as a path below the link.
+    path = TextField()
+    entry_id = TextField()
+    # These two are as in TakenDown.
+    size_bytes = BigIntegerField()
+    digest = TextField()
+
+
 class TakenDown(Table):
     """A content that no link of the account gives any more."""
 

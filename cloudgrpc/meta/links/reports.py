@@ -1,6 +1,13 @@
-"""Queue visitors' reports of links, and carry out what operators decide."""
+"""Keep the moderation queue of public links: visitors report a link, and an operator decides about it.
+
+A link has at most one report, which collects the notes of all visitors. The report also holds the operator's decision,
+and outlives the link, so that an owner cannot escape a takedown by ending the link.
+"""
 
 from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
 
 from peewee import fn
 
@@ -13,101 +20,208 @@ from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files import tree
-from cloudgrpc.meta.links import links, takedowns
-from cloudgrpc.meta.links.models import Link, Report, TakenDown
+from cloudgrpc.meta.links import links, reported_files, takedowns
+from cloudgrpc.meta.links.models import Link, Report
 
-LISTED = 200
-NOTES = 5  # of the first and of the latest, so that a flood does not push out the note that opened the report
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+MAX_LISTED = 200
+
+# A report keeps this many of its first notes and as many of its latest. So a flood of notes cannot push out the one
+# that opened the report.
+NOTES_AT_EACH_END = 5
 
 
-def add(digest: str, note: str, limits: list[RateLimit]) -> None:
-    """Add a visitor's note to the report of a working link, and open that. Raises: LinkEnded, TooManyCalls."""
-    found, _ = links.everybodys(links.LinkFilter(digest=digest), None, 1)
+@dataclass(frozen=True)
+class ListedReport:
+    """A report with its `account`, and the paths below the link from which visitors sent it."""
+
+    report: Report
+    paths: list[str]
+
+
+@dataclass(frozen=True)
+class Decision:
+    """What an operator decides. The fields are those of HandleReportRequest."""
+
+    action: str
+    reason: str = ""
+    paths: Sequence[str] = ()
+
+
+@dataclass(frozen=True)
+class Handled:
+    """The link of a decision, and how many contents its takedown blocks now."""
+
+    link_id: str
+    blocked_count: int
+
+
+def add(digest: str, path: str, note: str, limits: list[RateLimit]) -> None:
+    """Open the report of a working link, and add a visitor's note about a path. Raises: LinkEnded, TooManyCalls."""
+    found, _ = links.everybodys(links.LinkFilter(digest=digest), after=None, limit=1)
     if not found or found[0].state not in {"active", "used_up"}:
         raise LinkEnded
-    report = _locked(found[0].link_id)
-    if wait_us := rate_limits.take(limits):
+    report = _lock_report(found[0].link_id)
+    wait_us = rate_limits.take(limits)
+    if wait_us:
         raise TooManyCalls(seconds=in_seconds(wait_us))
+
     notes = report.notes.splitlines() if report.is_open else []
-    notes = notes if note in notes else [note, *notes]
-    del notes[NOTES:-NOTES]
+    if note not in notes:
+        notes.insert(0, note)
+    del notes[NOTES_AT_EACH_END:-NOTES_AT_EACH_END]
     change = Report.update(notes="\n".join(notes), count=Report.count + 1, is_open=True, reported_at=now())
     change.where(Report.link_id == report.link_id).execute()
 
+    # The owner may have ended the link while this transaction waited for the lock.
+    link = _link_of(report)
+    if link:
+        reported_files.remember(link, path)
 
-def listed(user: str) -> list[Report]:
-    """Return the open reports and then the latest others, with their `account`. Raises: UserUnknown.
 
-    Accounts take turns, or an owner could bury all other reports under those of their own links.
+def listed(user: str) -> list[ListedReport]:
+    """Return the open reports and then the latest others, of one account or for "" of all. Raises: UserUnknown.
+
+    Accounts take turns (round robin). Otherwise an owner could bury all other reports under those of their own links.
     """
     turn = fn.ROW_NUMBER().over(partition_by=[Report.account, Report.is_open], order_by=[Report.reported_at.desc()])
     wanted = Account.account_id == users.find(user).account_id if user else users.IS_NOT_REMOVED
     query = Report.select(Report, Account).join(Account).where(wanted)
-    return list(query.order_by(Report.is_open.desc(), turn, Report.reported_at.desc()).limit(LISTED))
+    found = list(query.order_by(Report.is_open.desc(), turn, Report.reported_at.desc()).limit(MAX_LISTED))
+    paths = reported_files.paths_by_link([report.link_id for report in found])
+    return [ListedReport(report, paths[report.link_id]) for report in found]
 
 
 def count_open() -> int:
     return int(Report.select().join(Account).where(Report.is_open, users.IS_NOT_REMOVED).count())
 
 
-def handle(selected: links.LinkFilter, action: str, reason: str, operator: str) -> str:
-    """Do an action of HandleReportRequest, and return the link's ID. Raises: LinkUnknown, InvalidField."""
+def handle(selected: links.LinkFilter, decision: Decision, operator: str) -> Handled:
+    """Carry out an operator's decision about a link, and record it. Raises: LinkUnknown, InvalidField."""
     link_id = tree.sound(selected.link_id) or Link.select(Link.link_id).where(Link.digest == selected.digest).scalar()
-    report = _locked(link_id)
-    owner = report.account
-    link = Link.get_or_none(Link.link_id == link_id)
-    if action == "review":
-        if not (link and report.count and (report.is_open or report.is_taken_down or owner.are_links_suspended)):
-            raise InvalidField(field="link", reason="must exist, and have a report that was not dismissed")
-    elif action in {"suspend", "resume"}:
-        if owner.are_links_suspended != (is_on := action == "suspend"):
-            Account.update(are_links_suspended=is_on).where(Account.account_id == owner.account_id).execute()
-            notices.add(owner.email, words.LinksSuspended(reason=reason) if is_on else words.LinksBack(name=""))
-        if is_on:
-            Report.update(is_open=False).where(Report.account == owner.account_id).execute()
-    elif action in {"take_down", "restore"}:
-        if report.is_taken_down != (action == "take_down"):
-            _turn(report, link)
-            down = words.TakenDown(name=report.name, reason=reason)
-            back = words.LinksBack(name=report.name)
-            notices.add(owner.email, down if report.is_taken_down else back)
-    elif action != "dismiss":
-        raise InvalidField(field="action", reason="must be review, dismiss, take_down, restore, suspend or resume")
-    report.is_open = report.is_open and action in {"review", "restore", "resume"}
-    report.save()
-    handled = kinds.LinkHandled(link_id=link_id, email=owner.email, action=action, reason=reason)
+    report = _lock_report(link_id)
+    if decision.paths and decision.action != "take_down":
+        raise InvalidField(field="paths", reason="are only for take_down")
+
+    match decision.action:
+        case "review":
+            _check_reviewable(report)
+        case "dismiss":
+            _dismiss(report)
+        case "take_down":
+            _take_down(report, decision)
+        case "restore":
+            _restore(report)
+        case "suspend":
+            _suspend(report.account, decision.reason)
+        case "resume":
+            _resume(report.account)
+        case _:
+            raise InvalidField(field="action", reason="must be review, dismiss, take_down, restore, suspend or resume")
+
+    email = report.account.email
+    handled = kinds.LinkHandled(link_id=link_id, email=email, action=decision.action, reason=decision.reason)
     events.record(handled, operator=operator)
-    return str(link_id)
+    return Handled(link_id, takedowns.count(report.account_id, link_id))
 
 
 def follow_links() -> None:
     """Make reports and blocked contents agree with the links, which a later backup has taken down or restored."""
-    down = Report.select(Report.link_id).where(Report.is_taken_down)
-    for link in list(Link.select().where(Link.is_taken_down != Link.link_id.in_(down))):
-        _turn(report := _locked(link.link_id), link)
-        report.save()
+    taken_down_ids = Report.select(Report.link_id).where(Report.is_taken_down)
+    disagreeing = Link.select().where(Link.is_taken_down != Link.link_id.in_(taken_down_ids))
+    for link in list(disagreeing):
+        report = _lock_report(link.link_id)
+        if link.is_taken_down:
+            _block(report, paths=())
+        else:
+            _unblock(report)
 
 
-def _turn(report: Report, link: Link | None) -> None:
-    is_down = not report.is_taken_down
-    report.is_taken_down = not report.is_taken_down
-    Link.update(is_taken_down=is_down).where(Link.link_id == report.link_id).execute()
-    if not is_down:
-        TakenDown.delete().where(TakenDown.account == report.account_id, TakenDown.link_id == report.link_id).execute()
-    elif not link:
-        raise InvalidField(field="link", reason="has ended, so its content is unknown; dismiss the report, or suspend")
-    elif link.access != "drop":
-        takedowns.add(link)
+def _check_reviewable(report: Report) -> None:
+    """Check that an operator may open the link, for which a visitor must have reported it. Raises: InvalidField."""
+    is_pending = report.is_open or report.is_taken_down or report.account.are_links_suspended
+    if not (_link_of(report) and report.count and is_pending):
+        raise InvalidField(field="link", reason="must exist, and have a report that was not dismissed")
 
 
-def _locked(link_id: str) -> Report:
+def _dismiss(report: Report) -> None:
+    _close(report)
+    if not report.is_taken_down:
+        reported_files.forget(report.link_id)
+
+
+def _take_down(report: Report, decision: Decision) -> None:
+    """Stop a link. If it is stopped already, only change its blocked contents, and only if paths are given."""
+    if not report.is_taken_down or decision.paths:
+        _block(report, decision.paths)
+    if not report.is_taken_down:
+        notices.add(report.account.email, words.TakenDown(name=report.name, reason=decision.reason))
+    _close(report)
+
+
+def _restore(report: Report) -> None:
+    if report.is_taken_down:
+        _unblock(report)
+        notices.add(report.account.email, words.LinksBack(name=report.name))
+
+
+def _suspend(owner: Account, reason: str) -> None:
+    if not owner.are_links_suspended:
+        _set_suspended(owner, is_suspended=True)
+        notices.add(owner.email, words.LinksSuspended(reason=reason))
+    Report.update(is_open=False).where(Report.account == owner.account_id).execute()
+
+
+def _resume(owner: Account) -> None:
+    if owner.are_links_suspended:
+        _set_suspended(owner, is_suspended=False)
+        notices.add(owner.email, words.LinksBack(name=""))
+
+
+def _set_suspended(owner: Account, *, is_suspended: bool) -> None:
+    Account.update(are_links_suspended=is_suspended).where(Account.account_id == owner.account_id).execute()
+
+
+def _block(report: Report, paths: Sequence[str]) -> None:
+    contents = reported_files.contents_to_block(report.link_id, _link_of(report), paths)
+    takedowns.replace(report.account_id, report.link_id, contents)
+    _set_taken_down(report, is_taken_down=True)
+
+
+def _unblock(report: Report) -> None:
+    takedowns.replace(report.account_id, report.link_id, contents=())
+    reported_files.forget(report.link_id)
+    _set_taken_down(report, is_taken_down=False)
+
+
+def _set_taken_down(report: Report, *, is_taken_down: bool) -> None:
+    Report.update(is_taken_down=is_taken_down).where(Report.link_id == report.link_id).execute()
+    Link.update(is_taken_down=is_taken_down).where(Link.link_id == report.link_id).execute()
+
+
+def _close(report: Report) -> None:
+    Report.update(is_open=False).where(Report.link_id == report.link_id).execute()
+
+
+def _link_of(report: Report) -> Link | None:
+    link: Link | None = Link.get_or_none(Link.link_id == report.link_id)
+    return link
+
+
+def _lock_report(link_id: str) -> Report:
     """Lock the owner's drive, and return the link's report, which is created if needed. Raises: LinkUnknown."""
-    known = Report.get_or_none(Report.link_id == link_id) or Link.get_or_none(Link.link_id == link_id)
-    if known is None:
+    report_or_link = Report.get_or_none(Report.link_id == link_id) or Link.get_or_none(Link.link_id == link_id)
+    if report_or_link is None:
         raise LinkUnknown
-    tree.lock([known.account_id])
-    if isinstance(known, Link):
-        new = Report.insert(link_id=link_id, account=known.account_id, name=links.described(known), reported_at=now())
-        new.on_conflict_ignore().execute()
+    tree.lock([report_or_link.account_id])
+    if isinstance(report_or_link, Link):
+        link = report_or_link
+        creation = Report.insert(
+            link_id=link_id, account=link.account_id, name=links.described(link), reported_at=now()
+        )
+        # Another transaction may have created the report while this one waited for the lock.
+        creation.on_conflict_ignore().execute()
     report: Report = Report.get_by_id(link_id)
     return report

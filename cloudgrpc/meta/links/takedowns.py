@@ -1,73 +1,119 @@
-"""Recognize content that was taken down by its size and digest, under any name in its owner's drive.
+"""Keep an owner from publishing again what an operator took down.
 
-A digest that only its sender vouches for may be a lie, so then the size alone decides.
+Each account has a blocklist of contents. A content is known by its size and digest, so it is recognized under any name,
+in a copy, in a new upload and after a rewind. A digest that only its sender has claimed may be a lie, so the size alone
+decides for such a version.
 """
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.errors import ContentTakenDown
 from cloudgrpc.meta import prepared
+from cloudgrpc.meta.db import rows
 from cloudgrpc.meta.encryption import sealing
 from cloudgrpc.meta.files import digests, tree
 from cloudgrpc.meta.files.models import Entry, Version
 from cloudgrpc.meta.links.models import AlbumMember, Link, TakenDown
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Iterable, Sequence
+
+    from cloudgrpc.meta.files.descriptions import File
+
+UNKNOWN_DIGEST = ""
 
 
-def add(link: Link) -> None:
-    """Record all that a link gives, or would if it were not in the trash. Empty files are no content."""
-    for version in _versions(link, Version.size_bytes > 0, tops=True):
-        _record(link.account_id, link.link_id, version.size_bytes, _digest(link.account_id, version))
+@dataclass(frozen=True)
+class Content:
+    size_bytes: int
+    digest: str
+
+
+def content_of(account_id: str, version: Version) -> Content:
+    """Return the content of one of the account's versions. A digest that is only claimed becomes UNKNOWN_DIGEST."""
+    digest = digests.trusted_digest(version, sealing.wrapped_of(account_id), person=None)
+    return Content(version.size_bytes, digest)
+
+
+def replace(account_id: str, link_id: str, contents: Iterable[Content]) -> None:
+    """Set the contents that the takedown of one link blocks. An empty file is never blocked."""
+    TakenDown.delete().where(TakenDown.account == account_id, TakenDown.link_id == link_id).execute()
+    for content in contents:
+        if content.size_bytes:
+            _block(account_id, link_id, content.size_bytes, content.digest)
+
+
+def count(account_id: str, link_id: str) -> int:
+    """Return how many contents the takedown of one link blocks."""
+    return int(TakenDown.select().where(TakenDown.account == account_id, TakenDown.link_id == link_id).count())
+
+
+def linked_entries(link: Link) -> list[str]:
+    """Return the ID of a link's file or folder, or those of its album's members. They may be in the trash."""
+    if not link.album_id:
+        return [link.entry_id]
+    members = AlbumMember.select(AlbumMember.entry).where(AlbumMember.album == link.album_id)
+    return [entry_id for (entry_id,) in rows(members)]
 
 
 def check(link: Link) -> None:
     """Check that a link gives nothing that was taken down. Raises: ContentTakenDown."""
-    if _has_any(link.account_id):
-        sizes = TakenDown.select(TakenDown.size_bytes).where(TakenDown.account == link.account_id)
-        for version in _versions(link, Version.size_bytes.in_(sizes), tops=Entry.parent.is_null(False)):
-            if _is_among(link.account_id, version):
+    if _has_blocklist(link.account_id):
+        check_below(link.account_id, linked_entries(link))
+
+
+def check_below(account_id: str, entry_ids: Sequence[str]) -> None:
+    """Check that nothing in these files and folders of an account was taken down. Raises: ContentTakenDown."""
+    if not _has_blocklist(account_id):
+        return
+    blocked_sizes = TakenDown.select(TakenDown.size_bytes).where(TakenDown.account == account_id)
+    for batch in tree.batches(entry_ids):
+        # An entry without a parent is in the trash, where it gives nothing.
+        below = tree.below(Entry.entry_id.in_(batch) & Entry.parent.is_null(False))
+        newest_ids = tree.entries_of(below, Entry.version_id)
+        suspects = Version.select().where(Version.version_id.in_(newest_ids), Version.size_bytes.in_(blocked_sizes))
+        for version in list(suspects):
+            if _is_blocked(account_id, version):
                 raise ContentTakenDown(name=version.entry.name)
 
 
-def among(account_id: str, version_ids: Sequence[str]) -> set[str]:
-    """Return those of an account's versions whose content was taken down."""
-    batches = tree.batches(version_ids if _has_any(account_id) else [])
-    versions = (one for batch in batches for one in Version.select().where(Version.version_id.in_(batch)))
-    return {one.version_id for one in versions if _is_among(account_id, one)}
+def among(files: Sequence[File]) -> list[File]:
+    """Return the files whose content is on the blocklist of their owner."""
+    owners = {file.owner_id for file in files}
+    owners_with_blocklist = {owner_id for owner_id in owners if _has_blocklist(owner_id)}
+    found = []
+    for file in files:
+        if file.owner_id in owners_with_blocklist:
+            version = Version.get_or_none(Version.version_id == file.version_id)
+            if version and _is_blocked(file.owner_id, version):
+                found.append(file)
+    return found
 
 
-def _versions(link: Link, wanted: Any, *, tops: Any) -> list[Version]:
-    members = AlbumMember.select(AlbumMember.entry).where(AlbumMember.album == link.album_id)
-    tops = Entry.entry_id.in_(members if link.album_id else [link.entry_id]) & tops
-    newest = tree.entries_of(tree.below(tops), Entry.version_id)
-    return list(Version.select().where(Version.version_id.in_(newest), wanted))
-
-
-def _is_among(account_id: str, version: Version) -> bool:
-    known = _digests(account_id, version.size_bytes)
-    return bool(known) and ("" in known or _digest(account_id, version) in {"", *known})
-
-
-def _digest(account_id: str, version: Version) -> str:
-    return digests.trusted_digest(version, sealing.wrapped_of(account_id), None)
+def _is_blocked(account_id: str, version: Version) -> bool:
+    blocked_digests = _digests_of_size(account_id, version.size_bytes)
+    if not blocked_digests:
+        return False
+    digest = content_of(account_id, version).digest
+    if digest == UNKNOWN_DIGEST or UNKNOWN_DIGEST in blocked_digests:
+        return True
+    return digest in blocked_digests
 
 
 @prepared.change
-def _record(account_id: str, link_id: str, size_bytes: int, digest: str) -> Any:
-    return TakenDown.insert(
-        account=account_id, link_id=link_id, size_bytes=size_bytes, digest=digest
-    ).on_conflict_ignore()
+def _block(account_id: str, link_id: str, size_bytes: int, digest: str) -> Any:
+    insertion = TakenDown.insert(account=account_id, link_id=link_id, size_bytes=size_bytes, digest=digest)
+    return insertion.on_conflict_ignore()
 
 
 @prepared.exists
-def _has_any(account_id: str) -> Any:
+def _has_blocklist(account_id: str) -> Any:
     return TakenDown.select(TakenDown.link_id).where(TakenDown.account == account_id)
 
 
 @prepared.rows(str)
-def _digests(account_id: str, size_bytes: int) -> Any:
+def _digests_of_size(account_id: str, size_bytes: int) -> Any:
     return TakenDown.select(TakenDown.digest).where(TakenDown.account == account_id, TakenDown.size_bytes == size_bytes)

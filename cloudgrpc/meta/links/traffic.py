@@ -1,13 +1,19 @@
-"""Count the bytes that links send, for each link and account. Days are those of UTC."""
+"""Count the bytes that go to strangers, for each link and account.
+
+An account has a total, and a fixed-window counter for the current UTC day. Nothing resets that counter at midnight:
+its row names the day, and the count of an earlier day is read as 0.
+"""
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
 from peewee import Case
 
 from cloudgrpc.core.accounts.notices import LinksPaused
 from cloudgrpc.core.clock import DAY_US
+from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts import notices, users
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.db import now, rows
@@ -16,32 +22,77 @@ from cloudgrpc.meta.links.models import Link
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
 
-BUSIEST = 10
+MAX_BUSIEST = 10
 
 
-def count(account_id: str, by_link: Mapping[str, int], allowance_of: Callable[[int], int]) -> bool:
-    """Add sent bytes, and tell the owner when they reach the allowance. Return whether it is used twice over."""
-    day = now() // DAY_US
-    more = sum(by_link.values())
-    change = Account.update(link_bytes=Account.link_bytes + more, link_day=day, link_day_bytes=_of_day(day) + more)
-    if not change.where(Account.account_id == account_id, users.IS_NOT_REMOVED).execute():
+@dataclass(frozen=True)
+class Payer:
+    """The account against whose daily allowance a response counts, as it was at `read_at`.
+
+    `link_id` is the link that also counts the bytes, or "" for a player's address.
+    """
+
+    account_id: str
+    link_id: str
+    quota_bytes: int
+    today_bytes: int
+    read_at: int
+
+
+@dataclass(frozen=True)
+class AccountTraffic:
+    email: str
+    today_bytes: int
+    sent_bytes: int
+
+
+def payer(account_id: str, link_id: str) -> Payer:
+    moment = now()
+    quota_bytes, counted_day, counted_bytes = _counters(account_id) or (0, 0, 0)
+    today_bytes = counted_bytes if counted_day == moment // DAY_US else 0
+    return Payer(account_id, link_id, quota_bytes=quota_bytes, today_bytes=today_bytes, read_at=moment)
+
+
+def count(account_id: str, bytes_by_link: Mapping[str, int], allowance_of: Callable[[int], int]) -> bool:
+    """Add sent bytes, and tell the owner when they reach the allowance. Return whether it has been used twice.
+
+    `allowance_of(quota_bytes)` returns the daily allowance, or 0 for no limit.
+    """
+    today = now() // DAY_US
+    added_bytes = sum(bytes_by_link.values())
+    addition = Account.update(
+        link_bytes=Account.link_bytes + added_bytes, link_day=today, link_day_bytes=_bytes_on(today) + added_bytes
+    )
+    if not addition.where(Account.account_id == account_id, users.IS_NOT_REMOVED).execute():
         return False
-    for link_id, sent_bytes in by_link.items():
+    for link_id, sent_bytes in bytes_by_link.items():
         Link.update(sent_bytes=Link.sent_bytes + sent_bytes).where(Link.link_id == link_id).execute()
+
     owner = Account.get_by_id(account_id)
-    allowance = allowance_of(owner.quota_bytes)
-    if owner.link_day_bytes - more < allowance <= owner.link_day_bytes:
-        notices.add(owner.email, LinksPaused(bytes=allowance, until_at=(day + 1) * DAY_US))
-    return bool(0 < 2 * allowance <= owner.link_day_bytes)
+    allowance_bytes = allowance_of(owner.quota_bytes)
+    if not allowance_bytes:
+        return False
+    earlier_bytes = owner.link_day_bytes - added_bytes
+    if earlier_bytes < allowance_bytes <= owner.link_day_bytes:
+        notices.add(owner.email, LinksPaused(bytes=allowance_bytes, until_at=(today + 1) * DAY_US))
+    return bool(owner.link_day_bytes >= 2 * allowance_bytes)
 
 
-def busiest(user: str) -> list[tuple[str, int, int]]:
-    """Return address, bytes today and bytes in all, of one account or of those that sent most. Raises: UserUnknown."""
-    today = _of_day(now() // DAY_US)
+def busiest(user: str) -> list[AccountTraffic]:
+    """Return the traffic of one account, or for "" of those that sent most today. Raises: UserUnknown."""
+    today_bytes = _bytes_on(now() // DAY_US)
     wanted = Account.account_id == users.find(user).account_id if user else Account.link_bytes > 0
-    query = Account.select(Account.email, today, Account.link_bytes).where(wanted, users.IS_NOT_REMOVED)
-    return rows(query.order_by(today.desc(), Account.link_bytes.desc()).limit(BUSIEST))
+    query = Account.select(Account.email, today_bytes, Account.link_bytes).where(wanted, users.IS_NOT_REMOVED)
+    query = query.order_by(today_bytes.desc(), Account.link_bytes.desc()).limit(MAX_BUSIEST)
+    return [AccountTraffic(*row) for row in rows(query)]
 
 
-def _of_day(day: int) -> Any:
+def _bytes_on(day: int) -> Any:
+    """Return the SQL for what an account has sent on this day."""
     return Case(Account.link_day, [(day, Account.link_day_bytes)], 0)
+
+
+@prepared.row(tuple[int, int, int])
+def _counters(account_id: str) -> Any:
+    query = Account.select(Account.quota_bytes, Account.link_day, Account.link_day_bytes)
+    return query.where(Account.account_id == account_id)

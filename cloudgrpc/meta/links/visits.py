@@ -23,6 +23,7 @@ from cloudgrpc.meta.files import tree
 from cloudgrpc.meta.files.models import Entry
 from cloudgrpc.meta.links.links import described, state_of, terms_of, with_owners
 from cloudgrpc.meta.links.models import Album, Link, LinkDownload
+from cloudgrpc.meta.links.traffic import Payer
 
 if TYPE_CHECKING:
     from cloudgrpc.core.files.link_downloads import Portion
@@ -63,8 +64,7 @@ class OpenLink:
     uploads: int
     upload_left_bytes: int
     asked_at: int
-    quota_bytes: int  # this and the next are the owner's
-    today_bytes: int
+    payer: Payer
     is_selection: bool = False  # it opens several entries, and has no name
 
 
@@ -194,6 +194,7 @@ def _open(link: _Row | None, *, is_operator: bool = False) -> OpenLink:
     state = link and state_of(link, link, moment, is_live=tree.is_within(link.root_id, link.entry_id))
     if link is None or not (is_operator or state in {"active", "used_up"}) or link.access in JOINS:
         raise LinkEnded
+    today_bytes = link.link_day_bytes if link.link_day == moment // DAY_US else 0
     return OpenLink(
         link_id=link.link_id,
         guest=Guest(
@@ -213,8 +214,7 @@ def _open(link: _Row | None, *, is_operator: bool = False) -> OpenLink:
         uploads=link.uploads,
         upload_left_bytes=max(0, link.max_upload_bytes - link.uploaded_bytes),
         asked_at=moment,
-        quota_bytes=link.quota_bytes,
-        today_bytes=link.link_day_bytes if link.link_day == moment // DAY_US else 0,
+        payer=Payer(link.account_id, link.link_id, link.quota_bytes, today_bytes=today_bytes, read_at=moment),
     )
 
 

@@ -8,8 +8,25 @@ REWIND_STATEMENTS: list[str] = []
 REWIND_FILLS: list[str] = []
 
 # Takedowns, and the journal of revocations.
-REVOCATION_STATEMENTS: list[str] = []
-REVOCATION_FILLS: list[str] = []
+REVOCATION_STATEMENTS: list[str] = [
+    "ALTER TABLE share ADD COLUMN link_id TEXT NOT NULL DEFAULT ''",
+    """CREATE TABLE reported_file (
+        reported_id TEXT PRIMARY KEY, account_id TEXT NOT NULL REFERENCES account (account_id) ON DELETE CASCADE,
+        link_id TEXT NOT NULL, path TEXT NOT NULL, entry_id TEXT NOT NULL, size_bytes BIGINT NOT NULL,
+        digest TEXT NOT NULL)""",
+    "CREATE INDEX reported_file_account_id ON reported_file (account_id)",
+    "CREATE INDEX reported_file_link_id ON reported_file (link_id)",
+]
+REVOCATION_FILLS: list[str] = [
+    # Only the event of a share says that it came from an invitation link. REPLACE finds a text on both engines.
+    """UPDATE share SET link_id = COALESCE((
+        SELECT MIN(link.link_id) FROM link JOIN event ON event.account_id = link.account_id
+        WHERE link.entry_id = share.entry_id AND link.access IN ('join_read', 'join_write')
+            AND event.kind = 'share.made' AND event.at >= share.created_at
+            AND REPLACE(event.details, link.link_id, '') <> event.details
+            AND REPLACE(event.details, '"' || share.email || '"', '') <> event.details), '')
+    WHERE entry_id IN (SELECT entry_id FROM link WHERE access IN ('join_read', 'join_write'))""",
+]
 
 # Nodes that are often away or distrusted.
 NODE_STATEMENTS: list[str] = []

@@ -25,6 +25,8 @@ class Share(Table):
     name = TextField(default="")  # in the receiver's paths; ShareName reserves it
     is_suspended = BooleanField(default=False)  # by an operator, after a restore; it gives no access meanwhile
     consent = TextField(default=ACCEPTED)
+    # The invitation link by which the receiver joined, which may have ended. It is "" if the owner named the receiver.
+    link_id = TextField(default="")
 
     class Meta:
         indexes = (

@@ -145,10 +145,14 @@ def give(person: Person, entry: Reached, email: str, terms: Terms, *, link_id: s
             until_at=terms.until_at,
             consent=contacts.consent(email, entry.owner_email),
             name=share_names.reserve(email, entry.owner_email, entry.entry_id, entry.name),
+            link_id=link_id,
         )
-    elif Terms(existing.permission, existing.until_at) == terms and not existing.is_suspended:
-        return share_id, False
     else:
+        # Once the owner has named a person, that person is no stranger, whichever link they use later.
+        if existing.link_id:
+            Share.update(link_id=link_id).where(Share.share_id == share_id).execute()
+        if Terms(existing.permission, existing.until_at) == terms and not existing.is_suspended:
+            return share_id, False
         change = Share.update(permission=terms.permission, until_at=terms.until_at, is_suspended=False)
         change.where(Share.share_id == share_id).execute()
     ended_shares.watch((Share.share_id == share_id) & (Share.consent == ACCEPTED))

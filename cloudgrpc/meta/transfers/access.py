@@ -10,10 +10,11 @@ from cloudgrpc.meta.accounts import key_holders
 from cloudgrpc.meta.accounts.accounts import Caller, find_caller_again
 from cloudgrpc.meta.files import tree
 from cloudgrpc.meta.files.models import Entry
-from cloudgrpc.meta.links import visits
+from cloudgrpc.meta.links import gate, visits
 from cloudgrpc.meta.links.visits import Guest
 
 if TYPE_CHECKING:
+    from cloudgrpc.meta.files.descriptions import File
     from cloudgrpc.meta.files.tree import Person
 
 
@@ -31,15 +32,17 @@ def check_person(person: Person, *, is_upload: bool = False) -> Person:
     return person
 
 
-def check_download(person: Person, file_id: str) -> None:
-    """Check that the person may still read a file. Raises: Missing, and as `check_person`.
+def check_download(person: Person, file: File) -> None:
+    """Check that the person may still read a file. Raises: Missing, and as `check_person` and `gate.admit`.
 
     An owner's download outlasts a move to the trash.
     """
-    person = check_person(person)
-    has_whole_drive = isinstance(person, Caller) and not tree.is_confined(person)
-    if not (has_whole_drive and _owner(file_id) == person.account_id):
-        tree.reach(person, file_id)
+    current = check_person(person)
+    has_whole_drive = isinstance(current, Caller) and not tree.is_confined(current)
+    if not (has_whole_drive and _owner(file.file_id) == current.account_id):
+        tree.reach(current, file.file_id)
+    if not gate.is_owner(person, file):
+        gate.admit(person, file)
 
 
 def check_upload(person: Person, parent_id: str) -> None:

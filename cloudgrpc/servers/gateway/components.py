@@ -39,7 +39,6 @@ from cloudgrpc.actions.files.versions import Versions
 from cloudgrpc.actions.links.albums import Albums
 from cloudgrpc.actions.links.clean_downloads import CleanDownloads
 from cloudgrpc.actions.links.links import Links
-from cloudgrpc.actions.links.meter import Meter
 from cloudgrpc.actions.links.passwords import Passwords
 from cloudgrpc.actions.links.visits import Visits
 from cloudgrpc.actions.monitoring.census import Census
@@ -79,6 +78,8 @@ from cloudgrpc.actions.replication.repair import Repair
 from cloudgrpc.actions.replication.scrub import Scrub
 from cloudgrpc.actions.replication.surplus_copies import SurplusCopies
 from cloudgrpc.actions.sharing.sharing import Sharing
+from cloudgrpc.actions.strangers.gate import Gate
+from cloudgrpc.actions.strangers.meter import Meter
 from cloudgrpc.actions.transfers.archiving import Archiving
 from cloudgrpc.actions.transfers.budget import Budget
 from cloudgrpc.actions.transfers.cache_upkeep import CacheUpkeep
@@ -172,13 +173,15 @@ class GatewayComponents:
         self.overcommit = OvercommitPolicy(
             config.drive.new_account_mb * MIB, config.cluster.replication_factor, config.drive.overcommit, sells=sells
         )
+        self.link_meter = Meter(database, config.links)
+        self.gate = Gate(database, self.link_meter)
         self.digest_key = shared_secret(config, DIGEST)
         self.is_key_unsaved = watch_unsaved(config, lambda: sealing.keyring().ids)
         self.page = page_address(config, base.trust).rstrip("/") if config.web.port or config.web.public_url else ""
 
         self.cluster = ClusterComponents(base)
         self.people = AccountComponents(base, self)
-        self.drive = FileComponents(base)
+        self.drive = FileComponents(base, self)
         self.replication = ReplicationComponents(base, self)
         self.transfers = TransferComponents(base, self)
         self.public = LinkComponents(base, self)
@@ -288,7 +291,7 @@ class AccountComponents:
 
 
 class FileComponents:
-    def __init__(self, base: Foundation) -> None:
+    def __init__(self, base: Foundation, built: GatewayComponents) -> None:
         config = base.config
         database = base.database
         self.files = Files(database, config.drive)
@@ -298,7 +301,7 @@ class FileComponents:
         self.history = History(database)
         self.sharing = Sharing(database)
         self.searching = Searching(database)
-        self.resources = Resources(database, config.drive)
+        self.resources = Resources(database, config.drive, built.gate)
 
 
 class ReplicationComponents:
@@ -344,6 +347,7 @@ class TransferComponents:
             built.meters,
             config.data_folder,
             may_compress=lambda: config.encryption.compress and built.cluster.gateways.all_read_zstd,
+            gate=built.gate,
         )
         self.parts = parts
         self.downloads = Downloads(parts)
@@ -376,7 +380,6 @@ class LinkComponents:
         self.links = Links(database, settings, key, passwords, built.page)
         self.visits = Visits(database, key, passwords, built.transfers.uploads, is_enabled=settings.enabled)
         self.albums = Albums(database)
-        self.meter = Meter(database, settings)
         self.clean_downloads = CleanDownloads(built.transfers.parts, built.transfers.downloads.fetches)
 
 

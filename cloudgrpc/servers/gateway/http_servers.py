@@ -166,7 +166,7 @@ def _page_listener(
     links = LinkRoutes(
         calls,
         components.public.visits,
-        meter=components.public.meter,
+        meter=components.link_meter,
         site=components.people.site,
         pages=LinkPages(
             components.drive.files, components.public.visits, contents, abuse_email, components.public.links.page

@@ -160,7 +160,7 @@ def _work(config: Config, components: GatewayComponents, trust: GatewayTrust | N
         components.overload.run(*renewal),
         components.monitoring.speeds.run(),
         components.photos.scheduler.run(),
-        components.public.meter.run(),
+        components.link_meter.run(),
         components.transfers.cache_upkeep.run(),
         components.monitoring.health.run(),
     ]

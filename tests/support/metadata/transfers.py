@@ -16,6 +16,8 @@ from cloudgrpc.actions.nodes.node_watch import NodeWatch
 from cloudgrpc.actions.nodes.nodes import Nodes
 from cloudgrpc.actions.replication.garbage_collection import GarbageCollector
 from cloudgrpc.actions.replication.reclaiming import Reclaiming
+from cloudgrpc.actions.strangers.gate import Gate
+from cloudgrpc.actions.strangers.meter import Meter
 from cloudgrpc.actions.transfers.budget import MEMORY_PER_BYTE, Budget
 from cloudgrpc.actions.transfers.downloads import Downloads
 from cloudgrpc.actions.transfers.intake import Parts
@@ -133,7 +135,16 @@ class Gateway:
         )
         self.cache = cache or ChunkCache(Path(gettempdir()), 0, 0)
         parts = Parts(
-            used, self.nodes, storing, self.budget, self.cache, 20, Meters(), spool_folder or Path(gettempdir()), 0.05
+            used,
+            self.nodes,
+            storing,
+            self.budget,
+            self.cache,
+            20,
+            Meters(),
+            spool_folder or Path(gettempdir()),
+            0.05,
+            gate=Gate(used, Meter(used, config.Links())),
         )
         self.downloads = Downloads(parts)
         self.uploads = Uploads(parts, config.Drive())

@@ -2,16 +2,20 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import asdict, dataclass
 from typing import TYPE_CHECKING
 
 from cloudgrpc.api.grpc.services.links import link_info
 from cloudgrpc.core.units import rfc3339
+from cloudgrpc.meta.links.reports import Decision, ListedReport
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
     from cloudgrpc.actions.links.links import Links
     from cloudgrpc.core.accounts.operators import Operator
+
+# A report shows no more paths, so that 200 reports fit into one message.
+MAX_PATHS = 5
 
 
 @dataclass(kw_only=True)
@@ -28,15 +32,30 @@ class AdminLinks:
 
     async def ListReports(self, request: pb.ListReportsRequest, _operator: Operator) -> pb.ListReportsResponse:
         reports, busiest = await self.links.reports(request.user)
-        response = pb.ListReportsResponse(success=True)
-        for one in reports:
-            same = {name: getattr(one, name) for name in ("link_id", "name", "count", "is_open", "is_taken_down")}
-            owner = {"owner_email": one.account.email, "are_links_suspended": one.account.are_links_suspended}
-            response.reports.add(notes=one.notes.splitlines(), reported_at=rfc3339(one.reported_at), **same, **owner)
-        for email, today_bytes, sent_bytes in busiest:
-            response.busiest.add(email=email, today_bytes=today_bytes, sent_bytes=sent_bytes)
-        return response
+        return pb.ListReportsResponse(
+            success=True,
+            reports=map(_link_report, reports),
+            busiest=[pb.LinkTraffic(**asdict(traffic)) for traffic in busiest],
+        )
 
     async def HandleReport(self, request: pb.HandleReportRequest, operator: Operator) -> pb.HandleReportResponse:
-        url = await self.links.handle_report(request.link, request.action, request.reason, operator.name)
-        return pb.HandleReportResponse(success=True, url=url)
+        decision = Decision(action=request.action, reason=request.reason, paths=list(request.paths))
+        handled = await self.links.handle_report(request.link, decision, operator.name)
+        url = self.links.review_address(handled.link_id) if request.action == "review" else ""
+        return pb.HandleReportResponse(success=True, url=url, blocked_count=handled.blocked_count)
+
+
+def _link_report(listed: ListedReport) -> pb.LinkReport:
+    report = listed.report
+    return pb.LinkReport(
+        link_id=report.link_id,
+        name=report.name,
+        owner_email=report.account.email,
+        notes=report.notes.splitlines(),
+        paths=listed.paths[:MAX_PATHS],
+        count=report.count,
+        reported_at=rfc3339(report.reported_at),
+        is_open=report.is_open,
+        is_taken_down=report.is_taken_down,
+        are_links_suspended=report.account.are_links_suspended,
+    )

@@ -43,8 +43,8 @@ if TYPE_CHECKING:
     from starlette.types import Message, Receive, Scope, Send
 
     from cloudgrpc.actions.accounts.site import SiteAdmin
-    from cloudgrpc.actions.links.meter import Meter
     from cloudgrpc.actions.links.visits import Visit, Visits
+    from cloudgrpc.actions.strangers.meter import Meter
     from cloudgrpc.api.http.http_calls import Endpoint, HttpCalls
     from cloudgrpc.api.http.links.contents import LinkContents
     from cloudgrpc.api.http.links.forms import Receiver
@@ -88,11 +88,11 @@ class LinkRoutes:
         request = Request(scope, receive, send)
         request.state.site = await self._site.for_pages()  # the page of a failure needs it too
         method, endpoint = self._choose(request)
-        request.state.metered = None
+        request.state.payer = None
 
         async def counted(message: Message) -> None:
-            if link := request.state.metered:
-                self._meter.add(link, len(message.get("body", b"")), has_more=message.get("more_body", False))
+            if payer := request.state.payer:
+                self._meter.add(payer, len(message.get("body", b"")), has_more=message.get("more_body", False))
             await send(message)
 
         await self._calls.run(request, method, endpoint, counted, lambda error: self._pages.failure(request, error))
@@ -165,7 +165,7 @@ class LinkRoutes:
         if request.method == "POST":
             path = request.path_params.get("path", "")
             note = await _field(request, "note")
-            await self._visits.report(request.path_params["token"], f"{note} (/{path})" if path else note)
+            await self._visits.report(request.path_params["token"], path, f"{note} (/{path})" if path else note)
         else:
             with suppress(LinkEnded):  # an invitation has no other page here
                 await self._find(request)
@@ -193,8 +193,8 @@ class LinkRoutes:
         link = await self._find(request)
         path = request.path_params.get("path", "")
         if request.method == "GET" and link.terms.may_read and not link.guest.is_operator:
-            self._meter.check(link)
-            request.state.metered = link
+            self._meter.check(link.payer)
+            request.state.payer = link.payer
         browser = request.query_params.get(BROWSER) or request.cookies.get(BROWSER, "")
         try:
             return await self._visits.enter(link, path, request.cookies.get(PROOF, ""), browser)

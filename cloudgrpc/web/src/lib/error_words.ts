@@ -94,6 +94,9 @@ export const frenchErrors: Record<string, string> = {
 
   // public links
   links_off: "Les liens publics sont désactivés sur ce serveur.",
+  link_paused: "Les liens et invitations du propriétaire ont épuisé leur volume du jour. Revenez demain.",
+  invitation_stopped:
+    "Un responsable a arrêté le lien d'invitation par lequel vous avez rejoint ce dossier : ses fichiers sont bloqués.",
   links_suspended: "Un responsable a suspendu les liens de ce compte.",
   content_taken_down: "Un responsable a retiré le contenu de {name} : aucun lien ne peut le donner.",
   album_unknown: "Cet album n’existe plus.",

@@ -2168,6 +2168,7 @@ export interface LinkReport {
   isOpen?: boolean;
   isTakenDown?: boolean;
   areLinksSuspended?: boolean;
+  paths?: string[];
 }
 
 export interface LinkTraffic {
@@ -2180,11 +2181,13 @@ export interface HandleReportRequest {
   link?: string;
   action?: string;
   reason?: string;
+  paths?: string[];
 }
 
 export interface HandleReportResponse {
   success?: boolean;
   url?: string;
+  blockedCount?: number;
 }
 
 export interface ChangeNodeRequest {
@@ -2401,6 +2404,7 @@ export interface ReviewRestoredAccessResponse {
   suspended?: AccessCounts;
   entries?: RestoredAccess[];
   nextPageToken?: string;
+  revocations?: Record<string, string>;
 }
 
 export interface RestoredAccess {

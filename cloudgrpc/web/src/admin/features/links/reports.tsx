@@ -6,7 +6,7 @@ import { withoutMarks } from "../../../lib/marks.ts";
 import type { LinkReport } from "../../../lib/rpc_types.ts";
 import { call } from "../../lib/api.ts";
 import { dated } from "../../lib/texts.ts";
-import { Field, Filters, ReasonField } from "../../ui/fields.tsx";
+import { Field, Filters, Lines, ReasonField } from "../../ui/fields.tsx";
 import { Badge, Live, Some, Table, Titled } from "../../ui/parts.tsx";
 import { useLive } from "../../lib/live.ts";
 import { ActionButton, question, tell } from "../../ui/questions.tsx";
@@ -43,16 +43,38 @@ export function ReportsPage(): JSX.Element {
 /** Return a function that makes the buttons by which an operator decides about a link. */
 export function decisions(link: string | undefined, lines: (string | undefined)[]) {
   return (action: string, words: Sentence, isLoss?: boolean): JSX.Element => {
-    const submit = (fields: object) => call("HandleReport", { link, action, ...fields });
-    const asked = { title: t(words), lines, fields: isLoss && <ReasonField required />, isLoss };
+    const submit = ({ reason, files = "" }: Record<string, string>) => {
+      const paths = files.split("\n").map((line) => line.trim()).filter(Boolean);
+      return call("HandleReport", { link, action, reason, paths });
+    };
+    const fields = isLoss && (
+      <>
+        <ReasonField required />
+        {action === "take_down" && <BlockedFiles />}
+      </>
+    );
+    const asked = { title: t(words), lines, fields, isLoss };
     return <ActionButton name={t(words)} run={() => question({ ...asked, button: t(words), submit })} />;
   };
+}
+
+function BlockedFiles(): JSX.Element {
+  return (
+    <>
+      <Lines label={t("Block only these files (optional)")} name="files" rows={2} placeholder="/kit/login.html" />
+      <p class="small">
+        {t("Write one path on each line. Otherwise the reported files are blocked, or all if none was named.")}
+      </p>
+    </>
+  );
 }
 
 function Report(report: LinkReport): JSX.Element {
   const { linkId: link, ownerEmail, count = 0, isOpen, isTakenDown, areLinksSuspended } = report;
   const name = withoutMarks(report.name ?? "");
-  const button = decisions(link, [name, ownerEmail]);
+  const paths = report.paths?.map((path) => path === "/" ? t("the whole link") : withoutMarks(path));
+  const reported = paths && t("Reported: {paths}", { paths: paths.join(", ") });
+  const button = decisions(link, [name, ownerEmail, reported]);
   const review = async () => {
     const { url } = await call("HandleReport", { link, action: "review" });
     tell(name, <a class="button main" href={url} target="_blank">{t("Open it. Its files may be harmful.")}</a>);
@@ -65,11 +87,13 @@ function Report(report: LinkReport): JSX.Element {
         {isOpen && <Badge of={[t("open"), "warn"]} />} {isTakenDown && <Badge of={[t("taken down"), "bad"]} />}{" "}
         {areLinksSuspended && <Badge of={[t("all links suspended"), "bad"]} />}
       </p>
+      {reported && <p class="small">{reported}</p>}
       <Some names={report.notes} />
       <p class="buttons">
         {count > 0 && (isOpen || isTakenDown || areLinksSuspended) && <ActionButton name={t("Look")} run={review} />}
         {isOpen && button("dismiss", "Dismiss")}
         {isTakenDown ? button("restore", "Undo the takedown") : button("take_down", "Take down", true)}
+        {isTakenDown && button("take_down", "Change the blocked files", true)}
         {areLinksSuspended ? button("resume", "Resume the links") : button("suspend", "Suspend all links", true)}
       </p>
     </section>

@@ -17,6 +17,12 @@ export const t = translator(outer, {
   "Open it. Its files may be harmful.": "Ouvrir. Ses fichiers peuvent être dangereux.",
   "Dismiss": "Classer sans suite",
   "Take down": "Retirer le contenu",
+  "Reported: {paths}": "Signalé : {paths}",
+  "the whole link": "tout le lien",
+  "Change the blocked files": "Modifier les fichiers bloqués",
+  "Block only these files (optional)": "Ne bloquer que ces fichiers (facultatif)",
+  "Write one path on each line. Otherwise the reported files are blocked, or all if none was named.":
+    "Écrivez un chemin par ligne. Sinon, les fichiers signalés sont bloqués, ou tous si aucun n’a été désigné.",
   "Undo the takedown": "Annuler le retrait",
   "Suspend all links": "Suspendre tous ses liens",
   "Resume the links": "Rétablir ses liens",

@@ -1,0 +1,1 @@
+"""Admit and meter what strangers download, by whichever route they come."""

@@ -1,0 +1,59 @@
+"""Let every download pass the gate for strangers, and the meter of the account that pays for it.
+
+`meta.links.gate` has the rules. Whatever sends the content of a file, or a picture or copy of it, calls `admit` first
+and `count` for each piece.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from cloudgrpc.errors import ContentTakenDown, InvitationStopped, LinkPaused, LinksSuspended
+from cloudgrpc.meta.links import gate
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Sequence
+
+    from cloudgrpc.actions.strangers.meter import Meter
+    from cloudgrpc.meta.db import Database
+    from cloudgrpc.meta.files.descriptions import File
+    from cloudgrpc.meta.files.tree import Person
+    from cloudgrpc.meta.links.traffic import Payer
+
+REFUSALS = (ContentTakenDown, InvitationStopped, LinksSuspended, LinkPaused)
+
+
+class Gate:
+    def __init__(self, database: Database, meter: Meter) -> None:
+        self._db = database
+        self._meter = meter
+
+    async def admit(self, person: Person, file: File) -> Payer | None:
+        """Check that the person may get a file's bytes, and return the payer for `count`. Raises: REFUSALS."""
+        if gate.is_owner(person, file):
+            return None
+        payer = await self._db.look(gate.admit, person, file)
+        self._check_allowances([payer])
+        return payer
+
+    async def admit_all(self, person: Person, files: Sequence[File]) -> dict[str, Payer | None]:
+        """Return the payers by file ID, and leave out the files that were taken down. Raises: the other REFUSALS."""
+        if all(gate.is_owner(person, file) for file in files):
+            return {file.file_id: None for file in files}
+        payers = await self._db.read(gate.admit_all, person, files)
+        self._check_allowances(payers.values())
+        return payers
+
+    async def check_archive(self, person: Person, entry_ids: Sequence[str]) -> None:
+        """Refuse an archive while an error can still be sent. Each file in it is admitted later. Raises: REFUSALS."""
+        self._check_allowances(await self._db.read(gate.payers_of_archive, person, entry_ids))
+
+    def count(self, payer: Payer | None, length: int, *, has_more: bool = False) -> None:
+        """Count a piece that is about to be sent. Raises: LinkPaused, but only if the response `has_more` pieces."""
+        if payer:
+            self._meter.add(payer, length, has_more=has_more)
+
+    def _check_allowances(self, payers: Iterable[Payer | None]) -> None:
+        for payer in payers:
+            if payer:
+                self._meter.check(payer)

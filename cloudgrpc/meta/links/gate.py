@@ -1,0 +1,151 @@
+"""Decide whether a stranger gets the bytes of a file. This is the one policy enforcement point for all protocols.
+
+A stranger is anybody whom the owner has not named. There are three ways in for them:
+
+    a public link           the visitor is a `Guest`
+    a player's address      whoever holds it is a `Player`
+    an invitation link      the member is signed in, and has a share with a `link_id`
+
+A stranger gets no content that was taken down, and nothing from an account whose links are suspended. What they do get
+counts against the daily allowance of a `Payer`. The owner, and people with a share by name, pass freely.
+
+The caller has already checked that the person reaches the file. For a guest, `visits.find` has checked the state of
+the link. The link's route counts whole responses, with pages and archives, so the gate names no payer for a guest.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Any
+
+from cloudgrpc.errors import ContentTakenDown, InvitationStopped, LinksSuspended
+from cloudgrpc.meta import prepared
+from cloudgrpc.meta.accounts.models import Account
+from cloudgrpc.meta.db import now
+from cloudgrpc.meta.files import tree
+from cloudgrpc.meta.links import takedowns, traffic
+from cloudgrpc.meta.links.models import Report
+from cloudgrpc.meta.links.visits import Guest
+from cloudgrpc.meta.sharing.models import Share
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from cloudgrpc.core.accounts.access_keys import KeyScope
+    from cloudgrpc.meta.files.descriptions import File
+    from cloudgrpc.meta.files.tree import Person, Reached
+    from cloudgrpc.meta.links.traffic import Payer
+
+
+@dataclass(frozen=True)
+class Player:
+    """The holder of a player's address as a `Person`. They reach what the key reaches that asked for the address."""
+
+    account_id: str
+    email: str
+    root_id: str
+    key: KeyScope | None
+
+
+@dataclass(frozen=True)
+class _HeldShare:
+    account_id: str
+    link_id: str
+
+
+def is_owner(person: Person, file: File) -> bool:
+    """Return whether the owner asks for the file. This needs no database, so most downloads cost no query here."""
+    return person.account_id == file.owner_id and not isinstance(person, Guest | Player)
+
+
+def admit(person: Person, file: File) -> Payer | None:
+    """Check that the person may get a file's bytes. Return who pays for them, or None if they are not counted here.
+
+    Raises: ContentTakenDown, LinksSuspended, InvitationStopped.
+    """
+    admitted = admit_all(person, [file])
+    if not admitted:
+        raise ContentTakenDown(name=file.name)
+    return admitted[file.file_id]
+
+
+def admit_all(person: Person, files: Sequence[File]) -> dict[str, Payer | None]:
+    """Return the payers by file ID, and leave out what was taken down. Raises: LinksSuspended, InvitationStopped."""
+    payers: dict[str, Payer | None] = {file.file_id: None for file in files}
+    is_invited = _is_invited(person)
+    for file in files:
+        if is_invited:
+            payers[file.file_id] = _inviting_payer(person, file.file_id)
+        if isinstance(person, Player):
+            publisher = _publishing_payer(person, file)
+            payers[file.file_id] = payers[file.file_id] or publisher
+
+    # An operator who reviews a link must see what was taken down.
+    is_visitor = isinstance(person, Guest) and not person.is_operator
+    for_strangers = [file for file in files if is_visitor or payers[file.file_id]]
+    for file in takedowns.among(for_strangers):
+        payers.pop(file.file_id, None)
+    return payers
+
+
+def payers_of_archive(person: Person, entry_ids: Sequence[str]) -> list[Payer]:
+    """Return who pays for these files and folders, before an archive of them begins. Raises: InvitationStopped."""
+    if not _is_invited(person):
+        return []
+    payers = (_inviting_payer(person, entry_id) for entry_id in entry_ids)
+    return [payer for payer in payers if payer]
+
+
+def check_copy(person: Person, source: Reached) -> None:
+    """Check that the person may copy a file or folder. Raises: InvitationStopped, ContentTakenDown.
+
+    A copy has no payer, because it sends no bytes and takes the storage of its new owner.
+    """
+    if not source.is_own and _inviting_payer(person, source.entry_id):
+        takedowns.check_below(source.owner_id, [source.entry_id])
+
+
+def _is_invited(person: Person) -> bool:
+    return not isinstance(person, Guest) and _has_joined_by_link(person.email)
+
+
+def _inviting_payer(person: Person, entry_id: str) -> Payer | None:
+    """Return the entry's owner if the person reaches it only by invitation links. Raises: InvitationStopped."""
+    way = [step_id for step_id, _ in tree.way_from_top(entry_id)]
+    shares = _held_shares(person.email, now(), way) if way else []
+    if not shares or not all(share.link_id for share in shares):
+        return None
+    for share in shares:
+        if not _are_links_suspended(share.account_id) and not _is_taken_down(share.link_id):
+            return traffic.payer(share.account_id, share.link_id)
+    raise InvitationStopped
+
+
+def _publishing_payer(player: Player, file: File) -> Payer:
+    """Return the account that gave out the player's address. Raises: LinksSuspended."""
+    if any(_are_links_suspended(account_id) for account_id in {player.account_id, file.owner_id}):
+        raise LinksSuspended
+    return traffic.payer(player.account_id, link_id="")
+
+
+@prepared.exists
+def _has_joined_by_link(email: str) -> Any:
+    return Share.select(Share.share_id).where(Share.email == email, Share.link_id != "")
+
+
+@prepared.rows(_HeldShare)
+def _held_shares(email: str, moment: int, entry_ids: Sequence[str]) -> Any:
+    is_active = ~Share.is_suspended & (Share.until_at.is_null() | (Share.until_at > moment))
+    query = Share.select(Share.account, Share.link_id)
+    return query.where(Share.entry.in_(entry_ids), Share.email == email, is_active)
+
+
+@prepared.exists
+def _are_links_suspended(account_id: str) -> Any:
+    return Account.select(Account.account_id).where(Account.account_id == account_id, Account.are_links_suspended)
+
+
+@prepared.exists
+def _is_taken_down(link_id: str) -> Any:
+    """Ask the report, because the owner can end the link, and the shares outlive it."""
+    return Report.select(Report.link_id).where(Report.link_id == link_id, Report.is_taken_down)

@@ -1,0 +1,163 @@
+"""Find the contents that the takedown of a link must block, and no others.
+
+Hours pass between a report and the operator's decision. Meanwhile the owner can overwrite, move or delete the file. So
+each report takes a snapshot of the sizes and digests at the path from which it was sent. A takedown blocks that
+snapshot, and every version that the files at these paths have had since the link was made.
+
+Paths begin at the link, as in its addresses. The first part of a path in an album is the member's number.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from cloudgrpc.errors import InvalidField
+from cloudgrpc.meta.db import rows
+from cloudgrpc.meta.files import tree
+from cloudgrpc.meta.files.models import Entry, Version
+from cloudgrpc.meta.links import albums, takedowns
+from cloudgrpc.meta.links.models import Link, ReportedFile
+from cloudgrpc.meta.links.takedowns import Content
+from cloudgrpc.meta.models import new_id
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Sequence
+
+WHOLE_LINK = "/"
+
+# Anybody can send a report, so the snapshots of a link's folders are limited. Its takedown still finds the further
+# files, unless they have left the folder by then.
+MAX_SNAPSHOT_FILES = 1000
+
+
+@dataclass(frozen=True)
+class _Target:
+    """A path below a link, as the owner spells it, with the entries that are there now."""
+
+    path: str
+    entry_ids: list[str]
+
+
+def remember(link: Link, path: str) -> None:
+    """Take the snapshot for a report. A path that does not exist stands for the whole link, and reveals nothing."""
+    if link.access == "drop":
+        return
+    target = _find(link, path) or _whole(link)
+    earlier = _snapshot(link.link_id)
+    known = {(row.entry_id, _content_in(row)) for row in earlier if row.path == target.path}
+
+    # Beyond the limit, each report still adds one file, so that a report of a single file always counts.
+    limit = max(1, MAX_SNAPSHOT_FILES - len(earlier))
+    newest_ids = tree.entries_of(tree.below(Entry.entry_id.in_(target.entry_ids)), Entry.version_id)
+    for version in list(Version.select().where(Version.version_id.in_(newest_ids)).limit(limit)):
+        content = takedowns.content_of(link.account_id, version)
+        if (version.entry_id, content) not in known:
+            ReportedFile.create(
+                reported_id=new_id(),
+                account=link.account_id,
+                link_id=link.link_id,
+                path=target.path,
+                entry_id=version.entry_id,
+                size_bytes=content.size_bytes,
+                digest=content.digest,
+            )
+
+
+def forget(link_id: str) -> None:
+    ReportedFile.delete().where(ReportedFile.link_id == link_id).execute()
+
+
+def paths_by_link(link_ids: Sequence[str]) -> dict[str, list[str]]:
+    """Return the paths that visitors have reported, sorted. The list of any other link is empty."""
+    query = ReportedFile.select(ReportedFile.link_id, ReportedFile.path).where(ReportedFile.link_id.in_(link_ids))
+    found = defaultdict(list)
+    for link_id, path in sorted(rows(query.distinct())):
+        found[link_id].append(path)
+    return found
+
+
+def contents_to_block(link_id: str, link: Link | None, chosen_paths: Sequence[str]) -> set[Content]:
+    """Return the contents at the paths that the operator chose, or else at the reported ones, or else of all files.
+
+    `link` is None if the owner has ended it. Raises: InvalidField for an unknown path, or if no content is known.
+    """
+    snapshot = _snapshot(link_id)
+    if link is None and not snapshot:
+        raise InvalidField(field="link", reason="has ended, so its content is unknown; dismiss the report, or suspend")
+    if link and link.access == "drop":
+        return set()
+
+    reported_paths = {row.path for row in snapshot}
+    paths = {"/" + path.strip("/") for path in chosen_paths} or reported_paths or {WHOLE_LINK}
+    file_ids = {row.entry_id for row in snapshot if row.path in paths or WHOLE_LINK in paths}
+    for path in paths:
+        target = _find(link, path) if link else None
+        if target:
+            file_ids |= _files_below(target.entry_ids)
+        elif path not in {*reported_paths, WHOLE_LINK}:
+            raise InvalidField(field="paths", reason=f"the link has no file or folder {path}")
+
+    contents = {_content_in(row) for row in snapshot if row.entry_id in file_ids}
+    if link:
+        contents |= _contents_since_creation(link, file_ids)
+    return contents
+
+
+def _snapshot(link_id: str) -> list[ReportedFile]:
+    return list(ReportedFile.select().where(ReportedFile.link_id == link_id))
+
+
+def _content_in(row: ReportedFile) -> Content:
+    return Content(row.size_bytes, row.digest)
+
+
+def _whole(link: Link) -> _Target:
+    return _Target(WHOLE_LINK, takedowns.linked_entries(link))
+
+
+def _find(link: Link, path: str) -> _Target | None:
+    """Return what is at a path below the link, also if the link's folder is in the trash."""
+    names = [name for name in tree.sound(path).split("/") if name]
+    if not names:
+        return _whole(link)
+
+    entry_id: str | None = link.entry_id
+    spelled = []
+    if link.album_id:
+        number = names.pop(0)
+        entry_id = albums.member_at(link.album_id, number)
+        spelled.append(number.lstrip("0"))
+    if entry_id is None:
+        return None
+
+    for name in names:
+        child = tree.live_child(entry_id, name)
+        if child is None:
+            return None
+        entry_id = child.entry_id
+        spelled.append(child.name)
+    return _Target("/" + "/".join(spelled), [entry_id])
+
+
+def _files_below(entry_ids: Sequence[str]) -> set[str]:
+    found = set()
+    for batch in tree.batches(entry_ids):
+        below = tree.below(Entry.entry_id.in_(batch))
+        files = tree.entries_of(below, Entry.entry_id).where(Entry.kind == "file")
+        found |= {file_id for (file_id,) in rows(files)}
+    return found
+
+
+def _contents_since_creation(link: Link, file_ids: Collection[str]) -> set[Content]:
+    """Return what these files contained when the link was made, and at any time since."""
+    at_creation: dict[str, Version] = {}
+    later = []
+    for batch in tree.batches(list(file_ids)):
+        for version in Version.select().where(Version.entry.in_(batch)).order_by(Version.number):
+            if version.created_at < link.created_at:
+                at_creation[version.entry_id] = version
+            else:
+                later.append(version)
+    return {takedowns.content_of(link.account_id, version) for version in [*at_creation.values(), *later]}
