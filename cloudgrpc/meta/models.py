@@ -14,12 +14,13 @@ is a number of bytes. An ID is 32 random hexadecimal digits and is never reused.
 from __future__ import annotations
 
 import secrets
-from typing import Any
+from typing import Any, TypeAlias
 
 from peewee import (
     BigIntegerField,
     BooleanField,
     DatabaseProxy,
+    Field,
     IntegerField,
     Model,
     TextField,
@@ -27,6 +28,9 @@ from peewee import (
 
 # The metadata database of this process. `db.open_database` connects it.
 DATABASE = DatabaseProxy()
+
+# New values by their columns, for an update that is put together in steps. mypy checks a key such as `Entry.name`.
+Columns: TypeAlias = "dict[Field[Any], object]"
 
 
 def new_id() -> str:

@@ -12,13 +12,14 @@ from cloudgrpc.core.accounts.rate_limit import RateLimit
 from cloudgrpc.errors import (
     AccountUnknown,
     Missing,
+    PasskeyRefused,
     ProofMissing,
     SessionEnded,
     TooManyCodes,
     TooManyTries,
     UploadEnded,
 )
-from cloudgrpc.meta.accounts import accounts, closed_accounts, exports, rate_limits, sessions
+from cloudgrpc.meta.accounts import accounts, closed_accounts, exports, passkeys, rate_limits, sessions
 from cloudgrpc.meta.accounts.models import Account, OtpChallenge, Pace, Session
 from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
 from cloudgrpc.meta.files import changes, files
@@ -61,6 +62,16 @@ def test_what_no_longer_slows_anybody_is_forgotten(database: Meta) -> None:
     database.age("pace", "due_at", 2 * HOUR, "name = 'once'")
     database.run(rate_limits.sweep)
     assert [row.name for row in database.run(lambda: list(Pace.select()))] == ["more"]
+
+
+def test_a_used_challenge_is_refused_until_it_has_expired_and_is_then_forgotten(database: Meta) -> None:
+    for nonce in ("old", "new"):
+        database.run(passkeys._use_challenge, nonce)
+    database.age("used_challenge", "expires_at", HOUR, "nonce = 'old'")
+    database.run(accounts.sweep)
+    assert database.rows("SELECT nonce FROM used_challenge") == [("new",)]
+    with pytest.raises(PasskeyRefused):
+        database.run(passkeys._use_challenge, "new")
 
 
 def test_a_turn_is_taken_also_while_the_last_one_is_forgotten(database: Meta) -> None:

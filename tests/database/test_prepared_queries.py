@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import ast
 import dataclasses
 import importlib
 import inspect
@@ -16,7 +15,6 @@ import pytest
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.files import descriptions
-from cloudgrpc.meta.tables import TABLES
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -95,17 +93,6 @@ def test_every_prepared_query_returns_the_columns_that_its_row_declares(database
     found = database.run(lambda: [f"{name}: {one}" for name, query in queries.items() for one in mistakes(query)])
     assert found == []
     assert len(queries) > 250
-
-
-def test_insert_row_and_update_row_name_only_columns_of_their_tables() -> None:
-    """mypy cannot check their keywords."""
-    tables, named = {table.__name__: table for table in TABLES}, set()
-    for path in META.rglob("*.py"):
-        for call in ast.walk(ast.parse(path.read_text())) if "_row(" in path.read_text() else ():
-            if isinstance(call, ast.Call) and ast.unparse(call.func).endswith(("insert_row", "update_row")):
-                named |= {(ast.unparse(call.args[0]).split(".")[0], one.arg) for one in call.keywords if one.arg}
-    assert ("Media", "taken_at") in named
-    assert [(table, name) for table, name in named if name not in tables[table]._meta.combined] == []
 
 
 @pytest.mark.parametrize("kind", [tuple[str], tuple[int, str], tuple[str, int, int], str, descriptions.Listed])

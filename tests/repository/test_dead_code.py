@@ -16,6 +16,7 @@ CALLED_BY_NAME = {
     "cmd2": "do_*",
     "fsspec": "DriveFileSystem created modified cp_file mv cat_file pipe_file _fetch_range",
     "gRPC": "intercept_service",
+    "mypy": "plugin get_method_hook get_function_hook",
     "Textual": "on_* action_* _fatal_error",
     "urllib3": "_new_conn",
     "doctor/role.py": "look_at_*",

@@ -1,4 +1,4 @@
-"""Check that mypy catches mistakes with queries, events, warnings and errors."""
+"""Check that mypy catches mistakes with queries, columns, events, warnings and errors."""
 
 from __future__ import annotations
 
@@ -13,11 +13,17 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 IMPORTS = """\
+from dataclasses import asdict
 from cloudgrpc import errors
 from cloudgrpc.core import event_kinds
 from cloudgrpc.core.monitoring import concerns
 from cloudgrpc.meta.events import events
-from cloudgrpc.meta.files import files, trash, tree
+from cloudgrpc.meta.files import files, names, trash, tree
+from cloudgrpc.meta.files.models import Entry, Version
+from cloudgrpc.meta.links.models import Link
+from cloudgrpc.meta.prepared import insert_row, update_row
+from cloudgrpc.meta.sharing.models import Share
+from cloudgrpc.meta.sharing.sharing import Terms
 """
 # A correct line, the part of it that is replaced, the mistake, and mypy's code for it.
 CASES = [
@@ -26,6 +32,18 @@ CASES = [
     ("trash._trashed_before(1, 2)[0][1]", "[1]", "[2]", "misc"),
     ('tree._reach("a", "b", 1)[0].parent_id', "parent_id", "folder_id", "attr-defined"),
     ('files._newest("a")[0]["size_bytes"]', "size_bytes", "size", "typeddict-item"),
+    ('Entry.update(name="a", parent="b")', "name=", "title=", "call-arg"),
+    ('Entry.update(parent_id="b")', "parent_id", "name_id", "call-arg"),
+    ('Entry.update({Entry.name: "a", Entry.mode: 1})', "Entry.name", "Entry.title", "attr-defined"),
+    ('Entry.update({Entry.name: "a"})', "Entry.name", '"name"', "call-arg"),
+    ('Entry.update(**names.name_columns("a"))', "Entry", "Version", "call-arg"),
+    ('Entry.update(**names.name_columns("a"))', 'names.name_columns("a")', '{"name": "a"}', "call-arg"),
+    ('Share.update(**asdict(Terms("read", None)))', "Share", "Entry", "call-arg"),
+    ("[table.update(until_at=1) for table in (Share, Link)]", "until_at", "consent", "call-arg"),
+    ('Entry.create(name="a")', "name", "title", "call-arg"),
+    ('Entry.insert(name="a")', "name", "title", "call-arg"),
+    ('update_row(Entry.entry_id, "a", mode=1)', "mode", "size_bytes", "call-arg"),
+    ("insert_row(Version, size_bytes=1)", "size_bytes", "size", "call-arg"),
     ('events.record(event_kinds.KeyEnded(name="a", key_id="b"))', "KeyEnded", "KeyOver", "attr-defined"),
     ("concerns.DataLost(count=1)", "DataLost", "DataGone", "attr-defined"),
     ('errors.TooDeep(name="a", depth=2, most=1)', "depth=2, ", "", "call-arg"),

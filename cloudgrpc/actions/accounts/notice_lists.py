@@ -103,8 +103,14 @@ class NoticeLists:
             raise InvalidField(field="language", reason=f"must be {' or '.join(LANGUAGES)}")
         if not ZONE.fullmatch(time_zone):
             raise InvalidField(field="time_zone", reason="must be a name such as Africa/Douala")
-        given = {"language": language or None, "time_zone": time_zone or None, "wants_sms": wants_sms}
-        if choices := {name: value for name, value in given.items() if value is not None}:
+        choices = notice_lists.Choices()
+        if language:
+            choices["language"] = language
+        if time_zone:
+            choices["time_zone"] = time_zone
+        if wants_sms is not None:
+            choices["wants_sms"] = wants_sms
+        if choices:
             await self._db.run(notice_lists.choose, caller.account_id, choices)
 
     def mail_token(self, email: str) -> str:

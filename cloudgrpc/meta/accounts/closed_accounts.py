@@ -92,10 +92,14 @@ def erase(account: Account, **cause: Any) -> None:
     authors.forget(account_id, account.email)
     contacts.forget(account.email)
     # Clearing the key makes all encrypted contents of the account unreadable, wherever copies of them remain.
-    cleared = {"full_name": "", "root_id": "", "quota_bytes": 0, "wrapped_key": ""}
-    Account.update(email=f"removed {account_id}", closes_at=account.closes_at or now(), **cleared).where(
-        Account.account_id == account_id
-    ).execute()
+    Account.update(
+        email=f"removed {account_id}",
+        closes_at=account.closes_at or now(),
+        full_name="",
+        root_id="",
+        quota_bytes=0,
+        wrapped_key="",
+    ).where(Account.account_id == account_id).execute()
     events.record(kinds.AccountRemoved(email=account.email, bytes=account.used_bytes), account_id=account_id, **cause)
 
 

@@ -19,6 +19,7 @@ from cloudgrpc.meta.files import tree
 
 if TYPE_CHECKING:
     from cloudgrpc.core.nodes.peers import Visitor
+    from cloudgrpc.meta.models import Columns
 
 
 @dataclass(frozen=True)
@@ -47,14 +48,14 @@ def find_by_id(key_id: str) -> Caller:
 
 def touch(digest: str, visitor: Visitor) -> None:
     """Record that the key was used now. At a device's first use, its key stops expiring and its owner is told."""
-    use = {"last_used_at": now(), "peer": visitor.host, "client": visitor.client}
+    use: Columns = {AccessKey.last_used_at: now(), AccessKey.peer: visitor.host, AccessKey.client: visitor.client}
     is_it = AccessKey.digest == digest
     is_new = AccessKey.is_for_device & AccessKey.until_at.is_null(False)
-    if AccessKey.update(**use).where(is_it, ~is_new).execute():
+    if AccessKey.update(use).where(is_it, ~is_new).execute():
         return
     if key := _by_digest(digest):
         tree.lock([key.account_id])  # before the key's row, as when a key is ended
-        if AccessKey.update(until_at=None, **use).where(is_it, is_new).execute():
+        if AccessKey.update(use | {AccessKey.until_at: None}).where(is_it, is_new).execute():
             notices.add(key.email, DeviceAdded(device=key.name, added_at=now()))
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import secrets
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, TypedDict
 
 from peewee import fn
 
@@ -19,7 +19,7 @@ from cloudgrpc.meta.models import new_id
 from cloudgrpc.meta.payments.models import Countdown, Payment
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Sequence
     from datetime import tzinfo
 
     from cloudgrpc.core.accounts.locales import Locale
@@ -94,7 +94,15 @@ def unwarned() -> list[int]:
     return [excess for (excess,) in rows(query.where(Countdown.kind == notices.OVER_QUOTA, Countdown.warnings > 0))]
 
 
-def choose(account_id: str, choices: Mapping[str, object]) -> None:
+class Choices(TypedDict, total=False):
+    """The columns of an account that say how its owner wants notices."""
+
+    language: str
+    time_zone: str
+    wants_sms: bool
+
+
+def choose(account_id: str, choices: Choices) -> None:
     """Set some of `language`, `time_zone` and `wants_sms`."""
     Account.update(**choices).where(Account.account_id == account_id).execute()
 

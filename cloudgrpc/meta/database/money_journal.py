@@ -17,7 +17,7 @@ from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.database import backup, restoring
 from cloudgrpc.meta.db import lift_timeouts, now
 from cloudgrpc.meta.events import events
-from cloudgrpc.meta.models import Cluster
+from cloudgrpc.meta.models import Cluster, Columns
 from cloudgrpc.meta.payments import money_changes, plans, receipt_numbers
 from cloudgrpc.meta.payments.models import MoneyChange, Payment, Plan, StorageGrant, Voucher
 
@@ -118,7 +118,12 @@ def _put_payment(theirs: Row, ours: Row | None, records: Records) -> None:
         row |= {"state": State.PROCESSING, "is_unclear": not row["reference"], "looks": 0, "look_at": now()}
         same = (Payment.account_id == account_id) & (Payment.tier_id == row["tier_id"]) & (Payment.mode == row["mode"])
         Payment.update(state=State.CANCELLED).where(same & Payment.state.in_(OPEN)).execute()
-    (Payment.update(**row).where(Payment.payment_id == payment_id) if ours else Payment.insert(**row)).execute()
+    # The journal holds whole rows, so the names of the columns come from it.
+    columns: Columns = {getattr(Payment, name): value for name, value in row.items()}
+    if ours:
+        Payment.update(columns).where(Payment.payment_id == payment_id).execute()
+    else:
+        Payment.insert(columns).execute()
     money_changes.note(payment_id)
     if grant := records.rows[StorageGrant].get(payment_id):
         before = StorageGrant.get_or_none(StorageGrant.payment == payment_id)
@@ -141,8 +146,9 @@ def _buyer_id(account_id: str, records: Records) -> str:
     bought = records.rows[Plan].get(account_id, {}).get("storage_bytes", 0)
     bought += sum(_lasting_bytes(one) for one in records.rows[StorageGrant].values() if one["account_id"] == account_id)
     accounts.create(theirs["email"], theirs["full_name"], max(0, theirs["quota_bytes"] - bought), account_id)
-    kept = {name: theirs[name] for name in ("created_at", "closes_at", "disabled_at", "disabled_reason")}
-    Account.update(**kept).where(Account.account_id == account_id).execute()
+    kept = (Account.created_at, Account.closes_at, Account.disabled_at, Account.disabled_reason)
+    columns: Columns = {column: theirs[column.name] for column in kept}
+    Account.update(columns).where(Account.account_id == account_id).execute()
     return account_id
 
 

@@ -82,8 +82,8 @@ def finish(name: str, hold_id: str, made: Made, node_ids: Sequence[str], *, is_e
     earlier = list(NodeBackup.select().where(_FINISHED))
     recent_backups.let_yield([row.hold_id for row in earlier])
     number = max(((row.number or 0) + 1 for row in earlier), default=0)
-    facts = {"number": number, "hold_id": hold_id, "node_ids": ",".join(node_ids), "is_elsewhere": is_elsewhere}
-    NodeBackup.update(**facts).where(NodeBackup.name == name).execute()
+    change = NodeBackup.update(number=number, hold_id=hold_id, node_ids=",".join(node_ids), is_elsewhere=is_elsewhere)
+    change.where(NodeBackup.name == name).execute()
     events.record(kinds.BackupStored(node_ids=list(node_ids), made_at=made.made_at, bytes=made.size_bytes))
     return int(number)
 

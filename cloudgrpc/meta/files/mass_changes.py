@@ -86,10 +86,15 @@ def check(account_id: str, key_id: str) -> None:
     if count < MIN_ENTRIES:
         _close(account_id, key_id, now())
     else:
-        counts = {name: getattr(left, name) for name in ("entry_count", "size_bytes", "overwritten_count")}
         held_at = row.held_at if row.since_at > now() - HOLD_US else None
         update = DeletingKey.update(
-            began_at=None, check_at=now() + DAY_US, since_at=row.since_at, held_at=held_at, **counts
+            began_at=None,
+            check_at=now() + DAY_US,
+            since_at=row.since_at,
+            held_at=held_at,
+            entry_count=left.entry_count,
+            size_bytes=left.size_bytes,
+            overwritten_count=left.overwritten_count,
         )
         update.where(_is(account_id, key_id)).execute()
 

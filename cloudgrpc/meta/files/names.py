@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import Any, TypedDict
 
 from cloudgrpc.core.files.paths import free_name, name_key, without_controls
 from cloudgrpc.meta import prepared
@@ -14,7 +14,13 @@ from cloudgrpc.text.collation import sort_key
 PAGE = 2_000
 
 
-def name_columns(name: str) -> dict[str, str]:
+class NameColumns(TypedDict):
+    name: str
+    name_key: str
+    sort_key: str
+
+
+def name_columns(name: str) -> NameColumns:
     """Return the values that each writer of a name must store."""
     return {"name": name, "name_key": name_key(name), "sort_key": sort_key(name)}
 

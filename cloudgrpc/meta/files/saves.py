@@ -224,9 +224,9 @@ def _continue(person: Person, old_id: str, new: Entry) -> bool:
                 tree.reach(person, old_id).check_movable("file_id")
             former_states.note(person, old_id)
             Entry.update(parent=None).where(Entry.entry_id == new.entry_id).execute()
-            place = {"parent": new.parent_id, **name_columns(new.name)}
-            restored = {"trashed_at": None, "trashed_from_id": None, "trashed_path": ""}
-            Entry.update(**place, **restored).where(Entry.entry_id == old_id).execute()
+            Entry.update(
+                parent=new.parent_id, **name_columns(new.name), trashed_at=None, trashed_from_id=None, trashed_path=""
+            ).where(Entry.entry_id == old_id).execute()
             if old.trashed_at is None:
                 backup = copying.copy(person, old_id, copying.CopyTo(old.parent_id or "", old.name), _UNLIMITED, 1)
                 scratch_files.mark(person, backup.entry_id, old.name)

@@ -21,7 +21,6 @@ from cloudgrpc.meta.files.models import IS_CONTENT, Entry, Extent, Version
 from cloudgrpc.meta.models import Cluster
 from cloudgrpc.meta.nodes import certificates, nodes, upgrades
 from cloudgrpc.meta.nodes.models import Node, RemovedNode
-from cloudgrpc.meta.prepared import update_row
 from cloudgrpc.meta.replication import audit, scrubs, tallies
 from cloudgrpc.meta.replication.models import Chunk, Copy, Stray
 from cloudgrpc.meta.replication.spread import NOT_GOOD
@@ -86,7 +85,7 @@ def change(node_id: str, limit_bytes: int | None, operator: str, *, trusts: bool
     """Limit a node's capacity (0: no limit), end its distrust, or upgrade it. None: as it is. Raises: NodeUnknown."""
     node = _locked_node(node_id)
     if limit_bytes not in {None, node.limit_bytes}:
-        update_row(Node.node_id, node_id, **nodes.capacity_of(node.offered_bytes, limit_bytes or 0))
+        Node.update(nodes.capacity_of(node.offered_bytes, limit_bytes or 0)).where(Node.node_id == node_id).execute()
         events.record(kinds.NodeLimited(node_id=node_id, limit_bytes=limit_bytes or 0), operator=operator)
     if trusts and node.distrusted_at is not None:
         scrubs.set_trust(node, Trust(), operator)

@@ -14,9 +14,9 @@ from cloudgrpc.meta import prepared
 from cloudgrpc.meta.clock import confirmed
 from cloudgrpc.meta.db import locked, now, rows
 from cloudgrpc.meta.events import events
-from cloudgrpc.meta.models import Cluster, Lease
+from cloudgrpc.meta.models import Cluster, Columns, Lease
 from cloudgrpc.meta.nodes.models import Invite, Node, RemovedNode
-from cloudgrpc.meta.prepared import insert_row, update_row
+from cloudgrpc.meta.prepared import update_row
 from cloudgrpc.meta.replication import audit
 from cloudgrpc.meta.replication.models import Copy, Stray
 from cloudgrpc.meta.transfers.models import Receipt
@@ -115,30 +115,31 @@ def register(intro: NodeRegistration, silence_us: int = 0) -> int:
         is_unreachable = False
     _follow_reboot(existing, intro.machine, silence_us)
     limit_bytes = _take_invited_limit(intro.node_id) or (existing.limit_bytes if existing else 0)
-    facts = {
-        "instance_id": intro.instance_id,
-        "host": intro.host,
-        "port": intro.port,
+    columns: Columns = {
+        Node.instance_id: intro.instance_id,
+        Node.host: intro.host,
+        Node.port: intro.port,
         **capacity_of(intro.capacity_bytes, limit_bytes),
-        "machine": intro.machine or (existing.machine if existing else ""),
-        "used_bytes": intro.used_bytes,
-        "chunk_count": intro.chunk_count,
-        "cpu_cores": intro.cpu_cores,
-        "is_read_only": intro.is_read_only,
-        "read_only_reason": intro.read_only_reason,
-        "zone": intro.zone,
-        "metrics_address": intro.metrics_address,
-        "way": intro.way,
-        "last_heartbeat_at": moment,
+        Node.machine: intro.machine or (existing.machine if existing else ""),
+        Node.used_bytes: intro.used_bytes,
+        Node.chunk_count: intro.chunk_count,
+        Node.cpu_cores: intro.cpu_cores,
+        Node.is_read_only: intro.is_read_only,
+        Node.read_only_reason: intro.read_only_reason,
+        Node.zone: intro.zone,
+        Node.metrics_address: intro.metrics_address,
+        Node.way: intro.way,
+        Node.last_heartbeat_at: moment,
         **({} if is_unreachable else _ONLINE),
     }
     is_back = existing is not None and not (existing.is_online or is_unreachable)
     if existing is not None and is_back:
-        facts |= _time_to_answer(existing, silence_us)
+        columns |= _time_to_answer(existing, silence_us)
     if existing is None:
-        insert_row(Node, node_id=intro.node_id, registered_at=moment, proved_at=moment, **facts)
+        columns |= {Node.node_id: intro.node_id, Node.registered_at: moment, Node.proved_at: moment}
+        Node.insert(columns).execute()
     else:
-        update_row(Node.node_id, intro.node_id, **facts)
+        Node.update(columns).where(Node.node_id == intro.node_id).execute()
     if existing is None or is_back:
         kind = kinds.NodeJoined if existing is None else kinds.NodeReturned
         events.record(
@@ -177,27 +178,31 @@ def heartbeat(
         raise NodeUnknown(node_id=node_id)
     _follow_reboot(existing, machine, silence_us)
     is_back = not (existing.is_online or existing.is_unreachable)
-    Node.update(
-        used_bytes=used_bytes,
-        chunk_count=chunk_count,
-        is_read_only=is_read_only,
-        read_only_reason=read_only_reason,
-        last_heartbeat_at=now(),
-        machine=machine,
-        **(capacity_of(offered_bytes, existing.limit_bytes) if offered_bytes else {}),
-        **({} if existing.is_unreachable else _ONLINE),
-        **(_time_to_answer(existing, silence_us) if is_back else {}),
-    ).where(Node.node_id == node_id).execute()
+    columns: Columns = {
+        Node.used_bytes: used_bytes,
+        Node.chunk_count: chunk_count,
+        Node.is_read_only: is_read_only,
+        Node.read_only_reason: read_only_reason,
+        Node.last_heartbeat_at: now(),
+        Node.machine: machine,
+    }
+    if offered_bytes:
+        columns |= capacity_of(offered_bytes, existing.limit_bytes)
+    if not existing.is_unreachable:
+        columns |= _ONLINE
+    if is_back:
+        columns |= _time_to_answer(existing, silence_us)
+    Node.update(columns).where(Node.node_id == node_id).execute()
     if is_back:
         events.record(kinds.NodeReturned(node_id=node_id))
     _record_read_only(existing, node_id, is_read_only=is_read_only, reason=read_only_reason)
     return is_back
 
 
-def capacity_of(offered_bytes: int, limit_bytes: int) -> dict[str, int]:
+def capacity_of(offered_bytes: int, limit_bytes: int) -> Columns:
     """Return the three columns of a node's capacity."""
     capacity_bytes = min(offered_bytes, limit_bytes or offered_bytes)
-    return {"capacity_bytes": capacity_bytes, "offered_bytes": offered_bytes, "limit_bytes": limit_bytes}
+    return {Node.capacity_bytes: capacity_bytes, Node.offered_bytes: offered_bytes, Node.limit_bytes: limit_bytes}
 
 
 def note_answer(node_id: str, instance_id: str) -> bool:
@@ -205,7 +210,7 @@ def note_answer(node_id: str, instance_id: str) -> bool:
     if _still_answers(node_id, instance_id, now()):
         return False
     is_it = (Node.node_id == node_id) & (Node.instance_id == instance_id) & Node.is_unreachable
-    if not Node.update(answered_at=now(), **_ONLINE).where(is_it).execute():
+    if not Node.update(_ONLINE | {Node.answered_at: now()}).where(is_it).execute():
         return False
     events.record(kinds.NodeReachable(node_id=node_id))
     return True
@@ -291,9 +296,9 @@ def list_gateway(address: str, lease_us: int) -> tuple[list[str], bool]:
     return sorted(addresses - {address}), has_older
 
 
-def _time_to_answer(node: Node, silence_us: int) -> dict[str, int]:
+def _time_to_answer(node: Node, silence_us: int) -> Columns:
     """Leave a returning node the rounds of probes that `call_unreachable` waits for beyond `silence_us`."""
-    return {"answered_at": max(node.answered_at, now() - silence_us)}
+    return {Node.answered_at: max(node.answered_at, now() - silence_us)}
 
 
 def _follow_reboot(node: Node | None, machine: str, silence_us: int) -> None:
@@ -347,7 +352,7 @@ def _record_read_only(previous: Node | None, node_id: str, *, is_read_only: bool
         events.record(kind(node_id=node_id, reason=problems.load(reason) if reason else None))
 
 
-_ONLINE = {"is_online": True, "is_unreachable": False, "offline_since_at": None}
+_ONLINE: Columns = {Node.is_online: True, Node.is_unreachable: False, Node.offline_since_at: None}
 
 
 @prepared.change

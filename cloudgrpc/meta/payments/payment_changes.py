@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, TypedDict, Unpack
 
 from cloudgrpc.catalogue import Entry
 from cloudgrpc.meta.events import events
@@ -15,6 +15,23 @@ if TYPE_CHECKING:
     from cloudgrpc.core.nodes.peers import Visitor
 
 
+class Change(TypedDict, total=False):
+    """The columns that a step of a payment can set. A value may be an SQL expression."""
+
+    state: object
+    is_unclear: bool
+    reference: str
+    ussd_code: str
+    reason: object
+    reason_coded: str
+    attention: object
+    attention_coded: str
+    look_at: object
+    completed_at: int
+    refunded_at: int
+    refund_reason: str
+
+
 def change(
     payment_id: str,
     condition: Any,
@@ -22,12 +39,16 @@ def change(
     *,
     visitor: Visitor | None = None,
     operator: str = "",
-    **columns: object,
+    **columns: Unpack[Change],
 ) -> bool:
     """Change the columns of a payment if it meets the condition, and record an event. Return whether it was changed."""
-    for name, value in list(columns.items()):
-        if isinstance(value, Entry):
-            columns |= {name: str(value), f"{name}_coded": json.dumps(value.coded())}
+    # An entry of a catalogue is stored twice: as its English words, and as code and facts for translation.
+    if isinstance(reason := columns.get("reason"), Entry):
+        columns["reason"] = str(reason)
+        columns["reason_coded"] = json.dumps(reason.coded())
+    if isinstance(attention := columns.get("attention"), Entry):
+        columns["attention"] = str(attention)
+        columns["attention_coded"] = json.dumps(attention.coded())
     if not Payment.update(**columns).where((Payment.payment_id == payment_id) & condition).execute():
         return False
     record(Payment.get_by_id(payment_id), kind, visitor=visitor, operator=operator)

@@ -25,7 +25,7 @@ from cloudgrpc.meta.accounts import overcommit, rate_limits
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.clock.confirmed import confirmed_now
 from cloudgrpc.meta.db import locked, now, rows
-from cloudgrpc.meta.models import Cluster, new_id
+from cloudgrpc.meta.models import Cluster, Columns, new_id
 from cloudgrpc.meta.payments import crediting, plans
 from cloudgrpc.meta.payments.models import JoinedRequest, Payment
 from cloudgrpc.meta.payments.payment_changes import change, record
@@ -225,8 +225,10 @@ def unsent(payment_id: str) -> bool:
 
 
 def note_details(payment_id: str, operator_reference: str, fee_cents: int | None) -> None:
-    details = {"operator_reference": operator_reference} | ({} if fee_cents is None else {"fee_cents": fee_cents})
-    Payment.update(**details).where(Payment.payment_id == payment_id).execute()
+    details: Columns = {Payment.operator_reference: operator_reference}
+    if fee_cents is not None:
+        details[Payment.fee_cents] = fee_cents
+    Payment.update(details).where(Payment.payment_id == payment_id).execute()
 
 
 def complete(payment_id: str) -> bool:

@@ -10,7 +10,7 @@ from cloudgrpc.core.payments.payment_states import CREDITABLE, State
 from cloudgrpc.meta.accounts import overcommit, site
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.db import now, rows
-from cloudgrpc.meta.models import Cluster
+from cloudgrpc.meta.models import Cluster, Columns
 from cloudgrpc.meta.payments import crediting, money_changes
 from cloudgrpc.meta.payments.models import Payment
 
@@ -57,16 +57,24 @@ def complete(payment_id: str, configured: SiteSettings) -> bool:
     if buyer is None:
         return False
     settings = site.current(configured)
-    change = {"email": buyer[1]}
+    change: Columns = {Payment.email: buyer[1]}
     offers = (
         offer_of(tier, quantity, payment.amount_xaf)
         for tier in settings.tiers
         for quantity in range(1, MAX_QUANTITY + 1)
     )
     if offer := next((one for one in offers if payment_ids.names_offer(payment_id, one)), None):
-        change |= {name: getattr(offer, name) for name in ("tier_id", "storage_bytes", "days", "quantity")}
-        change |= {"account_id": buyer[0], "tier_name": offer.name, "seller": settings.seller}
-        change["price_xaf"] = payment.amount_xaf if payment.mode in REAL_MODES else offer.price_xaf
-        change["state"] = State.CANCELLED  # for a moment, because the buyer may have an open payment for this tier
-    Payment.update(**change).where(Payment.payment_id == payment_id).execute()
+        change |= {
+            Payment.account_id: buyer[0],
+            Payment.tier_id: offer.tier_id,
+            Payment.tier_name: offer.name,
+            Payment.storage_bytes: offer.storage_bytes,
+            Payment.days: offer.days,
+            Payment.quantity: offer.quantity,
+            Payment.seller: settings.seller,
+            Payment.price_xaf: payment.amount_xaf if payment.mode in REAL_MODES else offer.price_xaf,
+            # The payment is cancelled until it is credited below, because the buyer may have an open one for this tier.
+            Payment.state: State.CANCELLED,
+        }
+    Payment.update(change).where(Payment.payment_id == payment_id).execute()
     return offer is not None and crediting.complete(payment_id, buyer[0])

@@ -153,8 +153,18 @@ def finish(claimed: Claimed, facts: Facts, pictures: Sequence[Picture], grace_us
     if _has_pictures(version_id):
         purging.release_previews(version_id, Extent.position.in_(list(POSITIONS.values())))
     attach(version_id, pictures)
-    read = {name: value for name, value in vars(facts).items() if name != "taken"}
-    update_row(Media.version, version_id, state="ready", attempts=0, due_at=0, **read)
+    update_row(
+        Media.version,
+        version_id,
+        state="ready",
+        attempts=0,
+        due_at=0,
+        width=facts.width,
+        height=facts.height,
+        duration_ms=facts.duration_ms,
+        is_transposed=facts.is_transposed,
+        is_motion=facts.is_motion,
+    )
     dating.redate(version_id, facts.taken)
     plain_data.drop_thumbnail(version_id)  # a client's
     return True

@@ -63,9 +63,10 @@ def watch(shares: Any, *, ended_at: int | None = None) -> None:
     query = Share.select(Share.email, Account.email, Share.entry, Entry.entry_number, Entry.kind, root.entry_number)
     query = query.join(Entry).switch(Share).join(Account).join(root, on=(root.entry_id == Account.root_id))
     for email, owner_email, entry_id, number, kind, owner_number in rows(query.where(shares)):
-        facts = {"entry_number": number, "owner_number": owner_number, "is_folder": kind == "folder"}
         is_it = _of_owner(email, owner_folder(owner_email)) & (ShareName.entry_id == entry_id)
-        ShareName.update(ended_at=ended_at, **facts).where(is_it).execute()
+        ShareName.update(
+            ended_at=ended_at, entry_number=number, owner_number=owner_number, is_folder=kind == "folder"
+        ).where(is_it).execute()
 
 
 def watch_older() -> None:

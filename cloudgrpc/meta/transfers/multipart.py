@@ -81,10 +81,10 @@ def begin(name: str, request: UploadRequest, lease_us: int, limits: Limits) -> N
         if earlier.state == "open" and earlier.lease_until_at > now() and _has_target(request.person, earlier):
             return
         uploads.abandon(earlier.upload_id)
-        _update(earlier.upload_id, request_id=None)
+        prepared.update_row(Upload.upload_id, earlier.upload_id, request_id=None)
     upload_id = new_id()
     only(beginning.begin_all([beginning.PlannedUpload(upload_id, request, is_resumable=True)], lease_us, limits))
-    _update(upload_id, next_slot=0, announced_bytes=request.size_bytes)
+    prepared.update_row(Upload.upload_id, upload_id, next_slot=0, announced_bytes=request.size_bytes)
 
 
 def find(person: Person, name: str) -> Multipart:
@@ -132,7 +132,14 @@ def set_aside(upload_id: str, refused_part_bytes: int, lease_us: int) -> None:
     refused_bytes = max(row.refused_bytes, rules.held_bytes(_parts(upload_id)) + refused_part_bytes)
     _drop(upload_id, parts)
     quota.unreserve(row.account_id, row.size_bytes)
-    _update(upload_id, size_bytes=0, credit_bytes=0, refused_bytes=refused_bytes, lease_until_at=now() + lease_us)
+    prepared.update_row(
+        Upload.upload_id,
+        upload_id,
+        size_bytes=0,
+        credit_bytes=0,
+        refused_bytes=refused_bytes,
+        lease_until_at=now() + lease_us,
+    )
 
 
 def check_part(upload_id: str, part: Part) -> None:
@@ -202,12 +209,14 @@ def finish(
     if len(chunks) < len(layout.ready) or not content.is_of(piece.chunk_id for piece in chunks):
         raise UploadBusy
     quota.unreserve(row.account_id, row.size_bytes)
-    _update(row.upload_id, state="abandoned", request_id=None)
+    prepared.update_row(Upload.upload_id, row.upload_id, state="abandoned", request_id=None)
     final_id = new_id()
     beginning.begin(final_id, replace(request, size_bytes=layout.joined.size_bytes), [], lease_us, limits)
     # The chunks are encrypted already, with a key that may be wrapped for another drive.
     wrapped_key = row.wrapped_key and sealing.rewrapped(row.wrapped_key, row.owners_key, sealing.account_key(owner_id))
-    _update(final_id, wrapped_key=wrapped_key, request_id=row.request_id, next_slot=0, is_resumable=True)
+    prepared.update_row(
+        Upload.upload_id, final_id, wrapped_key=wrapped_key, request_id=row.request_id, next_slot=0, is_resumable=True
+    )
     for piece in chunks:
         prepared.update_row(UploadChunk.chunk_id, piece.chunk_id, upload=final_id, position=piece.position)
     unused.discard(row.upload_id)
@@ -236,26 +245,30 @@ def _lock(upload_id: str) -> UploadRow:
     return row
 
 
-def _update(upload_id: str, **columns: object) -> None:
-    Upload.update(**columns).where(Upload.upload_id == upload_id).execute()
-
-
 def _reserve(person: Person, row: UploadRow, parts: Sequence[Part], keep: int) -> None:
     """Make the upload's reservation fit these parts. Raises: QuotaExceeded, and as `find_target`."""
     size_bytes = max(row.announced_bytes, row.refused_bytes, rules.held_bytes(parts))
     if size_bytes < row.size_bytes:
         quota.unreserve(row.account_id, row.size_bytes - size_bytes)
-        _update(row.upload_id, size_bytes=size_bytes, credit_bytes=min(size_bytes, row.credit_bytes))
+        prepared.update_row(
+            Upload.upload_id, row.upload_id, size_bytes=size_bytes, credit_bytes=min(size_bytes, row.credit_bytes)
+        )
     elif size_bytes > row.size_bytes:
         quota.unreserve(row.account_id, row.size_bytes)
-        _update(row.upload_id, credit_bytes=0, entry_id=None)
+        prepared.update_row(Upload.upload_id, row.upload_id, credit_bytes=0, entry_id=None)
         target = find_target(person, row.parent_id, row.name)
         if target.owner_id != row.account_id:
             raise UploadEnded
         request = UploadRequest(person, row.parent_id, row.name, size_bytes, "", "")
         claim = only(quota.reserve([beginning.claim_for(request, target, keep)]))
         credited_id = beginning.credited_id(target, claim)
-        _update(row.upload_id, size_bytes=size_bytes, credit_bytes=claim.credit_bytes, entry_id=credited_id)
+        prepared.update_row(
+            Upload.upload_id,
+            row.upload_id,
+            size_bytes=size_bytes,
+            credit_bytes=claim.credit_bytes,
+            entry_id=credited_id,
+        )
 
 
 def _parts(upload_id: str) -> list[Part]:
@@ -266,7 +279,8 @@ def _add(upload_id: str, part: Part) -> None:
     if part.slots.stop >= unused.LAST_POSITION or part.positions.stop >= unused.LAST_POSITION:
         raise UploadEnded
     UploadPart.insert(upload=upload_id, **asdict(part)).execute()
-    _update(upload_id, next_slot=part.slots.stop + 1)  # an empty part needs a slot of its own, too
+    # An empty part needs a slot of its own, too.
+    prepared.update_row(Upload.upload_id, upload_id, next_slot=part.slots.stop + 1)
 
 
 def _drop(upload_id: str, parts: Sequence[Part]) -> None:

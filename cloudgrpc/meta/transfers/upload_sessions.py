@@ -31,6 +31,7 @@ if TYPE_CHECKING:
     from cloudgrpc.core.encryption.sealing import Seal
     from cloudgrpc.core.transfers.content import Content
     from cloudgrpc.meta.files.tree import Limits, Person
+    from cloudgrpc.meta.models import Columns
     from cloudgrpc.meta.transfers.uploads import Answer, UploadRequest
 
 
@@ -258,9 +259,9 @@ def _listed(person: Person, row: UploadRow, quorum: int) -> Session:
 
 
 def _set_attributes(upload_id: str, attributes: Attributes) -> None:
-    columns = {"modified_ns": attributes.modified_ns, "mode": attributes.mode}
+    columns: Columns = {Upload.modified_ns: attributes.modified_ns, Upload.mode: attributes.mode}
     if given := {column: value for column, value in columns.items() if value is not None}:
-        Upload.update(**given).where(Upload.upload_id == upload_id).execute()
+        Upload.update(given).where(Upload.upload_id == upload_id).execute()
 
 
 def _find_same(request: UploadRequest, fingerprint: str) -> str | None:

@@ -1,0 +1,152 @@
+"""Let mypy report an unknown column in an UPDATE or INSERT. This is a plugin, which `pyproject.toml` loads.
+
+peewee takes columns as keywords, as in `Entry.update(name="a")`, and its types accept any keyword. So a misspelt or
+renamed column would fail only when that line runs. The plugin compares each keyword with the fields of the model.
+
+An update must name its columns where mypy can see them: as keywords, as `**` of a TypedDict or of `asdict(…)`, or as
+the keys of a dictionary of the type `Columns`, such as `{Entry.name: "a"}`. The plugin refuses any other mapping.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from mypy.errorcodes import CALL_ARG
+from mypy.nodes import CallExpr, DictExpr, MemberExpr, RefExpr, TypeInfo
+from mypy.plugin import Plugin
+from mypy.types import CallableType, Instance, Overloaded, TypedDictType, TypeType, get_proper_type
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from mypy.nodes import Expression
+    from mypy.plugin import CheckerPluginInterface, FunctionContext, MethodContext
+    from mypy.types import Type
+
+PACKAGE = "cloudgrpc.meta"
+UNCHECKED = "Cannot check these columns; pass keywords, a TypedDict, asdict(), or a dictionary of the type Columns"
+
+
+class ColumnsPlugin(Plugin):
+    def get_method_hook(self, fullname: str) -> Callable[[MethodContext], Type] | None:
+        if not fullname.startswith(PACKAGE):
+            return None
+        methods = {"update": _check_update, "insert": _check_insert, "create": _check_insert}
+        return methods.get(fullname.rpartition(".")[2])
+
+    def get_function_hook(self, fullname: str) -> Callable[[FunctionContext], Type] | None:
+        functions = {
+            f"{PACKAGE}.prepared.update_row": _check_update_row,
+            f"{PACKAGE}.prepared.insert_row": _check_insert_row,
+        }
+        return functions.get(fullname)
+
+
+def plugin(_version: str) -> type[Plugin]:
+    """Return the plugin. mypy looks for a function of this name."""
+    return ColumnsPlugin
+
+
+def _check_update(call: MethodContext) -> Type:
+    """Check `Entry.update(…)`."""
+    if table := _table_of(call.type):
+        _check_keywords(call, table, allows_any_mapping=False)
+        for dictionary in call.args[0]:
+            if not _has_fields_as_keys(dictionary, call.api):
+                call.api.fail(UNCHECKED, call.context, code=CALL_ARG)
+    return call.default_return_type
+
+
+def _check_insert(call: MethodContext) -> Type:
+    """Check `Entry.insert(…)` and `Entry.create(…)`."""
+    if table := _table_of(call.type):
+        _check_keywords(call, table, allows_any_mapping=True)
+    return call.default_return_type
+
+
+def _check_update_row(call: FunctionContext) -> Type:
+    """Check `update_row(Entry.entry_id, …)`, whose table stands before the dot of its first argument."""
+    match call.args[0]:
+        case [MemberExpr(expr=RefExpr(node=TypeInfo() as table))]:
+            _check_keywords(call, table, allows_any_mapping=False)
+        case _:
+            call.api.fail("Cannot check these columns; write the key as Table.column", call.context, code=CALL_ARG)
+    return call.default_return_type
+
+
+def _check_insert_row(call: FunctionContext) -> Type:
+    """Check `insert_row(Entry, …)`."""
+    for first_argument in call.arg_types[0]:
+        if table := _table_of(first_argument):
+            _check_keywords(call, table, allows_any_mapping=True)
+    return call.default_return_type
+
+
+def _check_keywords(call: FunctionContext | MethodContext, table: TypeInfo, *, allows_any_mapping: bool) -> None:
+    """Check the arguments that reach the last parameter of the call, which is its `**columns`."""
+    names: list[str] = []
+    for keyword, argument in zip(call.arg_names[-1], call.args[-1], strict=True):
+        if keyword is not None:
+            names.append(keyword)
+        elif (keys := _keys_of(argument, call.api)) is not None:
+            names.extend(keys)
+        elif not allows_any_mapping:
+            call.api.fail(UNCHECKED, call.context, code=CALL_ARG)
+    for name in names:
+        if not _is_column(table, name):
+            call.api.fail(f'"{table.name}" has no column "{name}"', call.context, code=CALL_ARG)
+
+
+def _keys_of(mapping: Expression, api: CheckerPluginInterface) -> list[str] | None:
+    """Return the keys of the expression behind `**`, or None if they are known only when the program runs."""
+    match mapping:
+        case CallExpr(callee=RefExpr(fullname="dataclasses.asdict"), args=[argument]):
+            record = get_proper_type(api.get_expression_type(argument))
+            if isinstance(record, Instance) and "dataclass" in record.type.metadata:
+                return [field["name"] for field in record.type.metadata["dataclass"]["attributes"]]
+    mapping_type = get_proper_type(api.get_expression_type(mapping))
+    return list(mapping_type.items) if isinstance(mapping_type, TypedDictType) else None
+
+
+def _table_of(class_type: Type) -> TypeInfo | None:
+    """Return the model if this is the type of a model's class, and None for any other type."""
+    match get_proper_type(class_type):
+        case CallableType() | Overloaded() as constructor if constructor.is_type_obj():
+            found = constructor.type_object()
+        case TypeType(item=Instance() as instance):
+            found = instance.type
+        case _:
+            return None
+    return found if found.has_base("peewee.Model") else None
+
+
+def _is_column(table: TypeInfo, name: str) -> bool:
+    """Return whether peewee accepts this name. It knows the foreign key `account` also as `account_id`."""
+    if _has_field(table, name, "peewee.Field"):
+        return True
+    return _has_field(table, name.removesuffix("_id"), "peewee.ForeignKeyField")
+
+
+def _has_field(table: TypeInfo, name: str, field_class: str) -> bool:
+    attribute = table.get(name)
+    return attribute is not None and _is_instance(attribute.type, field_class)
+
+
+def _has_fields_as_keys(dictionary: Expression, api: CheckerPluginInterface) -> bool:
+    """Return False if the keys may be strings. A key such as `Entry.name` is checked as any attribute is."""
+    if isinstance(dictionary, DictExpr):
+        # The keys are checked one by one, because mypy infers `object` for fields of different types.
+        # An item without a key is `**` of another dictionary.
+        return all(
+            _is_instance(api.get_expression_type(key), "peewee.Field") if key else _has_fields_as_keys(value, api)
+            for key, value in dictionary.items
+        )
+    mapping = get_proper_type(api.get_expression_type(dictionary))
+    if not isinstance(mapping, Instance) or not mapping.args:
+        return False
+    return _is_instance(mapping.args[0], "peewee.Field")
+
+
+def _is_instance(found: Type | None, base: str) -> bool:
+    instance = get_proper_type(found)
+    return isinstance(instance, Instance) and instance.type.has_base(base)
