@@ -1,4 +1,10 @@
-"""Keep what each device has stored and was refused, and tell the owner once when its backup is in danger."""
+"""Tell an account's owner when the backup of a phone or computer is in danger, because sync apps fail silently.
+
+The gateway records the last photo that each device has stored, and each file that it had to refuse. From these it
+derives three warnings: a file was refused, the drive is nearly full, and a phone has stopped sending photos.
+
+The warnings are edge-triggered. Each is sent when its condition begins, and not again while that condition lasts.
+"""
 
 from __future__ import annotations
 
@@ -29,18 +35,23 @@ if TYPE_CHECKING:
 
     from cloudgrpc.meta.files.tree import Person
 
-# of one account, of one name, of one file
+# A client chooses the names and sizes of refused files, so all that is stored about them has a bound.
+# MAX_MISSING is the number of such files for one account.
 MAX_MISSING = 2000
-NAME_LETTERS = 255
-MAX_BYTES = 1 << 40
-# a phone that has stored fewer was not backing up
+MAX_NAME_LETTERS = 255
+MAX_FILE_BYTES = 1 << 40
+
+# A phone is silent if it has sent no photo for this long. One that had stored fewer photos was not backing up at all.
 SILENT_US = 14 * DAY_US
-USUAL_PHOTOS = 10
-GIVEN_UP_US = 30 * DAY_US  # a device that is used this long without a new try no longer has the file
-# The refusals that waiting does not end.
-_OF_STORAGE = (errors.QuotaExceeded, errors.TooManyEntries, errors.TooManyVersions)
+MIN_BACKED_UP_PHOTOS = 10
+
+# If a device stays in use for this long without trying a refused file again, it no longer has that file.
+GIVEN_UP_US = 30 * DAY_US
+
+# Only these errors make a file missing. After any other error, the device's next attempt may succeed by itself.
+_STORAGE_REFUSALS = (errors.QuotaExceeded, errors.TooManyEntries, errors.TooManyVersions)
 REFUSALS = (
-    *_OF_STORAGE,
+    *_STORAGE_REFUSALS,
     errors.InvalidField,
     errors.TooDeep,
     errors.PathTooLong,
@@ -51,7 +62,7 @@ REFUSALS = (
 
 @dataclass(frozen=True)
 class Backup:
-    """The last photo of a device, and its missing files, the last refused first."""
+    """The state of one device's backup. Its missing files are sorted by their last refusal, the newest first."""
 
     last_photo: str
     last_photo_at: int | None
@@ -60,6 +71,8 @@ class Backup:
 
 @dataclass(frozen=True)
 class Missing:
+    """A file that the gateway has refused to take from a device, and that has not arrived since."""
+
     key_id: str
     name: str
     size_bytes: int
@@ -88,14 +101,18 @@ def backups(account_id: str) -> dict[str, Backup]:
     """Return the state of the account's devices, by the IDs of their keys."""
     missing = _missing(account_id)
     keys = AccessKey.select().where(AccessKey.account == account_id, AccessKey.is_for_device)
-    return {
-        key.key_id: Backup(key.last_photo, key.last_photo_at, [one for one in missing if one.key_id == key.key_id])
-        for key in keys
-    }
+    found = {}
+    for key in keys:
+        its_missing = [file for file in missing if file.key_id == key.key_id]
+        found[key.key_id] = Backup(key.last_photo, key.last_photo_at, its_missing)
+    return found
 
 
 def note_stored(files: Sequence[StoredFile], moment: int) -> None:
-    """Record committed uploads. Most of those that no device has sent cost no statement."""
+    """Record that these files are no longer missing, and which photo each device has stored last.
+
+    Every commit of an upload calls this. It runs no SQL unless a file was missing or is a device's photo.
+    """
     photos = defaultdict[str, list[str]](list)
     for file in files:
         if file.was_missing:
@@ -103,120 +120,175 @@ def note_stored(files: Sequence[StoredFile], moment: int) -> None:
         if file.device_key_id and kind_of(file.name, file.mime_type) in {"picture", "video"}:
             photos[file.device_key_id].append(file.name)
     for key_id, names in sorted(photos.items()):
-        _note_photos(key_id, names[-1], len(names), moment)
+        _note_photos(key_id, name=names[-1], count=len(names), moment=moment)
 
 
 def note_refused(person: Person, name: str, error: errors.CloudError) -> None:
-    """Record that a device's file is missing. Tell the owner, unless another one is missing for the same reason."""
+    """Record that a device's file was refused, and tell the owner.
+
+    The owner is not told again while this device has a file that is missing for the same reason, at the same quota.
+    """
     tree.lock([person.account_id])
-    if (key := AccessKey.get_or_none(AccessKey.key_id == tree.key_id_of(person))) is None:
+    key = AccessKey.get_or_none(AccessKey.key_id == tree.key_id_of(person))
+    if key is None:
         return
-    name = without_controls(name[:NAME_LETTERS])
-    its = MissingFile.select().where(MissingFile.key == key.key_id)
-    earlier = its.where(MissingFile.name == name).first()
-    notice: kinds.Notice = kinds.FileRefused(device=key.name, name=name)
-    size_bytes = 0
-    quota_bytes = None
-    if isinstance(error, _OF_STORAGE) and not error.owner:
-        size_bytes = min(MAX_BYTES, _size_of(error))
-        added_bytes = size_bytes - (earlier.size_bytes if earlier else 0)
-        notice = _lack(person.account_id, added_bytes, key.name, name)
+    name = without_controls(name[:MAX_NAME_LETTERS])
+    device_files = MissingFile.select().where(MissingFile.key == key.key_id)
+    earlier_refusal = device_files.where(MissingFile.name == name).first()
+
+    # An error that names an owner comes from a shared folder. Buying storage would not help this person there.
+    notice: kinds.Notice
+    if isinstance(error, _STORAGE_REFUSALS) and not error.owner:
+        size_bytes = min(MAX_FILE_BYTES, _min_size_bytes(error))
+        # The shortage already includes the size that an earlier refusal of this file has recorded.
+        recorded_bytes = earlier_refusal.size_bytes if earlier_refusal else 0
+        notice = _shortage_notice(person.account_id, size_bytes - recorded_bytes, device=key.name, name=name)
         quota_bytes = notice.quota_bytes
-    is_told = its.where(MissingFile.kind == notice.code, MissingFile.quota_bytes == quota_bytes).exists()
-    if earlier:
-        earlier.delete_instance()
-    elif (all_missing := MissingFile.select().where(MissingFile.account == person.account_id)).count() >= MAX_MISSING:
-        if is_told:
+    else:
+        size_bytes = 0
+        notice = kinds.FileRefused(device=key.name, name=name)
+        quota_bytes = None
+    was_reported = device_files.where(MissingFile.kind == notice.code, MissingFile.quota_bytes == quota_bytes).exists()
+
+    account_files = MissingFile.select().where(MissingFile.account == person.account_id)
+    if earlier_refusal:
+        earlier_refusal.delete_instance()
+    elif account_files.count() >= MAX_MISSING:
+        if was_reported:
             return
-        all_missing.order_by(MissingFile.refused_at).get().delete_instance()
-    facts = {"size_bytes": size_bytes, "kind": notice.code, "quota_bytes": quota_bytes}
-    MissingFile.create(account=person.account_id, key=key.key_id, name=name, refused_at=now(), **facts)
-    if not is_told:
-        notices.add(person.email, notice)
-        if quota_bytes is not None:  # that it is nearly full would be no news
-            Account.update(warned_quota_bytes=quota_bytes).where(Account.account_id == person.account_id).execute()
+        # A new reason needs its row, or it would be reported at each refusal. So it replaces the oldest row.
+        account_files.order_by(MissingFile.refused_at).get().delete_instance()
+    MissingFile.create(
+        account=person.account_id,
+        key=key.key_id,
+        name=name,
+        refused_at=now(),
+        size_bytes=size_bytes,
+        kind=notice.code,
+        quota_bytes=quota_bytes,
+    )
+
+    if was_reported:
+        return
+    notices.add(person.email, notice)
+    if quota_bytes is not None:
+        # The owner now knows that the drive is full, so `check` must not warn that it is nearly full.
+        Account.update(warned_quota_bytes=quota_bytes).where(Account.account_id == person.account_id).execute()
 
 
 def to_check() -> list[str]:
-    """Return the accounts for which `check` may have something to do. This reads all accounts and keys."""
-    found = rows(_with_root().where(_is_newly_full() | _has_recovered()))
+    """Return the IDs of the accounts for which `check` may have something to do. This reads all accounts and keys."""
+    found = rows(_active_accounts().where(_is_newly_full() | _has_recovered()))
     found += rows(AccessKey.select(AccessKey.account).where(_is_silent()))
     found += rows(MissingFile.select(MissingFile.account).where(_is_given_up()).distinct())
     return sorted({account_id for (account_id,) in found})
 
 
 def check(account_id: str) -> None:
-    """Tell the owner of a drive that has become nearly full, and of phones that have become silent."""
+    """Warn an owner of a nearly full drive and of silent phones, and forget the files that devices have given up."""
     tree.lock([account_id])
-    its = Account.account_id == account_id
-    if (account := Account.get_or_none(its)) is None:
+    account = Account.get_or_none(Account.account_id == account_id)
+    if account is None:
         return
     MissingFile.delete().where(MissingFile.account == account_id, _is_given_up()).execute()
-    if _with_root().where(its, _is_newly_full()).exists():
-        notices.add(account.email, _lack(account_id))
-        Account.update(warned_quota_bytes=Account.quota_bytes).where(its).execute()
-    elif _with_root().where(its, _has_recovered()).exists():
-        Account.update(warned_quota_bytes=None).where(its).execute()
-    for key in list(AccessKey.select().where(AccessKey.account == account_id, _is_silent())):
+    _check_storage(account)
+    _check_phones(account)
+
+
+def _check_storage(account: Account) -> None:
+    """Warn once when the drive has become nearly full. Allow the next warning when it has free storage again."""
+    is_this_account = Account.account_id == account.account_id
+    if _active_accounts().where(is_this_account, _is_newly_full()).exists():
+        notices.add(account.email, _shortage_notice(account.account_id))
+        Account.update(warned_quota_bytes=Account.quota_bytes).where(is_this_account).execute()
+    elif _active_accounts().where(is_this_account, _has_recovered()).exists():
+        Account.update(warned_quota_bytes=None).where(is_this_account).execute()
+
+
+def _check_phones(account: Account) -> None:
+    """Warn once of each phone that has stopped sending photos."""
+    is_active = account.closes_at is None and account.disabled_at is None
+    silent_keys = list(AccessKey.select().where(AccessKey.account == account.account_id, _is_silent()))
+    for key in silent_keys:
+        # With this count reset, the device can become silent again only after it has resumed its backup.
         AccessKey.update(photo_count=0).where(AccessKey.key_id == key.key_id).execute()
-        if phone_of(key.client) and account.closes_at is None and account.disabled_at is None:
+        if is_active and phone_of(key.client):
             notices.add(account.email, kinds.PhoneSilent(device=key.name, last_at=key.last_photo_at or 0))
 
 
-def _lack(account_id: str, waiting_bytes: int = 0, device: str = "", name: str = "") -> kinds.NearlyFull:
-    """Return the notice with the one step that helps."""
-    lack = quota.shortage(account_id, waiting_bytes)
+def _shortage_notice(account_id: str, waiting_bytes: int = 0, *, device: str = "", name: str = "") -> kinds.NearlyFull:
+    """Return the notice of a full drive. It proposes to free the trash and versions if that suffices, or else to buy.
+
+    `device` and `name` say which file was refused, if one was. `waiting_bytes` is as for `quota.shortage`.
+    """
+    shortage = quota.shortage(account_id, waiting_bytes)
     facts: dict[str, Any] = {
-        "used_bytes": lack.kept_bytes,
-        "quota_bytes": lack.quota_bytes,
+        "used_bytes": shortage.kept_bytes,
+        "quota_bytes": shortage.quota_bytes,
         "device": device,
         "name": name,
     }
-    if lack.is_freeing_enough:
-        return (kinds.DeviceRefusedForPast if device else kinds.NearlyFullOfPast)(past_bytes=lack.past_bytes, **facts)
-    return (kinds.DeviceRefused if device else kinds.NearlyFull)(needed_bytes=lack.needed_bytes, **facts)
+    if shortage.is_freeing_enough:
+        proposal_to_free = kinds.DeviceRefusedForPast if device else kinds.NearlyFullOfPast
+        return proposal_to_free(past_bytes=shortage.past_bytes, **facts)
+    proposal_to_buy = kinds.DeviceRefused if device else kinds.NearlyFull
+    return proposal_to_buy(needed_bytes=shortage.needed_bytes, **facts)
 
 
-def _size_of(error: errors.CloudError) -> int:
-    """Return the least size that a refused file can have."""
+def _min_size_bytes(error: errors.CloudError) -> int:
+    """Return a lower bound for the size of a refused file, from the facts of its error."""
     if not isinstance(error, errors.QuotaExceeded):
         return 0
     if isinstance(error.needed, Size):
         return error.needed.size_bytes
+    # The upload announced no size. It was larger than the free storage.
     return int(error.left.facts["size_bytes"]) + 1
 
 
-def _with_root() -> Any:
+def _active_accounts() -> Any:
+    """Return a query for the accounts that are neither closed nor disabled, joined with their root folders."""
     query = Account.select(Account.account_id).join(Entry, on=(Entry.entry_id == Account.root_id))
     return query.where(Account.closes_at.is_null(), Account.disabled_at.is_null())
 
 
-def _kept() -> Any:
+def _kept_bytes() -> Any:
+    """Return the SQL for the storage that uploads cannot take. With `auto_free`, that is only the live files."""
     return Case(None, [(Account.auto_free, Entry.total_bytes)], Account.used_bytes)
 
 
 def _is_newly_full() -> Any:
-    is_full = (_kept() > 0) & (_kept() >= Account.quota_bytes - Account.quota_bytes / FULL_PART)
-    return is_full & (fn.COALESCE(Account.warned_quota_bytes, -1) != Account.quota_bytes)
+    """Return the SQL condition that a drive is nearly full, and that its owner was not warned at the present quota."""
+    margin_bytes = Account.quota_bytes / FULL_PART
+    is_nearly_full = (_kept_bytes() > 0) & (_kept_bytes() >= Account.quota_bytes - margin_bytes)
+    is_unwarned = Account.warned_quota_bytes.is_null() | (Account.warned_quota_bytes != Account.quota_bytes)
+    return is_nearly_full & is_unwarned
 
 
 def _has_recovered() -> Any:
-    """Ask for twice the free storage, or a drive at the mark would cause a mail each day."""
-    return Account.warned_quota_bytes.is_null(False) & (
-        _kept() < Account.quota_bytes - Account.quota_bytes / FULL_PART * 2
-    )
+    """Return the SQL condition that a drive whose owner was warned has enough free storage again.
+
+    This is hysteresis: it takes twice the margin of the warning, or a drive at the threshold would cause daily mails.
+    """
+    margin_bytes = Account.quota_bytes / FULL_PART
+    was_warned = Account.warned_quota_bytes.is_null(False)
+    return was_warned & (_kept_bytes() < Account.quota_bytes - margin_bytes * 2)
 
 
 def _is_silent() -> Any:
-    """A phone that is refused is not silent, and its owner has been told."""
+    """Return the SQL condition that the device of an access key used to back photos up, and has stopped.
+
+    A device whose files are being refused is not silent. Its owner has been told of the refusals.
+    """
     since_at = confirmed_now() - SILENT_US
-    tries = MissingFile.select().where(MissingFile.key == AccessKey.key_id, MissingFile.refused_at >= since_at)
-    return (AccessKey.photo_count >= USUAL_PHOTOS) & (AccessKey.last_photo_at < since_at) & ~fn.EXISTS(tries)
+    refusals = MissingFile.select().where(MissingFile.key == AccessKey.key_id, MissingFile.refused_at >= since_at)
+    was_backing_up = AccessKey.photo_count >= MIN_BACKED_UP_PHOTOS
+    return was_backing_up & (AccessKey.last_photo_at < since_at) & ~fn.EXISTS(refusals)
 
 
 def _is_given_up() -> Any:
-    used_at = AccessKey.select(AccessKey.last_used_at).where(AccessKey.key_id == MissingFile.key)
-    return MissingFile.refused_at + GIVEN_UP_US < used_at
+    """Return the SQL condition that a device has been in use long after its last attempt to send a missing file."""
+    last_used_at = AccessKey.select(AccessKey.last_used_at).where(AccessKey.key_id == MissingFile.key)
+    return MissingFile.refused_at + GIVEN_UP_US < last_used_at
 
 
 @prepared.rows(Missing)

@@ -1,7 +1,17 @@
-"""Keep a share that gives no more access listed for sync apps, which would otherwise delete the work not yet sent.
+"""Keep an ended share listed for sync apps for 30 days, as a tombstone.
 
-Its `ShareName` outlives share, entry and owner. So a name without a live share is the tombstone, whatever the cause,
-and no writer has to leave one. Upkeep only tells the guest, and counts the days.
+A sync app deletes its local copy of a folder that disappears from the server, including edits that it has not uploaded
+yet. So the share stays in the app's lists after it has stopped giving access, and its receiver can save that work.
+
+The tombstone is the share's `ShareName`, which outlives the share, the entry and the owner. A name without a live share
+counts as ended, whatever the cause, so no code that ends a share has to write anything. Upkeep notices the end later,
+tells the receiver, and counts the days.
+
+A name is "watched" once its share is accepted, because only then can a device have a copy. Its `ended_at` is then:
+
+    None        The share was live when upkeep last looked.
+    a time      Upkeep found the share ended at this time. It is listed for KEPT_US from then.
+    REMOVED     The share has ended, and is no longer listed.
 """
 
 from __future__ import annotations
@@ -31,12 +41,14 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.files.tree import Person
 
 KEPT_US = 30 * DAY_US
-REMOVED = 0  # as `ShareName.ended_at`
+REMOVED = 0
+
+_IS_WATCHED = ShareName.entry_number > 0
 
 
 @dataclass(frozen=True)
 class Ended:
-    """The fields of `ShareName` that list a share."""
+    """The columns of a watched `ShareName`. They suffice to list a share whose own rows are gone."""
 
     owner: str
     entry_id: str
@@ -48,76 +60,114 @@ class Ended:
 
     @property
     def kept_until_at(self) -> int:
+        """Return until when the share is listed. If upkeep has not noticed its end yet, the days count from now."""
         return (self.ended_at or now()) + KEPT_US
 
 
 def of(person: Person, live: Iterable[Received]) -> list[Ended]:
-    """Return the person's ended shares that are still listed. `live`: as from `stamps.received`."""
-    found = [] if tree.is_confined(person) else _with_liveness(person.email, live)
-    return [one for one, is_live in found if not is_live and one.ended_at != REMOVED]
+    """Return the person's ended shares that are still listed. `live` is the result of `stamps.received`."""
+    if tree.is_confined(person):
+        return []
+    names = _with_liveness(person.email, live)
+    return [name for name, is_live in names if not is_live and name.ended_at != REMOVED]
 
 
 def watch(shares: Any, *, ended_at: int | None = None) -> None:
-    """Note that the shares which match this condition reach their guests' devices."""
+    """Begin to watch the shares that match an SQL condition, because they now reach their receivers' devices.
+
+    This copies into each `ShareName` what the apps need in order to recognize the share after its end.
+    """
     root = Entry.alias()
-    query = Share.select(Share.email, Account.email, Share.entry, Entry.entry_number, Entry.kind, root.entry_number)
-    query = query.join(Entry).switch(Share).join(Account).join(root, on=(root.entry_id == Account.root_id))
-    for email, owner_email, entry_id, number, kind, owner_number in rows(query.where(shares)):
-        is_it = _of_owner(email, owner_folder(owner_email)) & (ShareName.entry_id == entry_id)
+    query = (
+        Share.select(Share.email, Account.email, Share.entry, Entry.entry_number, Entry.kind, root.entry_number)
+        .join(Entry)
+        .switch(Share)
+        .join(Account)
+        .join(root, on=(root.entry_id == Account.root_id))
+        .where(shares)
+    )
+    for email, owner_email, entry_id, entry_number, kind, owner_number in rows(query):
+        is_its_name = _of_owner(email, owner_folder(owner_email)) & (ShareName.entry_id == entry_id)
         ShareName.update(
-            ended_at=ended_at, entry_number=number, owner_number=owner_number, is_folder=kind == "folder"
-        ).where(is_it).execute()
+            ended_at=ended_at, entry_number=entry_number, owner_number=owner_number, is_folder=kind == "folder"
+        ).where(is_its_name).execute()
 
 
 def watch_older() -> None:
-    """Watch the shares of an older database or backup. Upkeep finds out which of them are live."""
-    is_watched = (ShareName.email == Share.email) & (ShareName.entry_id == Share.entry) & (ShareName.entry_number > 0)
-    unwatched = ~fn.EXISTS(ShareName.select(ShareName.name).where(is_watched))
-    watch((Share.consent == ACCEPTED) & unwatched, ended_at=REMOVED)
+    """Watch the accepted shares of a database or backup from before names were watched.
+
+    They begin as REMOVED, so that nobody is told of a share that ended long ago. Upkeep revives those that are live.
+    """
+    is_its_name = (ShareName.email == Share.email) & (ShareName.entry_id == Share.entry)
+    is_watched = fn.EXISTS(ShareName.select(ShareName.name).where(is_its_name, _IS_WATCHED))
+    watch((Share.consent == ACCEPTED) & ~is_watched, ended_at=REMOVED)
 
 
 def remove(email: str, owner_email: str, name: str = "") -> None:
-    """Stop listing an ended share, or for "" all of one owner."""
+    """Stop listing the ended share of this name, or without a name all shares of this owner."""
     which = _of_owner(email, owner_folder(owner_email))
-    ShareName.update(ended_at=REMOVED).where(which & (ShareName.name == name) if name else which).execute()
+    if name:
+        which &= ShareName.name == name
+    ShareName.update(ended_at=REMOVED).where(which).execute()
 
 
-def follow(account_id: str, before: str, email: str) -> None:
-    """Watch the shares from and to an account at its new address. Apps move the folder of the old one."""
-    is_given = (Share.account == account_id) & (Share.email == ShareName.email) & (Share.entry == ShareName.entry_id)
-    moved = (ShareName.owner == owner_folder(before)) & fn.EXISTS(Share.select(Share.share_id).where(is_given))
-    ShareName.update(ended_at=REMOVED).where(moved).execute()
-    watch(((Share.account == account_id) | (Share.email == email)) & (Share.consent == ACCEPTED))
+def follow(account_id: str, old_email: str, new_email: str) -> None:
+    """Watch the shares that an account has given or received under its new address.
+
+    The names under the old address get no tombstone while their share exists. The apps then move that folder to the
+    new address, instead of keeping it as an ended share.
+    """
+    its_share = Share.select(Share.share_id).where(
+        Share.account == account_id, Share.email == ShareName.email, Share.entry == ShareName.entry_id
+    )
+    has_moved = (ShareName.owner == owner_folder(old_email)) & fn.EXISTS(its_share)
+    ShareName.update(ended_at=REMOVED).where(has_moved).execute()
+
+    is_given_or_received = (Share.account == account_id) | (Share.email == new_email)
+    watch(is_given_or_received & (Share.consent == ACCEPTED))
 
 
 def outdated(after: str, limit: int) -> tuple[list[str], str]:
-    """Look at `limit` guests. Return those for whom `update` has work, and the next `after`, or "" at the end."""
-    emails = _guests(after, limit)
-    return [email for email in emails if any(_changes(email))], emails[-1] if len(emails) == limit else ""
+    """Look at a page of `limit` receivers, whose addresses sort behind `after`.
+
+    Return the addresses for which `update` has work, and the `after` of the next page, which is "" at the end.
+    """
+    emails = _receivers(after, limit)
+    with_work = [email for email in emails if any(_changes(email))]
+    next_after = emails[-1] if len(emails) == limit else ""
+    return with_work, next_after
 
 
 def update(email: str) -> None:
-    """Note which of a guest's shares have ended or resumed, and tell a guest who may have a device."""
-    has_key = AccessKey.select().join(Account).where(Account.email == email).exists()
-    for one, ended_at in list(_changes(email)):
-        is_it = _of_owner(email, one.owner) & (ShareName.entry_id == one.entry_id)
-        ShareName.update(ended_at=ended_at).where(is_it).execute()
-        if ended_at and has_key:
-            notices.add(email, ShareEnded(owner=one.owner, name=one.name, until_at=ended_at + KEPT_US))
+    """Record which of a receiver's shares have ended, have resumed, or have been listed for long enough.
+
+    Only a receiver with an access key is told of an end, because without one no device has a copy to lose.
+    """
+    has_access_key = AccessKey.select().join(Account).where(Account.email == email).exists()
+    for share, ended_at in list(_changes(email)):
+        is_its_name = _of_owner(email, share.owner) & (ShareName.entry_id == share.entry_id)
+        ShareName.update(ended_at=ended_at).where(is_its_name).execute()
+        if ended_at is not None and ended_at != REMOVED and has_access_key:
+            notices.add(email, ShareEnded(owner=share.owner, name=share.name, until_at=ended_at + KEPT_US))
 
 
 def _changes(email: str) -> Iterator[tuple[Ended, int | None]]:
-    """Yield the names whose `ended_at` is outdated, with the right value."""
-    for one, is_live in _with_liveness(email, stamps.accepted(email, now())):
-        if is_live != (one.ended_at is None):
-            yield one, None if is_live else now()
-        elif one.ended_at and one.kept_until_at <= confirmed_now():
-            yield one, REMOVED
+    """Yield each of a receiver's watched names whose `ended_at` is outdated, with the value that it should have."""
+    for share, is_live in _with_liveness(email, stamps.accepted(email, now())):
+        was_live = share.ended_at is None
+        if is_live:
+            if not was_live:
+                yield share, None
+        elif was_live:
+            yield share, now()
+        elif share.ended_at != REMOVED and share.kept_until_at <= confirmed_now():
+            yield share, REMOVED
 
 
 def _with_liveness(email: str, live: Iterable[Received]) -> list[tuple[Ended, bool]]:
-    keys = {(one.owner, one.entry_id) for one in live}
-    return [(one, (one.owner, one.entry_id) in keys) for one in _watched(email)]
+    """Return all watched names of a receiver, each with whether it belongs to one of the `live` shares."""
+    live_keys = {(share.owner, share.entry_id) for share in live}
+    return [(name, (name.owner, name.entry_id) in live_keys) for name in _watched(email)]
 
 
 def _of_owner(email: str, owner: str) -> Any:
@@ -126,11 +176,11 @@ def _of_owner(email: str, owner: str) -> Any:
 
 @prepared.rows(Ended)
 def _watched(email: str) -> Any:
-    query = ShareName.select(*(getattr(ShareName, one.name) for one in fields(Ended)))
-    return query.where(ShareName.email == email, ShareName.entry_number > 0).order_by(ShareName.entry_number)
+    columns = [getattr(ShareName, field.name) for field in fields(Ended)]
+    return ShareName.select(*columns).where(ShareName.email == email, _IS_WATCHED).order_by(ShareName.entry_number)
 
 
 @prepared.rows(str)
-def _guests(after: str, limit: int) -> Any:
-    query = ShareName.select(ShareName.email).distinct().where(ShareName.email > after, ShareName.entry_number > 0)
+def _receivers(after: str, limit: int) -> Any:
+    query = ShareName.select(ShareName.email).distinct().where(ShareName.email > after, _IS_WATCHED)
     return query.order_by(ShareName.email).limit(limit)
