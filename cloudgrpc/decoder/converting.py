@@ -1,4 +1,8 @@
-"""Write a file in a format that every phone shows, without its position."""
+"""Transcode a picture to JPEG, or a video to H.264 in MP4, because every phone can show these formats.
+
+The result carries none of the original's tags that could reveal where it was taken. This code runs in the decoder's
+confined child process.
+"""
 
 from __future__ import annotations
 
@@ -19,65 +23,112 @@ from cloudgrpc.decoder import rendering, sources
 if TYPE_CHECKING:
     from cloudgrpc.decoder.messages import Conversion
 
-JPEG_PIXELS = 5712 * 4284  # of an iPhone's usual photo
+# A larger picture is scaled down. This is the size of an iPhone's usual photo.
+JPEG_PIXELS = 5712 * 4284
+
+JPEG_QUALITY = 85
 PIECE_BYTES = 1 << 20
+AES_BLOCK_BYTES = 16
 
 
 def jpeg(source: rendering.Source) -> BinaryIO:
-    image = source.image
-    exif = Image.Exif()
+    """Return a picture as JPEG. Of its tags, only the time, the orientation and the colour profile remain."""
+    exif = _harmless_exif(source)
+    colour_profile = source.image.info.get("icc_profile")
+
+    # `reduce` divides both sides by a whole number, and so the pixels by its square.
+    divisor = math.ceil(math.sqrt(math.prod(source.image.size) / JPEG_PIXELS))
+    image = source.image.reduce(divisor).convert("RGB")
+
+    # Pillow would copy further tags from `info` into the file, and these may name the place.
+    image.info = {}
     result = io.BytesIO()
-    if taken := image.getexif().get_ifd(ExifTags.IFD.Exif).get(ExifTags.Base.DateTimeOriginal):
-        exif.get_ifd(ExifTags.IFD.Exif)[ExifTags.Base.DateTimeOriginal] = taken
-    exif[ExifTags.Base.Orientation] = source.orientation
-    profile = image.info.get("icc_profile")
-    image = image.reduce(math.ceil(math.sqrt(math.prod(image.size) / JPEG_PIXELS))).convert("RGB")
-    image.info = {}  # Pillow would copy tags that name the place
-    image.save(result, "JPEG", quality=85, exif=exif, icc_profile=profile)
+    image.save(result, "JPEG", quality=JPEG_QUALITY, exif=exif, icc_profile=colour_profile)
     return result
 
 
+def _harmless_exif(source: rendering.Source) -> Image.Exif:
+    exif = Image.Exif()
+    original_tags = source.image.getexif().get_ifd(ExifTags.IFD.Exif)
+    if taken := original_tags.get(ExifTags.Base.DateTimeOriginal):
+        exif.get_ifd(ExifTags.IFD.Exif)[ExifTags.Base.DateTimeOriginal] = taken
+    exif[ExifTags.Base.Orientation] = source.orientation
+    return exif
+
+
 def video(stream: BinaryIO, file: BinaryIO, request: Conversion, ffprobe: str, ffmpeg: str) -> BinaryIO:
-    """Convert what arrives on `stream`. It waits in `file`. Raises: any error for what cannot be converted."""
-    original = sources.probe(file, ffprobe, *_encrypt(stream, file, request.size_bytes))
-    factor = min(1, math.sqrt(bounds.PIXELS / math.prod(original.size)))
-    width, height = (max(2, round(side * factor / 2) * 2) for side in original.size)
-    # A small buffer keeps every second near the rate. Without B-frames and with long runs, the index stays short.
-    output = f"""
-        -map 0:V:0 -map 0:a:0? -map_metadata -1 -map_chapters -1 -filter_threads 1 -threads 1
-        -fpsmax 30 -pix_fmt yuv420p
-        -c:v libx264 -preset veryfast -profile:v main -bf 0 -g 90 -a53cc 0
-        -crf 26 -maxrate {bounds.VIDEO_BITS_S} -bufsize {bounds.VIDEO_BITS_S}
-        -c:a aac -ac 2 -ar 32000 -b:a {bounds.SOUND_BITS_S}
-        -chunk_duration 500000 -movflags +faststart -fs {request.max_bytes} -f mp4 -y
+    """Return a small copy of the video that arrives on `stream`. Raises: any error if it cannot be converted.
+
+    ffmpeg must seek in its input, so the video is first written to the scratch file `file`.
     """
-    shared = [file.fileno()]
-    if hasattr(os, "memfd_create"):  # the scratch folder of a container is small
-        shared.append(os.memfd_create("copy"))
-    target = f"/dev/fd/{shared[1]}" if shared[1:] else "copy.mp4"
-    for filters in original.filters((width, height)):
+    head, key = _store_encrypted(stream, file, request.size_bytes)
+    original = sources.probe(file, ffprobe, head, key)
+
+    descriptors = [file.fileno()]
+    target = "copy.mp4"
+    # Linux lets the copy be a file in memory. That is better, because the scratch folder of a container is small.
+    if hasattr(os, "memfd_create"):
+        memory_file = os.memfd_create("copy")
+        descriptors.append(memory_file)
+        target = f"/dev/fd/{memory_file}"
+
+    # Not every ffmpeg has all filters, so there may be a second chain of them to try.
+    for filters in original.filters(_size_of_copy(original.size)):
         file.seek(0)
-        words = [ffmpeg, *original.options, "-vf", f"{filters},setsar=1", *output.split(), target]
-        status = subprocess.call(words, pass_fds=shared)  # noqa: S603 - no word comes from the file
+        command = [ffmpeg, *original.options, "-vf", f"{filters},setsar=1", *_output_options(request.max_bytes), target]
+        status = subprocess.call(command, pass_fds=descriptors)  # noqa: S603 - no word comes from the file
         if status == 0:
             return Path(target).open("rb")
-        if status < 0:  # its time is up
+        # A negative status means that a signal ended ffmpeg, because it had used up its time.
+        if status < 0:
             break
     raise EOFError
 
 
-def _encrypt(stream: BinaryIO, file: BinaryIO, size_bytes: int) -> tuple[bytes, str]:
-    """Write a video to the disk in a cipher within which ffmpeg can seek. Return its beginning, and the key."""
+def _size_of_copy(original_size: tuple[int, int]) -> tuple[int, int]:
+    """Scale a size down to the pixels of a copy. Both sides become even, as the pixel format yuv420p demands."""
+    factor = min(1, math.sqrt(bounds.PIXELS / math.prod(original_size)))
+    width, height = (max(2, round(side * factor / 2) * 2) for side in original_size)
+    return width, height
+
+
+def _output_options(max_bytes: int) -> list[str]:
+    groups = [
+        # The copy has the first video stream, the first sound stream if there is one, and no metadata.
+        "-map 0:V:0 -map 0:a:0? -map_metadata -1 -map_chapters -1",
+        "-filter_threads 1 -threads 1",
+        "-fpsmax 30 -pix_fmt yuv420p",
+        # Without B-frames and with few key frames, the index that a player must load first stays short.
+        "-c:v libx264 -preset veryfast -profile:v main -bf 0 -g 90 -a53cc 0",
+        # A buffer of one second keeps every second near the rate, so that the copy plays on a slow line.
+        f"-crf 26 -maxrate {bounds.VIDEO_BITS_S} -bufsize {bounds.VIDEO_BITS_S}",
+        f"-c:a aac -ac 2 -ar 32000 -b:a {bounds.SOUND_BITS_S}",
+        # "faststart" puts the index at the beginning, so that the copy plays while it is still loading.
+        f"-chunk_duration 500000 -movflags +faststart -fs {max_bytes} -f mp4 -y",
+    ]
+    return " ".join(groups).split()
+
+
+def _store_encrypted(stream: BinaryIO, file: BinaryIO, size_bytes: int) -> tuple[bytes, str]:
+    """Copy a video into a file, encrypted so that the disk holds no plain content. Return its start and the key.
+
+    The cipher is AES-128-CBC, because ffmpeg can read that and seek in it. The key is used only once, so the
+    initialisation vector may be zero. Raises: EOFError if the stream ends early.
+    """
     key = secrets.token_bytes(16)
-    encryptor = Cipher(algorithms.AES(key), modes.CBC(bytes(16))).encryptor()
+    encryptor = Cipher(algorithms.AES(key), modes.CBC(bytes(AES_BLOCK_BYTES))).encryptor()
     head = b""
     for offset in range(0, size_bytes, PIECE_BYTES):
         length = min(PIECE_BYTES, size_bytes - offset)
-        if len(piece := stream.read(length)) < length:
+        piece = stream.read(length)
+        if len(piece) < length:
             raise EOFError
-        head = head or piece
+        if offset == 0:
+            head = piece
         file.write(encryptor.update(piece))
-    padding = 16 - size_bytes % 16
-    file.write(encryptor.update(bytes([padding]) * padding))
+
+    # PKCS #7 fills the last block with bytes that each state the length of the padding.
+    padding_bytes = AES_BLOCK_BYTES - size_bytes % AES_BLOCK_BYTES
+    file.write(encryptor.update(bytes([padding_bytes]) * padding_bytes))
     file.flush()
     return head, key.hex()

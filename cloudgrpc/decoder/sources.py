@@ -130,13 +130,13 @@ def _picture(file: BinaryIO) -> Source:
 def _exif(image: Image.Image) -> tuple[int, tuple[str, ...]]:
     """Return the orientation and the dates. Damaged tags leave a picture usable."""
     orientation = 1
-    taken = []
+    taken: tuple[str, ...] = ()
     with contextlib.suppress(Exception):
         exif = image.getexif()
         if (found := exif.get(ExifTags.Base.Orientation, 1)) in range(1, 9):
             orientation = int(found)
         taken = tags.of_exif(exif)
-    return orientation, tuple(taken)
+    return orientation, taken
 
 
 def heic(file: BinaryIO, *, is_wary: bool = False) -> Source:

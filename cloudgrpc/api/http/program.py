@@ -1,4 +1,7 @@
-"""Serve the release to machines that are nodes, or are about to join."""
+"""Serve the program's release over HTTP, so that a machine can become a node, or upgrade, without any other source.
+
+The routes need no sign-in, because a new machine has no credentials yet, and the program is no secret.
+"""
 
 from __future__ import annotations
 
@@ -19,12 +22,18 @@ if TYPE_CHECKING:
 
 
 def routes(upgrades: NodeUpgrades, files: Callable[[], list[Path]]) -> list[Route]:
+    """Return the route for the install script, and for the release's files, which `files` lists."""
+
     async def program(request: Request) -> Response:
         name = request.path_params["name"]
-        script = (await upgrades.offer()).script
-        if script and name == SCRIPT:
-            return PlainTextResponse(script, headers={"Cache-Control": "no-store"})
-        path = next((path for path in files() if path.name == name), None)
-        return FileResponse(path) if path else PlainTextResponse("This drive offers no such file.\n", 404)
+        offer = await upgrades.offer()
+        if name == SCRIPT and offer.script:
+            # The script keeps its name in every release, so no cache may keep it.
+            return PlainTextResponse(offer.script, headers={"Cache-Control": "no-store"})
+        # The requested name is only compared, and never joined to a path, so it cannot reach any other file.
+        for path in files():
+            if path.name == name:
+                return FileResponse(path)
+        return PlainTextResponse("This drive offers no such file.\n", status_code=404)
 
     return [Route(PATH + "{name}", program)]

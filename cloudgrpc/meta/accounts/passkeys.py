@@ -1,4 +1,8 @@
-"""Store passkeys, and open sessions with them. Each change locks the account, so none overtakes a sign-out."""
+"""Store the public keys of passkeys, and open sessions with them.
+
+Every change first locks the account. Otherwise a stolen session could add a passkey, or a passkey could open a session,
+at the same moment at which the owner ends that session or removes that passkey.
+"""
 
 from __future__ import annotations
 
@@ -21,7 +25,8 @@ if TYPE_CHECKING:
     from cloudgrpc.core.nodes.peers import Visitor
     from cloudgrpc.meta.accounts.accounts import Caller, NewSession
 
-MAX_PASSKEYS = 20  # of one account
+# One account may have so many passkeys.
+MAX_PASSKEYS = 20
 
 
 @dataclass(frozen=True)
@@ -37,38 +42,59 @@ class ListedPasskey:
 
 def list_all(account_id: str) -> list[ListedPasskey]:
     """Return the passkeys of an account, the newest first."""
-    return records(ListedPasskey, _listed().where(Passkey.account == account_id).order_by(Passkey.created_at.desc()))
+    query = _select_listed().where(Passkey.account == account_id).order_by(Passkey.created_at.desc())
+    return records(ListedPasskey, query)
 
 
 def find(credential_id: str, email: str) -> ListedPasskey:
-    """Return a passkey of the account with this address, or of any if it is "". Raises: PasskeyRefused."""
-    query = _listed().where(Passkey.credential_id == credential_id)
-    if found := records(ListedPasskey, query.join(Account).where(Account.email == email) if email else query):
-        return found[0]
-    raise PasskeyRefused
+    """Return the passkey with this ID. Unless `email` is "", it must be that account's. Raises: PasskeyRefused."""
+    query = _select_listed().where(Passkey.credential_id == credential_id)
+    if email:
+        query = query.join(Account).where(Account.email == email)
+    found = records(ListedPasskey, query)
+    if not found:
+        raise PasskeyRefused
+    return found[0]
 
 
 def add(caller: Caller, credential_id: str, credential: str, host: str, visitor: Visitor) -> None:
-    """Store a passkey. A repeated call changes nothing. Raises: SessionEnded, PasskeyRefused, TooManyPasskeys."""
+    """Store a passkey, and tell its owner. Raises: SessionEnded, PasskeyRefused, TooManyPasskeys.
+
+    A repeated call changes nothing.
+    """
     tree.lock([caller.account_id])
+    # The session may have been ended while this transaction waited for the lock.
     accounts.find_caller_again(caller)
-    if held := Passkey.get_or_none(Passkey.credential_id == credential_id):
-        if (held.account_id, held.credential) != (caller.account_id, credential):
-            raise PasskeyRefused
-        return
+
+    existing = Passkey.get_or_none(Passkey.credential_id == credential_id)
+    if existing:
+        is_repeated_call = existing.account_id == caller.account_id and existing.credential == credential
+        if is_repeated_call:
+            return
+        raise PasskeyRefused
     if len(list_all(caller.account_id)) >= MAX_PASSKEYS:
         raise TooManyPasskeys(most=MAX_PASSKEYS)
+
     passkey_id = new_id()
-    facts = {"credential_id": credential_id, "credential": credential, "host": host, "client": visitor.client}
     Passkey.create(
-        passkey_id=passkey_id, account=caller.account_id, made_in=caller.session_id, created_at=now(), **facts
+        passkey_id=passkey_id,
+        account=caller.account_id,
+        credential_id=credential_id,
+        credential=credential,
+        host=host,
+        client=visitor.client,
+        made_in=caller.session_id,
+        created_at=now(),
     )
     events.record(kinds.PasskeyAdded(passkey_id=passkey_id), account_id=caller.account_id, visitor=visitor)
     notices.add(caller.email, PasskeyAdded(added_at=now()))
 
 
 def log_in(passkey: ListedPasskey, nonce: str, session: NewSession) -> Caller:
-    """Open a session for a verified passkey. `nonce`: of its challenge. Raises: PasskeyRefused, AccountDisabled."""
+    """Open a session for a passkey that signed the challenge with this nonce.
+
+    Raises: PasskeyRefused, AccountDisabled.
+    """
     tree.lock([passkey.account_id])
     _use_challenge(nonce)
     still_exists = Passkey.update(last_used_at=now()).where(Passkey.passkey_id == passkey.passkey_id).execute()
@@ -80,21 +106,28 @@ def log_in(passkey: ListedPasskey, nonce: str, session: NewSession) -> Caller:
 
 
 def remove_own(caller: Caller, passkey_id: str, visitor: Visitor) -> None:
-    """Remove a passkey if the caller has it, and end the other sessions that it has opened."""
-    if remove(caller.account_id, Passkey.passkey_id == tree.sound(passkey_id), visitor=visitor):
+    """Remove a passkey if it is the caller's, and end the sessions that it has opened, except the caller's own."""
+    removed_count = remove(caller.account_id, Passkey.passkey_id == tree.sound(passkey_id), visitor=visitor)
+    if removed_count:
         Session.delete().where(Session.passkey_id == passkey_id, Session.session_id != caller.session_id).execute()
 
 
 def remove_of_session(caller: Caller, session_id: str, visitor: Visitor) -> None:
-    """Remove the passkeys that a session has added or was opened with. A lost phone could sign in again otherwise."""
-    used = Session.select(Session.passkey_id).where(Session.session_id == session_id)
-    remove(caller.account_id, (Passkey.made_in == session_id) | Passkey.passkey_id.in_(used), visitor=visitor)
+    """Remove the passkeys that a session has added or was opened with, so that a lost phone cannot sign in again."""
+    was_added_by_session = Passkey.made_in == session_id
+    has_opened_session = Passkey.passkey_id.in_(
+        Session.select(Session.passkey_id).where(Session.session_id == session_id)
+    )
+    remove(caller.account_id, was_added_by_session | has_opened_session, visitor=visitor)
 
 
-def remove(account_id: str, *which: Any, **cause: Any) -> int:
-    """Remove the account's passkeys that meet the conditions, and return their number. `cause`: for the events."""
+def remove(account_id: str, *conditions: Any, **cause: Any) -> int:
+    """Remove the account's passkeys that meet all conditions, and return their number.
+
+    `cause` says who removes them, in the keywords of `events.record`.
+    """
     tree.lock([account_id])
-    found = list(Passkey.select().where(Passkey.account == account_id, *which))
+    found = list(Passkey.select().where(Passkey.account == account_id, *conditions))
     for passkey in found:
         passkey.delete_instance()
         events.record(kinds.PasskeyRemoved(passkey_id=passkey.passkey_id), account_id=account_id, **cause)
@@ -109,5 +142,7 @@ def _use_challenge(nonce: str) -> None:
         raise PasskeyRefused
 
 
-def _listed() -> Any:
-    return Passkey.select(*(getattr(Passkey, column.name).alias(column.name) for column in fields(ListedPasskey)))
+def _select_listed() -> Any:
+    """Return a query for the columns that `ListedPasskey` has."""
+    columns = [getattr(Passkey, field.name).alias(field.name) for field in fields(ListedPasskey)]
+    return Passkey.select(*columns)

@@ -1,4 +1,4 @@
-"""Define the table of the database's clock."""
+"""Define the table in which the gateways note jumps of the database's clock, so that a wrong time deletes nothing."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from cloudgrpc.meta.models import Table
 
 
 class Clock(Table):
-    """What the gateways know about the database's clock. There is one row. `core.clock.ClockState` explains it."""
+    """What the gateways know about the database's clock, in one row. `core.clock.ClockState` explains the columns."""
 
     name = TextField(primary_key=True)
     seen_at = BigIntegerField()

@@ -1,4 +1,8 @@
-"""Define the tables of backups."""
+"""Define the tables that record backups of the metadata.
+
+A backup is useful only while the chunks that it refers to still exist. So a row in `Backup` pins those chunks against
+early deletion. `NodeBackup` lists the backups that the gateway stores on the nodes.
+"""
 
 from __future__ import annotations
 
@@ -16,19 +20,28 @@ class Backup(Table):
     """A backup of the metadata. For the grace period, even full nodes keep the chunks that it refers to."""
 
     backup_id = TextField(primary_key=True)
-    began_at = BigIntegerField()  # before its snapshot was taken
-    made_at = BigIntegerField(null=True)  # after its snapshot was taken; null until the backup is written
-    is_yielding = BooleanField(default=False)  # a later one lies on the nodes, so full nodes need not keep its chunks
-    is_broken = BooleanField(default=False)  # a copy of one of its chunks was deleted early
+    # The backup's snapshot was taken between these two times. `made_at` is null until the backup is written.
+    began_at = BigIntegerField()
+    made_at = BigIntegerField(null=True)
+    # A later backup lies on the nodes, so full nodes need not keep the chunks of this one.
+    is_yielding = BooleanField(default=False)
+    # A copy of one of the backup's chunks was deleted before the end of the grace period.
+    is_broken = BooleanField(default=False)
 
 
 class NodeBackup(Table):
     """A backup of the metadata on the nodes, or an attempt at one."""
 
-    name = TextField(primary_key=True)  # as in core.database.node_backups
+    # `core.database.node_backups` defines the form of the name.
+    name = TextField(primary_key=True)
     began_at = BigIntegerField()
-    number = IntegerField(null=True)  # counts the finished ones from 0; null for an attempt
-    hold_id = TextField(default="")  # its row in Backup, until the grace period ends
-    node_ids = TextField(default="")  # the nodes that hold all of it, with commas between
-    is_elsewhere = BooleanField(default=False)  # one of them is not the gateway's machine
-    failure = TextField(default="")  # why it was not finished, or why it cannot be restored
+    # Finished backups are numbered from 0. An attempt has null.
+    number = IntegerField(null=True)
+    # This is the ID of the row in `Backup` that pins the chunks, until the grace period ends.
+    hold_id = TextField(default="")
+    # These nodes each hold the whole backup. Commas separate their IDs.
+    node_ids = TextField(default="")
+    # At least one of those nodes runs on another machine than the gateway.
+    is_elsewhere = BooleanField(default=False)
+    # This text says why the backup was not finished, or why it cannot be restored.
+    failure = TextField(default="")

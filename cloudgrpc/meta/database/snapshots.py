@@ -1,7 +1,8 @@
-"""Copy a whole database of any known schema into a folder, and put it back, while no gateway runs.
+"""Take a snapshot of the whole database before an upgrade, and roll back to it if the upgrade fails.
 
-Unlike a restored backup, it is then exactly as it was, with sessions, keys and open uploads.
-Call these functions inside `resetting.opened`.
+Unlike a restored backup, the database is then exactly as it was, with its sessions, keys and open uploads. SQLite is
+copied with its backup API, and PostgreSQL table by table with COPY. The database may have any known schema, so this
+module uses plain SQL instead of the models. Call its functions inside `resetting.opened`, while no gateway runs.
 """
 
 from __future__ import annotations
@@ -21,77 +22,131 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 SEQUENCES = "SELECT sequencename, last_value FROM pg_sequences WHERE schemaname = current_schema() AND last_value > 0"
+
+# In a snapshot of PostgreSQL, this file lists the tables, the applied migrations and the values of the sequences.
+FACTS_FILE = "facts.json"
+
+# These tables hold the credentials with which devices sign in.
 KEY_TABLES = ("access_key", "passkey")
-_FOREIGN_ERRORS: Any = peewee.__exception_wrapper__  # type: ignore[attr-defined] # for calls that bypass peewee
+
+# This context turns a driver's errors into peewee's, for the calls that bypass peewee.
+_PEEWEE_ERRORS: Any = peewee.__exception_wrapper__  # type: ignore[attr-defined]
 
 
 def save(folder: Path) -> None:
-    """Fill an empty folder. The caller flushes it."""
-    if not db.is_postgres():
-        with _FOREIGN_ERRORS, closing(sqlite3.connect(folder / db.SQLITE_FILE)) as copy:
-            DATABASE.obj.connection().backup(copy)
-        return
-    with _FOREIGN_ERRORS, DATABASE.obj.atomic():
-        db.lift_timeouts()
-        for table in (tables := resetting.existing_tables()):
-            with (folder / table).open("wb") as file:
-                DATABASE.obj.cursor().copy_expert(f"COPY {table} TO STDOUT", file)
-        sequences = dict(DATABASE.execute_sql(SEQUENCES).fetchall())
-        (folder / "facts.json").write_text(json.dumps([tables, schema.steps() if tables else [], sequences]))
+    """Write a snapshot into an empty folder. The caller must flush it to the disk."""
+    with _PEEWEE_ERRORS:
+        if db.is_postgres():
+            _save_postgres(folder)
+        else:
+            _save_sqlite(folder)
 
 
 def put_back(folder: Path) -> None:
-    """Replace the database, in one transaction."""
-    if not db.is_postgres():
-        with _FOREIGN_ERRORS, closing(sqlite3.connect(f"file:{folder / db.SQLITE_FILE}?mode=rw", uri=True)) as copy:
-            copy.backup(DATABASE.obj.connection())
-        return
-    tables, steps, sequences = json.loads((folder / "facts.json").read_text())
-    do = DATABASE.execute_sql
-    with _FOREIGN_ERRORS, DATABASE.obj.atomic():
+    """Replace the database with the snapshot in a folder, in one transaction."""
+    with _PEEWEE_ERRORS:
+        if db.is_postgres():
+            _put_back_postgres(folder)
+        else:
+            _put_back_sqlite(folder)
+
+
+def _save_sqlite(folder: Path) -> None:
+    with closing(sqlite3.connect(folder / db.SQLITE_FILE)) as snapshot:
+        DATABASE.obj.connection().backup(snapshot)
+
+
+def _put_back_sqlite(folder: Path) -> None:
+    # Without "mode=rw", SQLite would create a missing snapshot, and the empty file would replace the database.
+    with closing(sqlite3.connect(f"file:{folder / db.SQLITE_FILE}?mode=rw", uri=True)) as snapshot:
+        snapshot.backup(DATABASE.obj.connection())
+
+
+def _save_postgres(folder: Path) -> None:
+    with DATABASE.obj.atomic():
+        db.lift_timeouts()
+        tables = resetting.existing_tables()
+        for table in tables:
+            with (folder / table).open("wb") as file:
+                DATABASE.obj.cursor().copy_expert(f"COPY {table} TO STDOUT", file)
+        sequences = dict(DATABASE.execute_sql(SEQUENCES).fetchall())
+        migrations = schema.steps() if tables else []
+        (folder / FACTS_FILE).write_text(json.dumps([tables, migrations, sequences]))
+
+
+def _put_back_postgres(folder: Path) -> None:
+    tables, migrations, sequences = json.loads((folder / FACTS_FILE).read_text())
+    with DATABASE.obj.atomic():
         db.lift_timeouts()
         resetting.drop_tables()
-        if not steps:
+        if not migrations:
             return
-        schema.migrate(steps[-1])
-        do("SET CONSTRAINTS ALL IMMEDIATE")  # a table with pending triggers cannot be altered
-        keys = do(copy_target.FOREIGN_KEYS, (tables,)).fetchall()
-        for table, name, _ in keys:
-            do(f"ALTER TABLE {table} DROP CONSTRAINT {name}")
+        schema.migrate(migrations[-1])
+
+        # The migrations may have left deferred checks pending, and PostgreSQL cannot alter a table that has any.
+        DATABASE.execute_sql("SET CONSTRAINTS ALL IMMEDIATE")
+
+        # Without their foreign keys, the tables can be loaded in any order.
+        foreign_keys = DATABASE.execute_sql(copy_target.FOREIGN_KEYS, (tables,)).fetchall()
+        for table, name, _ in foreign_keys:
+            DATABASE.execute_sql(f"ALTER TABLE {table} DROP CONSTRAINT {name}")
         for table in tables:
-            do(f"ALTER TABLE {table} DISABLE TRIGGER USER; TRUNCATE {table}")
-            with (folder / table).open("rb") as file:
-                DATABASE.obj.cursor().copy_expert(f"COPY {table} FROM STDIN", file)
-            do(f"ALTER TABLE {table} ENABLE TRIGGER USER; ANALYZE {table}")
-        for table, name, definition in keys:
-            do(f"ALTER TABLE {table} ADD CONSTRAINT {name} {definition}")
+            _load_table(table, folder / table)
+        for table, name, definition in foreign_keys:
+            DATABASE.execute_sql(f"ALTER TABLE {table} ADD CONSTRAINT {name} {definition}")
+
+        # A sequence is only ever moved forward, so that it hands out no number twice.
         for name, value in sequences.items():
-            do("SELECT setval(%s, GREATEST(%s, nextval(%s)))", (name, value, name))
+            DATABASE.execute_sql("SELECT setval(%s, GREATEST(%s, nextval(%s)))", (name, value, name))
+
+
+def _load_table(table: str, path: Path) -> None:
+    """Replace the rows of a table. Its triggers stay off, because the snapshot already contains their effects."""
+    DATABASE.execute_sql(f"ALTER TABLE {table} DISABLE TRIGGER USER; TRUNCATE {table}")
+    with path.open("rb") as file:
+        DATABASE.obj.cursor().copy_expert(f"COPY {table} FROM STDIN", file)
+    DATABASE.execute_sql(f"ALTER TABLE {table} ENABLE TRIGGER USER; ANALYZE {table}")
 
 
 def created_since(moment_us: int) -> list[int]:
-    """Count the newer versions of files, accounts and completed payments."""
-    ages = {"version": "created_at", "account": "created_at", "payment": "completed_at"}
-    queries = (f"SELECT COUNT(*) FROM {table} WHERE {column} > {moment_us:d}" for table, column in ages.items())  # noqa: S608 - our own names
-    return [DATABASE.execute_sql(query).fetchone()[0] for query in queries]
+    """Count what going back to a moment would lose: the versions of files, the accounts and the completed payments."""
+
+    def count_later(table: str, column: str) -> int:
+        query = f"SELECT COUNT(*) FROM {table} WHERE {column} > {moment_us:d}"  # noqa: S608 - our own names
+        return int(DATABASE.execute_sql(query).fetchone()[0])
+
+    return [
+        count_later("version", "created_at"),
+        count_later("account", "created_at"),
+        count_later("payment", "completed_at"),
+    ]
 
 
 def read_keys() -> dict[str, list[dict[str, Any]]]:
+    """Return the rows of the access keys and passkeys by table, so that devices can keep them across a restore."""
     return {name: list(_table(name).select().dicts()) for name in KEY_TABLES}
 
 
 def add_keys(keys: dict[str, list[dict[str, Any]]]) -> None:
-    """Give the accounts of a restored database their keys, as far as its older schema has a place for them."""
+    """Insert the rows of `read_keys` into a restored database.
+
+    That database may be older than the keys. So leave out the tables, columns and accounts that it does not have.
+    """
     with DATABASE.obj.atomic():
-        accounts = {account_id for (account_id,) in DATABASE.execute_sql("SELECT account_id FROM account").fetchall()}
+        account_ids = {
+            account_id for (account_id,) in DATABASE.execute_sql("SELECT account_id FROM account").fetchall()
+        }
         for name in set(keys) & set(resetting.existing_tables()):
             table = _table(name)
             columns = _columns(name)
-            for row in (row for row in keys[name] if row["account_id"] in accounts):
-                table.insert(**{column: row[column] for column in columns}).execute()
+            for row in keys[name]:
+                if row["account_id"] in account_ids:
+                    values = {column: row[column] for column in columns}
+                    table.insert(**values).execute()
 
 
 def _table(name: str) -> Any:
+    """Return a table with the columns that it has in this database, which may differ from those of its model."""
     return peewee.Table(name, _columns(name)).bind(DATABASE.obj)
 
 

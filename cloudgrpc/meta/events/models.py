@@ -1,4 +1,8 @@
-"""Define the table of events."""
+"""Define the table of events, which is the cluster's audit log.
+
+An event is written in the same transaction as its change, so that neither exists without the other. Followers then read
+the table in order (a transactional outbox).
+"""
 
 from __future__ import annotations
 
@@ -17,15 +21,21 @@ class Event(Table):
 
     event_id = AutoField()
     # Clients that follow events read them in the order of this number, which each event gets after its commit. event_id
-    # is not suitable: a transaction with a smaller event_id may commit later, and clients would miss its event. null if
-    # the event has no number yet.
+    # is not suitable: a transaction with a smaller event_id may commit later, and clients would miss its event. The
+    # number is null until it is assigned.
     number = BigIntegerField(null=True, unique=True)
     at = BigIntegerField(index=True)
-    kind = TextField()  # one of KINDS in core.event_kinds
-    code = TextField(default="")  # of its entry there, whose facts are in `details`; "" before 0.4.0
-    account_id = TextField(default="")  # the account that changed, or whose drive changed
-    actor_id = TextField(default="")  # the account that made the change, if it was not the owner
+    # The kind is one of KINDS in `core.event_kinds`, and the code names the event's entry in that catalogue. Events
+    # from before 0.4.0 have the code "".
+    kind = TextField()
+    code = TextField(default="")
+    # This is the account that changed, or whose drive changed.
+    account_id = TextField(default="")
+    # This is the account that made the change, or "" if the owner made it.
+    actor_id = TextField(default="")
     node_id = TextField(default="")
     message = TextField()
-    details = TextField(constraints=[SQL("DEFAULT '{}'")], default="{}")  # JSON
-    change = TextField(default="")  # for the history of folders, see `core.files.folder_history`; "" if it is in none
+    # The details are a JSON object with the entry's facts.
+    details = TextField(constraints=[SQL("DEFAULT '{}'")], default="{}")
+    # `core.files.folder_history` reads this column. It is "" for an event that appears in no folder's history.
+    change = TextField(default="")

@@ -8,10 +8,11 @@ from cloudgrpc.meta.models import Table
 
 
 class AlertLog(Table):
-    """What the operator was told by one channel."""
+    """The alerts that one channel has sent to the operator, so that a restarted gateway does not repeat them."""
 
     channel = TextField(primary_key=True)
-    state = TextField()  # core.monitoring.alerts.AlertState as JSON
+    # The state is a `core.monitoring.alerts.AlertState`, as JSON.
+    state = TextField()
 
 
 class OverloadWarning(Table):

@@ -1,4 +1,8 @@
-"""Create the gateway's servicers and its gRPC servers."""
+"""Wire the gateway's components into its gRPC services and servers (the composition root of the API).
+
+A gateway has one server for clients and operators. With certificates it has a second one for nodes, because gRPC shows
+a caller's certificate only on a port that demands one from every caller.
+"""
 
 from __future__ import annotations
 
@@ -33,7 +37,7 @@ if TYPE_CHECKING:
 
 
 def build_services(components: GatewayComponents) -> list[GuardedRpc]:
-    """Build the RPCs of people's services. gRPC and the page share them."""
+    """Build the RPCs that customers call. The gRPC server and the page's routes both serve them."""
     files = FileService(
         components.drive.files,
         uploads=components.transfers.uploads,
@@ -46,10 +50,16 @@ def build_services(components: GatewayComponents) -> list[GuardedRpc]:
     people = components.people
     drive = components.drive
     transfers = components.transfers
-    sign_in = people.accounts, people.own_account, people.access_keys, people.device_sign_in, people.passkeys
     return _guard(components).rpcs_of(
         files,
-        AuthService(*sign_in, site=people.site),
+        AuthService(
+            people.accounts,
+            people.own_account,
+            people.access_keys,
+            people.device_sign_in,
+            people.passkeys,
+            site=people.site,
+        ),
         UploadService(transfers.sessions, transfers.deduplication),
         HistoryService(drive.trash, drive.versions, drive.history, drive.rewinds, people.notice_lists),
         SharingService(drive.sharing, components.public.links, components.public.albums),
@@ -63,6 +73,7 @@ def _guard(components: GatewayComponents) -> Guard:
 
 
 def build_calls(components: GatewayComponents) -> Calls:
+    """Build what every protocol uses to admit and measure a call."""
     return Calls(
         components.meters, components.limiter, components.overload, components.restore_mode, components.audit.refused
     )
@@ -78,11 +89,12 @@ def build_server(
 ) -> grpc.aio.Server:
     """Build the gRPC server for clients.
 
-    `people`: the RPCs of `build_services`. `hears_nodes`: also serve nodes, because a plaintext cluster has no
-    separate port for them.
+    `people` are the RPCs of `build_services`. With `hears_nodes` the server also serves nodes, because a cluster
+    without certificates has no separate port for them.
     """
     interceptors = [
-        # The first is the outermost. All run in the call's task, so errors are reported with the caller from Visitors.
+        # The first interceptor is the outermost. They all run in the call's task, so ErrorsToStatuses can still see the
+        # caller that Visitors has noted.
         RequestMeter(components.meters),
         ErrorsToStatuses(components.audit.refused),
         Visitors(build_calls(components), behind_proxy=config.gateway.behind_proxy),
@@ -98,6 +110,7 @@ def build_server(
 
 
 def build_admin_service(components: GatewayComponents) -> list[GuardedRpc]:
+    """Build the RPCs that operators call."""
     service = AdminService(
         admins=components.people.admins,
         payment_admin=components.sales.payment_admin,
@@ -129,7 +142,6 @@ def build_admin_service(components: GatewayComponents) -> list[GuardedRpc]:
 
 def build_cluster_server(components: GatewayComponents, secret: AnySecret) -> grpc.aio.Server:
     """Build the gRPC server for nodes. Its port requires a certificate from every caller."""
-
     interceptors = [
         RequestMeter(components.meters),
         ErrorsToStatuses(components.audit.refused),
@@ -160,7 +172,7 @@ def _add_node_service(components: GatewayComponents, server: grpc.aio.Server) ->
 
 
 def _direct_service(components: GatewayComponents) -> DirectService:
-    """Build the service that only gRPC offers, so that no script of a page gets a data key."""
+    """Build the service for direct transfers. It hands out data keys, so it is never offered to a page's scripts."""
     transfers = components.transfers
     trust = components.base.trust
     return DirectService(

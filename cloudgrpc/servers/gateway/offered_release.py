@@ -1,4 +1,8 @@
-"""Find the files of the release that this server offers to nodes."""
+"""Find the files of the release that this server offers to its nodes, and write the script that installs them.
+
+The downloads are protected by a chain of hashes. The command that an operator pastes contains the digest of the script,
+and the script contains the digest of each file.
+"""
 
 from __future__ import annotations
 
@@ -20,43 +24,82 @@ if TYPE_CHECKING:
     from cloudgrpc.config import Config
     from cloudgrpc.servers.gateway.credentials import GatewayTrust
 
-INSTALLED = Path("/opt/cloudgrpc/current/offered")  # `setup` and `upgrade` fill it
-TEMPLATE = Path(__file__).parents[2] / "setup/files" / SCRIPT
+# `cloudgrpc setup` and `cloudgrpc upgrade` put the release's files into this folder.
+INSTALLED = Path("/opt/cloudgrpc/current/offered")
+
+PACKAGE = Path(__file__).parents[2]
+TEMPLATE = PACKAGE / "setup/files" / SCRIPT
 
 
 def files(config: Config) -> list[Path]:
-    found = sorted(INSTALLED.glob("cloudgrpc-*-*"))
-    return found if any(path.suffix == ".whl" for path in found) else [*found, *_own_wheel(config.data_folder)]
+    """Return the files of the release. If they include no wheel, add one that is packed from this installation."""
+    installed = sorted(INSTALLED.glob("cloudgrpc-*-*"))
+    if any(path.suffix == ".whl" for path in installed):
+        return installed
+    return [*installed, *_own_wheel(config.data_folder)]
 
 
 def offer(config: Config, trust: GatewayTrust | None) -> Offer:
-    found = files(config) if config.web.port and trust else None
-    if not (found and trust):
+    """Describe the offered release. The offer is empty without a web port, without certificates, or without files."""
+    if not config.web.port or not trust:
         return Offer()
+    release_files = files(config)
+    if not release_files:
+        return Offer()
+
     url = page_address(config, trust).rstrip("/") + PATH
-    # No machine knows the cluster's own authority before it joins. The digests protect the files.
+    # Without a public address, the page has a certificate of the cluster's own authority, which no machine knows before
+    # it joins. The digests protect the files instead.
     wget = "wget -nv" if config.web.public_url else "wget -nv --no-check-certificate"
-    sums = "\n".join(f"{_digest(path, path.stat().st_mtime_ns)} {path.name}" for path in found)
-    values = {"URL": url, "WGET": wget, "SUMS": sums}
-    head = "".join(f"{name}={shlex.quote(value)}\n" for name, value in values.items())
-    return Offer(found[0].name.split("-")[1], head + TEMPLATE.read_text(encoding="utf-8"), url, wget)
+    # A file of a release is named "cloudgrpc-VERSION-…".
+    version = release_files[0].name.split("-")[1]
+    return Offer(version, _install_script(release_files, url, wget), url, wget)
+
+
+def _install_script(release_files: list[Path], url: str, wget: str) -> str:
+    """Return the script's template, preceded by the shell variables that it needs."""
+    checksum_lines = [f"{_digest(path, path.stat().st_mtime_ns)} {path.name}" for path in release_files]
+    variables = {"URL": url, "WGET": wget, "SUMS": "\n".join(checksum_lines)}
+    assignments = "".join(f"{name}={shlex.quote(value)}\n" for name, value in variables.items())
+    return assignments + TEMPLATE.read_text(encoding="utf-8")
 
 
 @functools.cache
 def _digest(path: Path, _modified_ns: int) -> str:
+    """Return a file's SHA-256.
+
+    The modification time is part of the cache's key, so that a changed file is read again.
+    """
     with path.open("rb") as file:
         return hashlib.file_digest(file, "sha256").hexdigest()
 
 
 @functools.cache
 def _own_wheel(folder: Path) -> list[Path]:
-    """Pack this program again if pip installed it. Every gateway gets the same bytes."""
-    installed = next(iter(importlib.metadata.distributions(name="cloudgrpc", path=[str(TEMPLATE.parents[3])])), None)
-    parts = [part for part in (installed and installed.files) or () if part.parts[0] != ".." and part.suffix != ".pyc"]
-    if not {"cli.py", "WHEEL"} <= {part.name for part in parts}:
+    """Pack this program into a wheel in the folder, and return its path.
+
+    Return none unless pip installed the program.
+    """
+    members = _installed_files()
+    # An editable installation lists no source files, and one that did not come from a wheel lacks the file WHEEL.
+    names = {member.name for member in members}
+    if "cli.py" not in names or "WHEEL" not in names:
         return []
-    with zipfile.ZipFile(packed := io.BytesIO(), "w") as wheel:
-        for part in parts:
-            wheel.writestr(zipfile.ZipInfo(str(part)), part.read_binary(), zipfile.ZIP_DEFLATED)
-    private_files.write(path := folder / f"cloudgrpc-{__version__}-py3-none-any.whl", packed.getvalue())
+
+    packed = io.BytesIO()
+    with zipfile.ZipFile(packed, "w") as wheel:
+        for member in members:
+            # A new ZipInfo has a fixed date. So every gateway packs the same bytes, and reports the same digest.
+            wheel.writestr(zipfile.ZipInfo(str(member)), member.read_binary(), zipfile.ZIP_DEFLATED)
+    path = folder / f"cloudgrpc-{__version__}-py3-none-any.whl"
+    private_files.write(path, packed.getvalue())
     return [path]
+
+
+def _installed_files() -> list[importlib.metadata.PackagePath]:
+    """Return the files that pip unpacked for this program, without the launchers and the bytecode that it generated."""
+    distributions = importlib.metadata.distributions(name="cloudgrpc", path=[str(PACKAGE.parent)])
+    distribution = next(iter(distributions), None)
+    if distribution is None:
+        return []
+    return [file for file in distribution.files or () if file.parts[0] != ".." and file.suffix != ".pyc"]
