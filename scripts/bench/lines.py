@@ -39,7 +39,10 @@ class Figure:
 def measure(disk: Path, cases: Sequence[tuple[float, int]], round_trip_ms: int) -> list[Figure]:
     """Send a file up and down for each case, which is the Mbit/s of each line and the size of the file."""
     figures = []
-    with Internet() as internet, contextlib.closing(HomeCluster(disk, internet, quick=False)) as cluster:
+    with (
+        Internet() as internet,
+        contextlib.closing(HomeCluster(disk, internet, quick=False, as_deployed=True)) as cluster,
+    ):
         cluster.start()
         hosts = [internet.host(round_trip_ms=round_trip_ms) for _ in range(3)]
         for number, host in enumerate(hosts, 1):

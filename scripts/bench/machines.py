@@ -38,7 +38,7 @@ class Site:
         self.folder = folder
         self._closing = closing_all
         self.internet = closing_all.enter_context(Internet())
-        cluster = HomeCluster(folder / "cloudgrpc", self.internet, web_port=free_port(), **SETTINGS)
+        cluster = HomeCluster(folder / "cloudgrpc", self.internet, web_port=free_port(), as_deployed=True, **SETTINGS)
         self.cluster = closing_all.enter_context(closing(cluster))
         self.front = cluster.hosts["gateway"]
         self.storage = [self.internet.host() for _ in range(NODES)]

@@ -143,7 +143,7 @@ def running(disk: Path, **settings: Any) -> Iterator[Bench]:
 
     `disk`: where the nodes store their chunks.
     """
-    cluster = Cluster(disk, nodes=NODES, capacity_gb=CAPACITY_MB // 1024, **SETTINGS, **settings)
+    cluster = Cluster(disk, nodes=NODES, capacity_gb=CAPACITY_MB // 1024, as_deployed=True, **SETTINGS, **settings)
     try:
         cluster.start()
         user = cluster.enroll("bench@example.org")

@@ -97,8 +97,8 @@ def measure(disk: Path, options: argparse.Namespace) -> Scale:
 def _gateways(disk: Path, server: Postgres, options: argparse.Namespace) -> dict[str, Figures]:
     database = server.fresh_database()
     with (
-        closing(Cluster(disk / "first", NODES, database=database, quick=False, **SETTINGS)) as first,
-        closing(Cluster(disk / "second", 0, database=database, quick=False, **SETTINGS)) as second,
+        closing(Cluster(disk / "first", NODES, database=database, quick=False, as_deployed=True, **SETTINGS)) as first,
+        closing(Cluster(disk / "second", 0, database=database, quick=False, as_deployed=True, **SETTINGS)) as second,
     ):
         first.start()
         users = [first.enroll(f"person{number}@example.org") for number in range(2 * USERS)]
@@ -156,7 +156,9 @@ def _load(users: list[User], at_once: int, work: Callable[[User], object], secon
 def _metadata(folder: Path, place: Database | None, options: argparse.Namespace) -> dict[str, Figures]:
     files = options.rows
     columns = {}
-    with closing(Cluster(folder, NODES, database=place, quick=False, capacity_gb=100_000, **UPKEEP)) as cluster:
+    with closing(
+        Cluster(folder, NODES, database=place, quick=False, capacity_gb=100_000, as_deployed=True, **UPKEEP)
+    ) as cluster:
         account_id = cluster.start().enroll("person@example.org").user_id
         cluster.wait(lambda: not cluster.rows("SELECT 1 FROM node WHERE inventory_at IS NULL"), what="inventories")
         for first, end in ((0, files // 10), (files // 10, files)):

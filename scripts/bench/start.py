@@ -69,7 +69,7 @@ def measure(rounds: int) -> list[Start]:
         folder = Path(name)
         home = folder / "config" / "cloudgrpc"
         environment = {**clean_environment(), "XDG_CONFIG_HOME": str(home.parent)}
-        cluster = Cluster(folder / "cluster", nodes=1)
+        cluster = Cluster(folder / "cluster", nodes=1, as_deployed=True)
         try:
             cluster.start()
             user = cluster.enroll("start@example.com")
