@@ -18,6 +18,7 @@ import pytest
 from hypothesis.internal.conjecture import providers
 
 from cloudgrpc.system import clock as program_clock
+from support import shared_clusters, tiers
 from support.clients.file_transfers import someone
 from support.cluster import CACHED, CALM, Cluster
 from support.moved_clock import MovedClock
@@ -36,14 +37,15 @@ if TYPE_CHECKING:
 pytest_plugins = ["support.metadata.fixtures"]
 
 CLUSTERS = pytest.StashKey[list[Cluster]]()
+# These are the clusters that live as long as the run, by the name of their fixture.
+SESSION_CLUSTERS = pytest.StashKey[dict[str, Cluster]]()
 CONFIG_HOME = pytest.StashKey[Path]()
 REAPER = pytest.StashKey[Reaper]()
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
-    parser.addoption("--quick", action="store_true", help="run only tests that need no cluster and no PostgreSQL")
-    parser.addoption("--release", action="store_true", help="run the slow tests and those of the executable, too")
-    parser.addoption("--soak", action="store_true", help="run the slow tests and the long runs, too")
+    for name, tier in tiers.TIERS.items():
+        parser.addoption(f"--{name}", action="store_true", help=tier.description)
 
 
 def pytest_configure(config: pytest.Config) -> None:
@@ -65,6 +67,7 @@ def pytest_configure(config: pytest.Config) -> None:
     # Remove the developer's own settings from the environment.
     for name in os.environ.keys() - clean_environment().keys():
         del os.environ[name]
+    config.stash[SESSION_CLUSTERS] = {}
     config.stash[REAPER] = Reaper()
     # Also keep the developer's own files apart, such as the list of gateways that use TLS.
     config.stash[CONFIG_HOME] = config.stash[REAPER].new_folder("cloudgrpc-test-config-")
@@ -80,27 +83,42 @@ def pytest_unconfigure(config: pytest.Config) -> None:
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
     # Workers take one file after another. Run the quick files last, so that all workers finish at about the same time.
     items.sort(key=lambda item: bool(item.get_closest_marker("quick")))
-    chosen = list(in_tier(config, items))
+    wanted = wanted_levels(config)
+    chosen = [item for item, level in with_levels(items) if level in wanted]
     config.hook.pytest_deselected(items=list(set(items) - set(chosen)))
     items[:] = chosen
 
 
-def in_tier(config: pytest.Config, items: list[pytest.Item]) -> Iterator[pytest.Item]:
-    """Yield the tests that this run wants. Tests that are asked for by path or name run even if they are slow."""
-    quick, release, soak = (config.getoption(flag) for flag in ("--quick", "--release", "--soak"))
+def wanted_levels(config: pytest.Config) -> set[tiers.Level]:
     has_paths = config.args_source is pytest.Config.ArgsSource.ARGS
-    wants_slow = release or soak or has_paths or config.getoption("-k") or config.getoption("-m")
-    wanted = {"soak": soak, "executable": release or has_paths, "slow": wants_slow}
-    sampled = set()
+    given = [tier for name, tier in tiers.TIERS.items() if config.getoption(f"--{name}")]
+    if has_paths and config.getoption("--soak"):
+        return set(tiers.Level)
+    if given:
+        return {level for tier in given for level in tier.levels}
+    if has_paths:
+        return tiers.SELECTED_BY_PATH
+    if config.getoption("-k") or config.getoption("-m"):
+        return tiers.SELECTED_BY_WORD
+    return tiers.DEFAULT
+
+
+def with_levels(items: list[pytest.Item]) -> Iterator[tuple[pytest.Item, tiers.Level]]:
+    sampled: set[str] = set()
     for item in items:
         marks = {mark.name for mark in item.iter_markers()}
-        unwanted = {name for name in marks if not wanted.get(name, True)}
-        if quick and "quick" not in marks:
-            continue
         test = item.nodeid.partition("[")[0]
-        if not unwanted or (unwanted == {"slow"} and "sample" in marks and test not in sampled):
+        is_sample = "sample" in marks and "soak" not in marks and test not in sampled
+        if is_sample:
             sampled.add(test)
-            yield item
+        yield item, tiers.level_of(marks, needs_postgres=needs_postgres(item), is_sample=is_sample)
+
+
+def needs_postgres(item: pytest.Item) -> bool:
+    """Return whether a test takes the fixture `postgres`, or has "postgres" as the value of a parameter."""
+    parameters = item.callspec.params.values() if hasattr(item, "callspec") else []
+    is_engine = any(isinstance(value, str) and value == "postgres" for value in parameters)
+    return is_engine or "postgres" in getattr(item, "fixturenames", [])
 
 
 def pytest_collection_finish() -> None:
@@ -179,7 +197,7 @@ def clock(tmp_path_factory: pytest.TempPathFactory, monkeypatch: pytest.MonkeyPa
 def postgres(pytestconfig: pytest.Config) -> Iterator[Postgres]:
     """A real PostgreSQL server. The first test that needs it starts it."""
     if pytestconfig.getoption("--quick"):
-        pytest.skip("needs PostgreSQL, which --quick does not start")
+        pytest.fail('a quick test needs PostgreSQL: take the fixture `postgres`, or name the parameter "postgres"')
     server = Postgres(pytestconfig.stash[REAPER])
     yield server
     server.stop()
@@ -239,38 +257,64 @@ def cluster(make_cluster: Callable[..., Cluster]) -> Cluster:
     return make_cluster()
 
 
+@contextmanager
+def session_cluster(request: pytest.FixtureRequest, database: Database | None) -> Iterator[Cluster]:
+    name = str(request.fixturename)
+    folder = request.getfixturevalue("tmp_path_factory").mktemp(name)
+    cluster = Cluster(folder, nodes=2, capacity_gb=200, database=database, web_port=free_port(), **CALM, **CACHED)
+    with closing(cluster):
+        request.config.stash[SESSION_CLUSTERS][name] = cluster.start()
+        yield cluster
+
+
 @pytest.fixture(scope="session")
-def calm(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
+def calm(request: pytest.FixtureRequest) -> Iterator[Cluster]:
     """A cluster of two nodes on SQLite, which many tests share.
 
     Tests must not change it, and its maintenance is off.
     """
-    folder = tmp_path_factory.mktemp("calm")
-    cluster = Cluster(folder, nodes=2, capacity_gb=200, web_port=free_port(), **CALM, **CACHED)
-    try:
-        yield cluster.start()
-    finally:
-        cluster.close()
+    with session_cluster(request, database=None) as cluster:
+        yield cluster
 
 
 @pytest.fixture(scope="session")
-def calm_on_postgres(tmp_path_factory: pytest.TempPathFactory, postgres: Postgres) -> Iterator[Cluster]:
+def calm_on_postgres(request: pytest.FixtureRequest, postgres: Postgres) -> Iterator[Cluster]:
     database = postgres.fresh_database()
-    folder = tmp_path_factory.mktemp("calm-postgres")
-    cluster = Cluster(folder, nodes=2, capacity_gb=200, database=database, web_port=free_port(), **CALM, **CACHED)
-    try:
-        yield cluster.start()
-    finally:
-        cluster.close()
-        postgres.drop(database)
+    with session_cluster(request, database) as cluster:
+        yield cluster
+    postgres.drop(database)
 
 
-@pytest.fixture(scope="session")
-def movable(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
-    """A shared cluster like `calm`, whose clock tests may advance by minutes."""
-    folder = tmp_path_factory.mktemp("movable")
-    with closing(Cluster(folder, nodes=2, capacity_gb=200, movable=True, web_port=free_port(), **CALM)) as cluster:
-        yield cluster.start()
+@pytest.fixture(autouse=True)
+def leaves_nothing_behind(request: pytest.FixtureRequest) -> Iterator[None]:
+    """Fail a test that leaves something on a shared cluster which the next test would meet."""
+    yield
+    left: list[str] = []
+    for name, cluster in request.config.stash[SESSION_CLUSTERS].items():
+        if name in request.fixturenames:
+            left += shared_clusters.remainders(cluster, is_shared_by_modules=True)
+    if "make_shared_cluster" in request.fixturenames:
+        for cluster in request.node.getparent(pytest.Module).stash[CLUSTERS]:
+            left += shared_clusters.remainders(cluster, is_shared_by_modules=False)
+    assert not left, f"the test left this behind on a shared cluster: {', '.join(left)}"
+
+
+@pytest.fixture
+def movable(make_cluster: Callable[..., Cluster]) -> Cluster:
+    """A cluster like `calm` whose clock the test may advance. It is not shared, because time cannot be taken back."""
+    return make_cluster(nodes=2, capacity_gb=200, movable=True, web_port=free_port(), **CALM)
+
+
+@pytest.fixture
+def make_production(make_cluster: Callable[..., Cluster]) -> Callable[..., Cluster]:
+    """A function that creates a cluster with the production defaults and a movable clock, for a topic's story."""
+    return functools.partial(make_cluster, production=True, movable=True)
+
+
+@pytest.fixture
+def production(make_production: Callable[..., Cluster]) -> Cluster:
+    """A cluster of three nodes with the production defaults and a movable clock."""
+    return make_production()
 
 
 @pytest.fixture(params=["calm", "calm_on_postgres"], ids=["sqlite", "postgres"])

@@ -11,7 +11,7 @@ from PIL import Image
 from support.clients.other_browsers import firefox, wait, webkit
 from support.program import HOST
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.release
 
 OFFICE = Path(__file__).with_name("office")
 PDF = b"""%PDF-1.4

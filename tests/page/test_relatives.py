@@ -61,6 +61,7 @@ def test_a_relative_with_chromium_gets_the_photo_as_jpeg_and_the_video_once_its_
     expect(tab.page.locator(".note:visible")).to_have_count(0)
 
 
+@pytest.mark.release
 def test_a_relative_with_firefox_sees_the_photo_and_the_video(cluster, line, tmp_path):
     address = shared(someone(cluster), line)
     with firefox(tmp_path) as window:

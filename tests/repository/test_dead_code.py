@@ -21,6 +21,7 @@ CALLED_BY_NAME = {
     "urllib3": "_new_conn",
     "doctor/role.py": "look_at_*",
     "clients.py": "matching_upload",
+    "the tests": "run_round",
     "those who try the payment sandbox": "forget_tokens",
 }
 

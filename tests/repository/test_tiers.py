@@ -23,7 +23,10 @@ mark = pytest.mark
 
 def test_plain(): ...
 @mark.quick
-def test_quick(): ...
+@mark.parametrize("engine", ["sqlite", "postgres"])
+def test_quick(engine): ...
+@mark.story
+def test_story(): ...
 @mark.slow
 def test_slow(): ...
 @mark.slow
@@ -32,22 +35,28 @@ def test_slow(): ...
 def test_sample(case): ...
 @mark.executable
 def test_executable(): ...
+@mark.release
+def test_wine(): ...
 """
-DEFAULT = {"plain", "quick", "sample[1]"}
-SLOW = DEFAULT | {"slow", "sample[2]"}
+DEFAULT = {"quick[sqlite]", "story"}
+FULL = DEFAULT | {"plain", "quick[postgres]", "sample[1]"}
+CI = FULL | {"slow", "sample[2]", "executable"}
+RELEASE = CI | {"wine"}
 
 
 @pytest.mark.parametrize(
     ("words", "expected"),
     [
-        (["--quick"], {"quick"}),
+        (["--quick"], {"quick[sqlite]"}),
         ([], DEFAULT),
-        (["--release"], SLOW | {"executable"}),
-        (["--soak"], SLOW | {"sample[0]"}),
-        (["test_marked.py"], SLOW | {"executable"}),
+        (["--full"], FULL),
+        (["--rest"], CI - DEFAULT),
+        (["--release"], RELEASE),
+        (["--soak"], RELEASE - {"executable"} | {"sample[0]"}),
+        (["test_marked.py"], RELEASE),
         (["-k", "test_slow"], {"slow"}),
     ],
-    ids=["quick", "default", "release", "soak", "path", "name"],
+    ids=["quick", "default", "full", "rest", "release", "soak", "path", "name"],
 )
 def test_a_tier_chooses_tests_by_their_marks(tmp_path: Path, words: list[str], expected: set[str]) -> None:
     (tmp_path / "test_marked.py").write_text(MARKED)

@@ -23,6 +23,7 @@ from typing import TYPE_CHECKING, Any, TypeVar, cast
 import grpc
 import psycopg2
 
+from cloudgrpc import config
 from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb import cloud_storage_pb2_grpc as stubs
@@ -31,6 +32,7 @@ from support.faults.backdating import move_postgres_clock, wait_offline
 from support.moved_clock import MovedClock
 from support.processes import forked, launcher, rounds
 from support.program import HOST, PATIENCE_S, ROOT, Program, answers, clean_environment, free_port, kill_all
+from support.settings import CACHED, CALM, PATIENT, QUICK, TRUSTING, UNHURRIED, UNLIMITED, unavoidable_changes  # noqa: F401
 from support.waiting import wait_until
 
 if TYPE_CHECKING:
@@ -46,58 +48,13 @@ CHUNK_FILE = re.compile(r"[0-9a-f]{32}\Z")
 CODE_LINE = "OTP code for {email}: "
 JOINED = "joined the gateway"
 
-# Short intervals, so that tests do not wait long. A test can override the settings that it tests.
-QUICK: dict[str, object] = {
-    "cluster_heartbeat_s": 0.3,
-    "cluster_offline_after_s": 1.5,
-    "cluster_node_timeout_s": 2,
-    "node_disk_reserve_mb": 1,
-    "cache_size_mb": 0,  # so that every read meets what a test has done to the nodes; see CACHED
-    "previews_video_copy_mb": 0,  # so that no player changes its source during a test
-    "upkeep_round_s": 0.3,
-    "upkeep_repair_delay_s": 1,
-    "upkeep_repair_mib_s": 10_000,
-    "upkeep_inventory_s": 1,
-    "logging_level": "debug",
-}
-
-# Overrides for QUICK: the gateway's cache, also on a small disk.
-CACHED: dict[str, Any] = {"cache_size_mb": 256, "cache_disk_reserve_mb": 16}
-
-# Overrides for QUICK: a node that does not respond for three seconds, as on a busy machine, must not count as offline.
-PATIENT: dict[str, Any] = {"cluster_offline_after_s": 5, "cluster_node_timeout_s": 10}
-
-# For clusters that live long, and whose tests seldom wait for maintenance.
-UNHURRIED: dict[str, Any] = {**PATIENT, "cluster_heartbeat_s": 0.8, "upkeep_round_s": 1, "upkeep_inventory_s": 5}
-
-# Long intervals, for tests that do not need maintenance. With those of QUICK, an idle gateway uses a sixth of a CPU
-# core.
-CALM: dict[str, Any] = {
-    "upkeep_round_s": 3600,
-    "upkeep_inventory_s": 36000,
-    "cluster_heartbeat_s": 5,
-    "cluster_offline_after_s": 3600,
-    "cluster_node_timeout_s": PATIENCE_S,  # a busy machine may not run a node for seconds
-}
-
-# All tests use the same IP address and sign in often, so they would exceed the usual rate limits.
-UNLIMITED = {
-    "limits_resend_s": 1e-6,
-    **dict.fromkeys(["limits_codes_per_hour", "limits_peer_codes_per_hour"], 1_000_000),
-    **dict.fromkeys(["limits_tries_per_hour", "limits_peer_tries_per_hour"], 1_000_000),
-    "limits_codes_per_day": 1_000_000,
-    "limits_payments_per_hour": 1_000_000,
-}
-
-# Nodes are taken at their word: they may offer more than the tests' disk holds, and no chunk is read back by chance.
-TRUSTING = {"node_disk_grows": True, "cluster_proof_s": 0}
-
 
 class Cluster:
     """A gateway and its nodes. Settings are given as `section_key=value`, such as `upkeep_grace_s=30`.
 
     `nodes`: the number of nodes, which are named node1, node2, … `database`: PostgreSQL; None for SQLite. `quick`:
     False to use the program's default intervals instead of QUICK. `movable`: whether the test moves its clock.
+    `production`: keep every default of the program, except for `unavoidable_changes`.
     `as_deployed`: start each process by exec and without controls, for benchmarks and for tests of the start-up.
     """
 
@@ -110,16 +67,21 @@ class Cluster:
         quick: bool = True,
         movable: bool = False,
         as_deployed: bool = False,
+        production: bool = False,
         **settings: object,
     ) -> None:
         self.folder = folder
         self.data = folder / "data"
         self.logs = folder / "logs"
         self.checkout = ROOT  # whose program runs
+        self.is_production = production
         self.is_as_deployed = as_deployed
         self.database = database
         self.capacity_gb = capacity_gb
-        self.settings = {**(QUICK if quick else {}), **UNLIMITED, **TRUSTING, **settings}
+        if production:
+            self.settings = {**unavoidable_changes(), **settings}
+        else:
+            self.settings = {**(QUICK if quick else {}), **UNLIMITED, **TRUSTING, **settings}
         self.port = free_port()
         self.programs: dict[str, Program] = {}
         self._node_ports: dict[str, int] = {}
@@ -241,10 +203,26 @@ class Cluster:
     def silence(self, node_id: str) -> None:
         """Kill a node, and wait until the gateway counts it as offline.
 
-        The last heartbeat is changed to be old, so this is quick.
+        This is quick: the last heartbeat is changed to be old, or the clock of a production cluster is moved.
         """
         self.kill(node_id)
-        wait_offline(self, node_id)
+        if self.is_production:
+            while node_id in self.online():
+                self.pass_heartbeat()
+        else:
+            wait_offline(self, node_id)
+
+    def pass_heartbeat(self) -> None:
+        """Advance the clock to the next heartbeat of every running node, and let the gateway look for silent ones."""
+        running = [node_id for node_id in self._node_ports if self.programs[node_id].is_running]
+
+        def heartbeats() -> dict[str, int]:
+            return dict(self.rows("SELECT node_id, last_heartbeat_at FROM node"))
+
+        before = heartbeats()
+        self.advance(float(str(self.settings.get("cluster_heartbeat_s", config.Cluster().heartbeat_s))))
+        self.wait(lambda: all(heartbeats()[node_id] > before[node_id] for node_id in running), what="heartbeats")
+        self.run_round("node watch")
 
     # Time
 
@@ -252,9 +230,18 @@ class Cluster:
         """Let time pass for all processes and the database. Rounds and timeouts that it covers follow at once."""
         self._move(lambda clock: clock.advance(seconds))
 
+    def pass_time(self, seconds: float) -> None:
+        """Advance the clock, and wait until the gateway trusts the new time. Only then does it delete by age."""
+        self.advance(seconds)
+        self.run_round(rounds.CLOCK_CHECK)
+
     def set_wrong_clock(self, ahead: timedelta) -> None:
         """Make the wall clock of all processes and of the database wrong. No time passes."""
         self._move(lambda clock: clock.set_wrong(ahead.total_seconds()))
+
+    @property
+    def has_wrong_clock(self) -> bool:
+        return self._clock is not None and self._clock.is_wrong
 
     def _move(self, change: Callable[[MovedClock], None]) -> None:
         assert self._clock, "the cluster was made without movable=True"

@@ -43,6 +43,10 @@ class MovedClock(MachineClocks):
         self._offsets_us[WRONG] = round(ahead_s * 1_000_000)
 
     @property
+    def is_wrong(self) -> bool:
+        return bool(self._offsets_us[WRONG])
+
+    @property
     def ahead_us(self) -> int:
         return self._offsets_us[PASSED] + self._offsets_us[WRONG]
 

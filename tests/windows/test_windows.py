@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from support.cluster import Cluster
     from support.servers.campay_sandbox import SandboxServer
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.release
 
 LARGE_BYTES = 40 << 20  # goes directly to the nodes
 UNFIT = ["..\\out.txt", "C:out.txt", "\\out.txt", "a:b.txt", "why?.txt", "CON", "nul.txt", "fine.txt.", "fine.txt "]

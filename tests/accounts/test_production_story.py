@@ -1,0 +1,24 @@
+"""A person signs up and comes back later, under the production limits on codes and sessions."""
+
+import pytest
+
+from support.clients.grpc_user import refused
+
+pytestmark = pytest.mark.story
+
+HOUR_S = 3600
+DAY_S = 86_400
+
+
+def test_a_second_code_waits_for_its_turn_and_an_unused_session_expires(production):
+    alice = production.enroll("alice@example.org")
+    alice.upload("notes.txt", b"notes")
+    production.advance(HOUR_S)
+    production.send_code(alice.email)
+    with refused("RESOURCE_EXHAUSTED"):
+        production.send_code(alice.email)
+
+    production.advance(2 * DAY_S)
+    with refused("UNAUTHENTICATED", "session_ended"):
+        alice.ls()
+    assert production.login(alice.email).names() == ["notes.txt"]

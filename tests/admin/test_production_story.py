@@ -1,0 +1,20 @@
+"""An operator looks at a new drive and changes a quota, with the production defaults."""
+
+import pytest
+
+from support.clients.admin_cli import admin, admin_json
+from support.clients.file_transfers import MIB
+
+pytestmark = pytest.mark.story
+
+
+def test_an_operator_sees_nodes_and_users_and_raises_a_quota(production):
+    alice = production.enroll("alice@example.org")
+    alice.upload("notes.txt", b"notes")
+    status = admin_json(production, "--status")
+    assert status["state"] == "healthy"
+    assert status["nodes"] == {"total": 3, "online": 3}
+    assert alice.email in admin(production, "--users")
+
+    admin(production, "quota", alice.email, "2GB", "--yes")
+    assert alice.quota() == 2048 * MIB

@@ -1,0 +1,19 @@
+"""A disk damages a chunk, with the production defaults."""
+
+import pytest
+
+from support.clients.file_transfers import CHUNK, content
+
+pytestmark = pytest.mark.story
+
+
+def test_a_file_is_read_whole_although_one_copy_of_each_chunk_is_damaged(production):
+    alice = production.enroll("alice@example.org")
+    film = content(2 * CHUNK + 5)
+    file_id = alice.upload("film.bin", film).file_id
+    for chunk_id in production.chunks_of(file_id):
+        first, _second = production.holders(chunk_id)
+        path = production.chunk_files(first)[chunk_id]
+        stored = path.read_bytes()
+        path.write_bytes(stored[:-1] + bytes([stored[-1] ^ 1]))
+    assert alice.download(file_id) == film

@@ -1,0 +1,19 @@
+"""A folder is synced up and down, with the production defaults."""
+
+import pytest
+
+from support.clients.file_transfers import CHUNK, content
+from support.clients.shell_user import Person
+
+pytestmark = pytest.mark.story
+
+
+def test_a_folder_that_is_synced_up_and_down_arrives_equal(production, tmp_path):
+    person = Person(production, tmp_path)
+    person.is_signed_in_as(production.enroll("alice@example.org"))
+    files = {"a.txt": b"a", "Été/film.bin": content(CHUNK + 1), "Été/empty": b""}
+    for name, data in files.items():
+        person.write(f"work/{name}", data)
+    person.shell("sync", "work", "drive:/work")
+    person.shell("sync", "drive:/work", "copy")
+    assert {name: (tmp_path / "copy" / name).read_bytes() for name in files} == files

@@ -1,0 +1,21 @@
+"""An operator changes one setting of a drive that has the production defaults."""
+
+import pytest
+
+from support.clients.file_transfers import MIB
+
+pytestmark = pytest.mark.story
+
+
+def test_a_setting_in_the_file_takes_effect_and_a_misspelt_one_stops_the_start(make_production):
+    cluster = make_production(start=False)
+    # The processes of a test cluster run in the folder of its logs.
+    settings = cluster.logs / "config.toml"
+    settings.write_text("[drive]\nnew_acount_mb = 100\n")
+    gateway = cluster.start_gateway(ready=False)
+    assert gateway.wait() == 2
+    assert "new_acount_mb" in gateway.err.read_text()
+
+    settings.write_text("[drive]\nnew_account_mb = 100\n")
+    cluster.start()
+    assert cluster.enroll("alice@example.org").quota() == 100 * MIB

@@ -1,0 +1,25 @@
+"""A browser resumes a download and fetches a folder, with the production defaults."""
+
+import io
+import zipfile
+
+import pytest
+
+from support.clients.cookie_client import Browser
+from support.clients.file_transfers import CHUNK, content
+
+pytestmark = pytest.mark.story
+
+
+def test_a_browser_gets_a_range_of_a_file_and_a_folder_as_a_zip(production):
+    alice = production.enroll("alice@example.org")
+    film = content(CHUNK + 100)
+    folder = alice.mkdir("trip")
+    file_id = alice.upload("film.bin", film, folder=folder).file_id
+    browser = Browser(alice)
+    rest = browser.get(f"/files/{file_id}/film.bin", headers={"Range": f"bytes={CHUNK - 1}-"})
+    assert rest.status_code == 206
+    assert rest.content == film[CHUNK - 1 :]
+
+    archive = zipfile.ZipFile(io.BytesIO(browser.get("/zip", params={"id": folder}).content))
+    assert archive.read("trip/film.bin") == film

@@ -1,0 +1,21 @@
+"""No disk holds a readable file, with the production defaults."""
+
+import pytest
+
+from support.clients.file_transfers import content
+
+pytestmark = pytest.mark.story
+
+
+def test_no_file_of_nodes_cache_or_database_contains_the_uploaded_bytes(production):
+    alice = production.enroll("alice@example.org")
+    # These bytes do not compress, so only encryption can hide them.
+    letter = content(5000)
+    file_id = alice.upload("letter.bin", letter).file_id
+    assert alice.download(file_id) == letter
+
+    (chunk_id,) = production.chunks_of(file_id)
+    assert len(production.holders(chunk_id)) == 2
+    production.kill(*production.programs)
+    stored = [path for path in production.data.rglob("*") if path.is_file()]
+    assert [path for path in stored if letter[100:132] in path.read_bytes()] == []

@@ -1,0 +1,16 @@
+"""Customer and operator read what happened, with the production defaults."""
+
+import pytest
+
+from support.clients.admin_cli import admin
+
+pytestmark = pytest.mark.story
+
+
+def test_a_deletion_appears_in_the_history_of_its_owner_alone_and_in_the_events(production):
+    alice = production.enroll("alice@example.org")
+    bob = production.enroll("bob@example.org")
+    alice.delete(alice.upload("notes.txt", b"notes").file_id, permanent=True)
+    assert alice.history()[0].message == "/notes.txt was permanently deleted"
+    assert [entry for entry in bob.history() if "notes.txt" in entry.message] == []
+    assert "notes.txt" in admin(production, "--events")

@@ -1,0 +1,18 @@
+"""A Python program keeps its files on the drive, with the production defaults."""
+
+import pytest
+
+from cloudgrpc import Drive
+
+pytestmark = pytest.mark.story
+
+
+def test_a_program_with_a_key_writes_lists_and_restores_a_version(production):
+    alice = production.enroll("alice@example.org")
+    with Drive(production.address, key=alice.add_key().key) as drive:
+        drive.mkdir("/reports")
+        drive.write_bytes("/reports/may.csv", b"first")
+        drive.write_bytes("/reports/may.csv", b"second")
+        assert [entry.name for entry in drive.ls("/reports")] == ["may.csv"]
+        drive.restore_version("/reports/may.csv", 1)
+        assert drive.read_bytes("/reports/may.csv") == b"first"

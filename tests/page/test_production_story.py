@@ -1,0 +1,18 @@
+"""A new customer stores a file in a real browser, with the production defaults."""
+
+import pytest
+
+pytestmark = pytest.mark.story
+
+
+def test_a_customer_on_a_phone_signs_up_uploads_and_takes_a_deletion_back(visit, production, tmp_path):
+    letter = tmp_path / "Lettre.txt"
+    letter.write_text("Bonjour")
+    tab = visit(production, "/", "phone", "fr")
+    tab.enrol("aicha@example.org")
+    tab.give(letter)
+    tab.lists("Lettre.txt")
+    tab.menu("Lettre.txt", "Delete")
+    tab.lists()
+    tab.press("Undo")
+    tab.lists("Lettre.txt")

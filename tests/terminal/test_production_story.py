@@ -1,0 +1,22 @@
+"""A user types at the prompt of a real terminal, with the production defaults."""
+
+import pytest
+
+from cloudgrpc.errors import Exit
+from support.clients.file_transfers import MIB, content
+from support.clients.shell_user import Person
+
+pytestmark = pytest.mark.story
+
+
+def test_a_listing_in_a_terminal_shows_names_and_sizes(production, tmp_path):
+    alice = production.enroll("alice@example.org")
+    alice.upload("film.bin", content(2 * MIB))
+    person = Person(production, tmp_path)
+    person.environment["NO_COLOR"] = "1"
+    person.is_signed_in_as(alice)
+    terminal = person.terminal()
+    terminal.give("ls -l")
+    terminal.expect(r"2(\.0+)? MB")
+    terminal.expect_exact("/>")
+    assert terminal.leave() == Exit.OK

@@ -1,0 +1,29 @@
+"""The trash keeps a file for its 30 days, with the production defaults."""
+
+import pytest
+
+from cloudgrpc.pb import cloud_storage_pb2 as pb
+from support.clients.grpc_user import CALL_S
+
+pytestmark = pytest.mark.story
+
+DAY_S = 86_400
+
+
+def test_a_trashed_file_can_be_restored_for_a_month_and_then_frees_its_storage(production):
+    alice = production.enroll("alice@example.org")
+    kept = alice.upload("kept.txt", b"kept").file_id
+    alice.delete(kept)
+    alice.delete(alice.upload("forgotten.txt", b"forgotten").file_id)
+
+    production.pass_time(29 * DAY_S)
+    production.run_round("old trash", "purged trash")
+    alice = production.login(alice.email)
+    production.history.RestoreFile(pb.RestoreFileRequest(session_token=alice.token, file_id=kept), timeout=CALL_S)
+    assert alice.storage().used_bytes == len(b"kept") + len(b"forgotten")
+
+    production.pass_time(2 * DAY_S)
+    production.run_round("old trash", "purged trash")
+    alice = production.login(alice.email)
+    assert alice.names() == ["kept.txt"]
+    assert alice.storage().used_bytes == len(b"kept")

@@ -1,0 +1,20 @@
+"""A drive of the last release opens with the production defaults."""
+
+import hashlib
+
+import pytest
+
+from upgrades.kept import unpack
+
+pytestmark = pytest.mark.story
+
+
+def test_the_files_of_the_last_release_are_read_and_new_ones_are_stored(make_production):
+    cluster = make_production(nodes=2, start=False)
+    truth = unpack("0018_bad_days", "sqlite", cluster.folder, None)
+    cluster.start()
+    alice = cluster.login(truth["people"][0])
+    for path, expected in truth["files"].items():
+        stored = alice.download(alice.resolve(path).file.file_id)
+        assert hashlib.sha256(stored).hexdigest() == expected, path
+    assert alice.download(alice.upload("new.txt", b"new").file_id) == b"new"
