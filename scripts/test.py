@@ -1,12 +1,8 @@
-"""`python3 scripts/test.py`: sets everything up, then runs the checks and the tests.
+"""Set everything up, and then run the checks and the tests.
 
-    scripts/test.py --quick         for each edit: the checks, and the tests that need no cluster and no PostgreSQL
-    scripts/test.py                 the checks, every topic, both engines, a story in the browser, a crash of each kind
-    scripts/test.py --release       what CI runs: also the slow tests, and those of the executable, which it builds
-    scripts/test.py --soak          also the slow tests and the long runs, one test at a time
-
-    scripts/test.py TOPIC…          all tests of these topics but the long runs, without the checks
-    scripts/test.py PATH… -k WORD   the same for paths in the checkout, with any arguments of pytest
+Without arguments, run the checks, the quick tests on SQLite, and one story for each topic against a real cluster. That
+takes less than five minutes on two cores. With topics, paths or other arguments of pytest, such as -k WORD, run only
+those tests, the slow ones included, and no checks.
 
 A test that needs a program such as Chromium or rclone is skipped without it, unless the variable CI is set. The output
 of a check appears only if it fails. The last line is `N passed, N failed`, for checks and tests together, and the exit
@@ -15,8 +11,8 @@ code is 1 if anything failed. However the run ends, its processes end with it.
 
 from __future__ import annotations
 
+import argparse
 import os
-import re
 import subprocess
 import sys
 import tempfile
@@ -26,15 +22,18 @@ import xml.etree.ElementTree as ET
 from collections import Counter
 from concurrent.futures import ThreadPoolExecutor, as_completed
 from contextlib import closing
+from dataclasses import dataclass
 from itertools import pairwise
 from pathlib import Path
 
 import environment
+import topics
 from environment import ROOT
 
 sys.path.insert(0, str(ROOT / "tests"))
 
 from support.reaper import Reaper
+from support.tiers import TIERS
 
 BIN = environment.VENV / "bin"
 EXECUTABLE_TESTS = ROOT / "tests" / "executable"
@@ -53,6 +52,7 @@ WORKERS = min(2 * (os.cpu_count() or 1), 4)
 # first.
 SIDE_BY_SIDE = ["-n", str(WORKERS), "--dist", "loadfile", "--no-loadscope-reorder"]
 
+SLOWEST_TESTS = 20
 LINES_OF_A_MODULE = 600  # longer modules are reported, because they may have two jobs
 
 
@@ -86,6 +86,7 @@ def checks() -> dict[str, list[str]]:
 
 
 def run_checks() -> Counter[str]:
+    print(f"Running {len(checks())} checks …", flush=True)
     results: Counter[str] = Counter()
     # Run two checks at the same time, because most of them use only one core.
     with ThreadPoolExecutor(2) as pool:
@@ -129,6 +130,9 @@ def run_check(name: str, command: list[str]) -> tuple[bool, str]:
 
 
 def needs_executable(word: str) -> bool:
+    """Return whether this argument of pytest selects tests of the executable."""
+    if word in {"--rest", "--release"}:
+        return True
     path = (ROOT / word.partition("::")[0]).resolve()
     return EXECUTABLE_TESTS.is_relative_to(path) or path.is_relative_to(EXECUTABLE_TESTS)
 
@@ -142,9 +146,12 @@ def build_executable() -> Counter[str]:
 
 def run_pytest(words: list[str], folder: Path) -> Counter[str]:
     report = folder / "report.xml"
-    command = [str(environment.PYTHON), "-m", "pytest", f"--junitxml={report}", "--durations=25", "-rfEs", *words]
+    reporting = [f"--junitxml={report}", f"--durations={SLOWEST_TESTS}", "-rfEs"]
+    command = [str(environment.PYTHON), "-m", "pytest", *reporting, *words]
     exit_code = _wait(subprocess.Popen(command, cwd=ROOT, env=environment.tool_environment()))
-    results = read_report(report)
+    cases = read_report(report)
+    print(times_of_topics(cases), flush=True)
+    results = Counter(case.outcome for case in cases)
     # A bad exit code without a failed test is a failure, too: pytest found no test, got a wrong argument, or crashed.
     if exit_code and not results["failed"]:
         print(f"pytest ended with exit code {exit_code}")
@@ -164,13 +171,27 @@ def _wait(process: subprocess.Popen[bytes]) -> int:
         return process.wait()
 
 
-def read_report(report: Path) -> Counter[str]:
-    """Count the results in pytest's JUnit file. Return an empty counter if pytest did not write the file."""
+@dataclass(frozen=True)
+class Case:
+    """The result of one test. Its time includes the fixtures that it was the first to need."""
+
+    topic: str
+    outcome: str
+    seconds: float
+
+
+def read_report(report: Path) -> list[Case]:
+    """Return the results in pytest's JUnit file, or none if pytest did not write the file."""
     if not report.exists():
-        return Counter()
+        return []
     # The file was written by pytest, so it is safe to parse.
-    cases = list(ET.parse(report).iter("testcase"))  # noqa: S314
-    return Counter(_outcome(case) for case in cases)
+    elements = ET.parse(report).iter("testcase")  # noqa: S314
+    return [Case(_topic(element), _outcome(element), float(element.get("time", 0))) for element in elements]
+
+
+def _topic(case: ET.Element) -> str:
+    module = case.get("classname", "").removeprefix("tests.")
+    return module.partition(".")[0]
 
 
 def _outcome(case: ET.Element) -> str:
@@ -180,50 +201,104 @@ def _outcome(case: ET.Element) -> str:
     return "skipped" if "skipped" in found else "passed"
 
 
+def times_of_topics(cases: list[Case]) -> str:
+    """Return a table of the topics, the slowest first. Workers run side by side, so the sum exceeds the run's time."""
+    counts = Counter(case.topic for case in cases)
+    seconds = {topic: sum(case.seconds for case in cases if case.topic == topic) for topic in counts}
+    slowest_first = sorted(counts, key=lambda topic: seconds[topic], reverse=True)
+    rows = [f"{topic:16} {counts[topic]:6} {seconds[topic]:8.1f}" for topic in slowest_first]
+    return "\n".join([f"{'topic':16} {'tests':>6} {'seconds':>8}", *rows])
+
+
 def verdict(results: Counter[str]) -> str:
     skipped = f", {results['skipped']} skipped" if results["skipped"] else ""
     return f"{results['passed']} passed, {results['failed']} failed{skipped}"
 
 
-def topics() -> list[str]:
-    return sorted({path.parent.name for path in ROOT.glob("tests/*/test_*.py")})
-
-
 def with_paths(words: list[str]) -> list[str]:
     """Replace each topic by its folder."""
+    known = topics.all_topics()
     return [
-        f"tests/{word}" if word in topics() and before not in {"-k", "-m"} else word
+        f"tests/{word}" if word in known and before not in {"-k", "-m"} else word
         for before, word in pairwise(["", *words])
     ]
 
 
+def build_parser() -> argparse.ArgumentParser:
+    """Return the parser of this script's own options. All other arguments go to pytest."""
+    parser = argparse.ArgumentParser(
+        prog="scripts/test.py",
+        usage="%(prog)s [option] [TOPIC | PATH | argument of pytest]…",
+        description=__doc__,
+        epilog=textwrap.fill(f"Topics: {', '.join(topics.all_topics())}", 120),
+        formatter_class=argparse.RawDescriptionHelpFormatter,
+        allow_abbrev=False,
+    )
+    parser.set_defaults(tiers=[])
+    changed = "the checks, and all tests of the topics that the working tree has touched since the last commit"
+    parser.add_argument("--changed", action="store_true", help=changed)
+    for name, tier in TIERS.items():
+        flag = f"--{name}"
+        parser.add_argument(flag, dest="tiers", action="append_const", const=flag, help=tier.description)
+    return parser
+
+
 def main(words: list[str]) -> int:
-    if {"-h", "--help"} & set(words):
-        print(re.sub(r"``?", "", __doc__ or ""))
-        print(textwrap.fill(f"Topics: {', '.join(topics())}", 120))
-        return 0
+    options, pytest_words = build_parser().parse_known_args(words)
     environment.ensure("dev")
+    started = time.perf_counter()
     with closing(Reaper(environment.PYTHON)) as reaper, tempfile.TemporaryDirectory() as folder:
         reaper.remove_if_killed(Path(folder))
-        results = run(with_paths(words), Path(folder))
+        if options.changed:
+            results = run_changed([*options.tiers, *pytest_words], Path(folder))
+        elif pytest_words:
+            # Selected tests run one at a time, so that their output stays in order.
+            results = run_tests([*options.tiers, *with_paths(pytest_words)], Path(folder))
+        else:
+            results = run_tiers(options.tiers, Path(folder))
+    minutes, seconds = divmod(round(time.perf_counter() - started), 60)
+    print(f"The run took {minutes} min {seconds} s.")
     if not words:
-        print("The slow tests were left out. --release runs them, and so does a topic's name.")
+        print("For more tests, on both databases, run: python3 scripts/test.py --full")
     print(verdict(results))
     return 1 if results["failed"] else 0
 
 
-def run(words: list[str], folder: Path) -> Counter[str]:
-    everything = not set(words) - {"--soak", "--release", "--quick"}
+def run_tiers(flags: list[str], folder: Path) -> Counter[str]:
+    """Run the checks and all tests of the tiers with these flags. Without flags, run the default tier."""
     results: Counter[str] = Counter()
-    if everything:
+    # `--rest` follows the default run, which has done the checks.
+    if flags != ["--rest"]:
         results += run_checks()
-    if "--release" in words or any(map(needs_executable, words)):
-        built = build_executable()
-        results += built
-        if built["failed"]:
+    # Long runs measure speed, so they run one at a time.
+    workers = [] if "--soak" in flags else SIDE_BY_SIDE
+    return results + run_tests([*flags, *workers], folder)
+
+
+def run_changed(words: list[str], folder: Path) -> Counter[str]:
+    """Run the checks and the touched topics. For a file that belongs to no topic, also run the default tier."""
+    paths = topics.changed_paths()
+    touched = topics.touched_topics(paths)
+    shared = [path for path in paths if not topics.topics_of(path)]
+    print(f"Touched topics: {', '.join(touched) or 'none'}.", flush=True)
+    results = run_checks()
+    if shared:
+        print(f"All topics share {shared[0]}, so the default tests run too.", flush=True)
+        others = [f"--ignore=tests/{topic}" for topic in touched]
+        results += run_tests([*SIDE_BY_SIDE, *others, *words], folder)
+    if touched:
+        results += run_tests([*SIDE_BY_SIDE, *with_paths(touched), *words], folder)
+    return results
+
+
+def run_tests(words: list[str], folder: Path) -> Counter[str]:
+    results: Counter[str] = Counter()
+    if any(map(needs_executable, words)):
+        results += build_executable()
+        if results["failed"]:
             words = [*words, f"--ignore={EXECUTABLE_TESTS}"]
-    # Run one test at a time in two cases: long runs measure speed, and the output of selected tests must stay in order.
-    return results + run_pytest(words if "--soak" in words or not everything else [*words, *SIDE_BY_SIDE], folder)
+    print("Collecting and running the tests …", flush=True)
+    return results + run_pytest(words, folder)
 
 
 if __name__ == "__main__":

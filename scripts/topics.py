@@ -1,0 +1,66 @@
+"""Name the topics of the tests, and find those that a change touches.
+
+A topic is a folder of tests/. The source uses the same names on every layer, so most paths name their topic.
+"""
+
+from __future__ import annotations
+
+import subprocess
+from pathlib import PurePosixPath
+from typing import TYPE_CHECKING
+
+from environment import ROOT
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
+
+# These files and folders are tested by topics with other names, in addition to a topic that their path names.
+FURTHER_TOPICS = {
+    "about": ["cli"],
+    "build.spec": ["executable"],
+    "campay": ["payments"],
+    "cli.py": ["cli"],
+    "config.toml": ["config"],
+    "database": ["backups"],
+    "decoder": ["photos"],
+    "docs": ["repository"],
+    "doctor": ["cli"],
+    "files": ["trash"],
+    "migrations": ["database", "upgrades"],
+    "proto": ["api"],
+    "README.md": ["repository"],
+    "CHANGELOG.md": ["repository"],
+    "scripts": ["repository"],
+    "transfers": ["uploads", "downloads", "quota"],
+    "web": ["page"],
+}
+
+
+def all_topics() -> list[str]:
+    return sorted({path.parent.name for path in ROOT.glob("tests/*/test_*.py")})
+
+
+def topics_of(path: str) -> set[str]:
+    """Return the topics that test a file. Return none for code that all topics share. `path`: from the checkout."""
+    parts = PurePosixPath(path).parts
+    known = set(all_topics())
+    if parts[0] == "tests":
+        return known & {parts[1]}
+    further = {topic for part in parts for topic in FURTHER_TOPICS.get(part, [])}
+    return known.intersection(parts) | further
+
+
+def touched_topics(paths: Iterable[str]) -> list[str]:
+    return sorted({topic for path in paths for topic in topics_of(path)})
+
+
+def changed_paths() -> list[str]:
+    """Return the files of the working tree that differ from the last commit, including new and deleted ones."""
+    changed = _git("diff", "--name-only", "--no-renames", "-z", "HEAD")
+    untracked = _git("ls-files", "--others", "--exclude-standard", "-z")
+    return sorted({*changed, *untracked})
+
+
+def _git(*words: str) -> list[str]:
+    output = subprocess.run(["git", *words], cwd=ROOT, stdout=subprocess.PIPE, encoding="utf-8", check=True).stdout
+    return [path for path in output.split("\0") if path]

@@ -1,0 +1,63 @@
+"""Each topic has its story, and `scripts/test.py --changed` finds the topics that a change touches."""
+
+import shutil
+import subprocess
+import sys
+
+import pytest
+
+from support.program import ROOT
+
+pytestmark = pytest.mark.quick
+
+WITHOUT_STORY = {
+    "drive_model": "the model is itself a long story with the production defaults",
+    "executable": "building the executable takes minutes",
+    "repository": "its tests read files, and need no cluster",
+    "setup": "a machine to set up takes minutes, and needs namespaces",
+    "windows": "it needs Wine",
+}
+
+
+def in_scripts(checkout, expression):
+    """Return the text of an expression that uses scripts/topics.py of a checkout."""
+    command = [sys.executable, "-c", f"import topics; print(*{expression})"]
+    return subprocess.check_output(command, env={"PYTHONPATH": str(checkout / "scripts")}, text=True).split()
+
+
+def test_every_topic_has_a_story_with_the_production_defaults():
+    topics = set(in_scripts(ROOT, "topics.all_topics()")) - WITHOUT_STORY.keys()
+    assert topics == {path.parent.name for path in ROOT.glob("tests/*/test_production_story.py")}
+
+
+@pytest.mark.parametrize(
+    ("path", "expected"),
+    [
+        ("cloudgrpc/meta/payments/payments.py", ["payments"]),
+        ("cloudgrpc/api/http/links/pages.py", ["api", "links"]),
+        ("cloudgrpc/web/src/app/routes.tsx", ["page"]),
+        ("tests/files/test_files.py", ["files"]),
+        ("docs/limits.md", ["repository"]),
+        ("cloudgrpc/meta/db.py", []),
+        ("tests/support/cluster.py", []),
+    ],
+)
+def test_a_path_belongs_to_the_topics_that_test_it(path, expected):
+    assert in_scripts(ROOT, f"topics.touched_topics([{path!r}])") == expected
+
+
+def test_edited_new_and_deleted_files_count_as_changed(tmp_path):
+    (tmp_path / "scripts").mkdir()
+    for script in ("topics.py", "environment.py"):
+        shutil.copy(ROOT / "scripts" / script, tmp_path / "scripts")
+    (tmp_path / ".gitignore").write_text("__pycache__")
+    for name in ("edited", "deleted", "untouched"):
+        (tmp_path / name).write_text(name)
+    git = ["git", "-C", tmp_path, "-c", "user.name=Test", "-c", "user.email=test@example.org"]
+    for words in (["init", "-q"], ["add", "."], ["commit", "-q", "--no-gpg-sign", "-m", "Begin"]):
+        subprocess.run([*git, *words], check=True)
+
+    (tmp_path / "edited").write_text("more")
+    (tmp_path / "deleted").unlink()
+    (tmp_path / "new").touch()
+    assert in_scripts(tmp_path, "topics.changed_paths()") == ["deleted", "edited", "new"]
