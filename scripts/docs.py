@@ -10,7 +10,7 @@
     rpcs        programming/api.md         proto/
     events      programming/api.md         cloudgrpc/core/event_kinds.py
     errors      programming/api.md         cloudgrpc/errors/
-    messages    using/troubleshooting.md   cloudgrpc/errors/, for the codes in the first column
+    messages    running/troubleshooting.md cloudgrpc/errors/, for the codes in the first column
 
 Each table is between two HTML comments, which readers of the page do not see.
 """
@@ -308,7 +308,7 @@ TABLES: dict[str, tuple[Path, Callable[[str], str]]] = {
     "rpcs": (DOCS / "programming" / "api.md", lambda _: rpcs()),
     "events": (DOCS / "programming" / "api.md", lambda _: events()),
     "errors": (DOCS / "programming" / "api.md", lambda _: errors()),
-    "messages": (DOCS / "using" / "troubleshooting.md", messages),
+    "messages": (DOCS / "running" / "troubleshooting.md", messages),
 }
 
 

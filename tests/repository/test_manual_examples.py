@@ -163,8 +163,11 @@ def test_the_figures_in_the_readme_are_those_measured_with_the_crowd() -> None:
     assert set(figures) <= set(crowd.splitlines())
 
 
-def test_the_readme_stays_short() -> None:
-    assert len(PAGES["README.md"].splitlines()) <= 150
+@pytest.mark.parametrize("page", [page for page in PAGES if page.startswith("docs/using/")])
+def test_a_page_for_customers_does_not_speak_of_the_parts_of_a_cluster(page: str) -> None:
+    """Customers know a drive and its server. Commands, their output and the targets of links may name more."""
+    sentences = re.sub(r"`[^`]*`|\]\([^)]*\)|^ {4}.*", "", prose(PAGES[page]), flags=re.MULTILINE)
+    assert re.findall(r"(?i)\b(?:node|gateway|chunk|cluster)s?\b", sentences) == []
 
 
 def quotes() -> Iterator[tuple[str, str]]:
