@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 from playhouse.migrations import Runner
 
 from cloudgrpc.errors import CopyUnfinished, SchemaNewer
-from cloudgrpc.meta.accounts import mailboxes, quota
+from cloudgrpc.meta.accounts import mailboxes, notices, quota
 from cloudgrpc.meta.db import is_postgres, lift_timeouts, now
 from cloudgrpc.meta.files import missing_types, names, totals
 from cloudgrpc.meta.models import DATABASE, Cluster, new_id
@@ -62,6 +62,7 @@ def fill_derived() -> None:
     mailboxes.record_existing()
     missing_types.fill()
     media.add_missing()
+    notices.add_missing_jobs()
     totals.recount()
 
 

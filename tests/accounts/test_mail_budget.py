@@ -113,7 +113,7 @@ def test_an_announcement_reaches_every_account_over_days_and_lets_receipts_pass(
         if day == 1:
             paying(database)
         days.append(mailed(database, budget))
-        for table, column in (("mailed_code", "sent_at"), ("notice", "due_at"), ("notice", "created_at")):
+        for table, column in (("mailed_code", "sent_at"), ("job", "due_at"), ("notice", "created_at")):
             database.age(table, column, 25 * HOUR)
     assert days[1][0].kind == "receipt"
     announced = [[one.email for one in day if one.kind == "announced"] for day in days]
@@ -128,7 +128,7 @@ def test_a_share_is_mailed_at_once_while_an_announcement_waits_for_the_budget(da
     database.run(notices.add, emails[0], kinds.Shared(owner="a@example.org", name="a"))
     assert [one.kind for one in mailed(database, budget)] == ["shared"]
     database.run(notices.add, emails[1], kinds.Shared(owner="a@example.org", name="a"))
-    for table, column in (("mailed_code", "sent_at"), ("notice", "due_at")):
+    for table, column in (("mailed_code", "sent_at"), ("job", "due_at")):
         database.age(table, column, 25 * HOUR)
     assert [one.kind for one in mailed(database, budget)] == ["shared", "announced", "announced"]
 

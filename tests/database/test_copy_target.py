@@ -211,11 +211,12 @@ def test_a_copy_begins_anew_when_its_source_changed_or_when_told(
 
 def test_a_connection_that_is_lost_costs_only_the_batch_under_way(newest: Path, postgres_database: Database) -> None:
     with on_its_way(newest, postgres_database) as (source, _):
-        copied = copy_target.fill(source, source.headings[0])
+        accounts = next(heading for heading in source.headings if heading.table == "account")
+        copied = copy_target.fill(source, accounts)
         ended = "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE application_name = 'cloudgrpc {}'"
         ask(postgres_database, ended.format("migrate-database"))
         with pytest.raises(DatabaseUnavailable, match=r"terminat|closed"):
-            copy_target.fill(source, source.headings[1])
+            copy_target.fill(source, source.headings[-1])
     with on_its_way(newest, postgres_database) as (source, begun):
         assert sum(begun.rows.values()) == copied > 0
         fill(source)

@@ -321,6 +321,7 @@ def test_a_warning_that_could_not_be_mailed_does_not_count(database):
     for _ in range(12):
         count_down(database, alice, OVER_QUOTA, 5, is_mail_sent=False)
         database.age("notice", "created_at", 5 * DAY_US)
+        database.age("job", "due_at", 5 * DAY_US)
         while database.read(notices.is_any_due):
             database.run(notices.take, DAY_US, None, UTC)  # and the mail server is down
     assert database.used(alice.account_id)[0] == 900

@@ -6,6 +6,7 @@ from functools import partial
 
 from cloudgrpc.core.encryption.sealing import TAG_BYTES
 from cloudgrpc.core.files.attributes import Attributes
+from cloudgrpc.core.jobs import PREVIEW, VIDEO_COPY
 from cloudgrpc.core.photos import dates
 from cloudgrpc.meta import schema
 from cloudgrpc.meta.accounts.models import Account
@@ -14,6 +15,7 @@ from cloudgrpc.meta.files import changes, copying, files, versions
 from cloudgrpc.meta.files.attributes import set_attributes
 from cloudgrpc.meta.files.changes import Move
 from cloudgrpc.meta.files.copying import CopyTo
+from cloudgrpc.meta.jobs import queue
 from cloudgrpc.meta.models import new_id
 from cloudgrpc.meta.monitoring import census
 from cloudgrpc.meta.nodes import node_admin
@@ -52,11 +54,12 @@ def test_accounts_follow_each_other_in_a_circle_with_their_newest_photo_first(da
     years = {year: photo(database, alice, f"IMG_{year}0315.jpg").version_id for year in (2021, 2023, 2022)}
     photo(database, bob)
     first, second = sorted([alice.account_id, bob.account_id])
-    assert [database.read(backlog.next_account, after) for after in ("", first, second)] == [first, second, first]
+    turns = [database.read(queue.next_due, PREVIEW, after).account_id for after in ("", first, second)]
+    assert turns == [first, second, first]
     for year in (2023, 2022, 2021):
-        assert database.read(backlog.newest_waiting, alice.account_id) == years[year]
+        assert database.read(queue.next_due_of, PREVIEW, alice.account_id).subject == years[year]
         database.run(backlog.claim, years[year])
-    assert database.read(backlog.next_account, bob.account_id) == bob.account_id
+    assert database.read(queue.next_due, PREVIEW, bob.account_id).account_id == bob.account_id
 
 
 def test_only_one_of_several_gateways_gets_a_version(database, alice):
@@ -64,29 +67,54 @@ def test_only_one_of_several_gateways_gets_a_version(database, alice):
     assert sum(one is not None for one in database.race([claim] * 4)) == 1
 
 
-def test_a_file_whose_gateway_dies_each_time_is_given_up(database, alice):
+def test_a_file_whose_gateway_dies_each_time_is_given_up_until_the_operator_retries_it(database, alice):
     version_id = photo(database, alice).version_id
-    for is_wary in [False] * backlog.MAX_ATTEMPTS + [True]:
+    for is_wary in (False, False, False, True):
         assert database.run(backlog.claim, version_id).is_wary == is_wary
-        database.age("media", "due_at", backlog.LEASE_US)
-    assert not database.run(backlog.claim, version_id)
+        database.age("job", "due_at", PREVIEW.lease_us)
+    for _ in range(2):
+        assert not database.run(backlog.claim, version_id)
     assert states(database) == ["failed"]
+    assert database.read(queue.given_up) == [queue.GivenUp("preview", "crashed", 1)]
+    assert database.run(backlog.retry) == 1
+    assert database.read(queue.given_up) == []
+    assert not database.run(backlog.claim, version_id).is_wary
 
 
-def test_trouble_with_nodes_never_gives_a_file_up(database, alice):
+def test_a_photo_that_somebody_asks_for_does_not_wait_for_its_backoff(database, alice):
     version_id = photo(database, alice).version_id
-    for _ in range(2 * backlog.MAX_ATTEMPTS):
-        assert database.run(backlog.claim, version_id)
-        database.run(partial(backlog.release, is_counted=False), version_id, 60_000_000)
-        assert database.read(backlog.next_account, "") is None
+    attempt = database.run(backlog.claim, version_id).attempt
+    assert not database.run(backlog.claim, version_id, is_urgent=True)
+    database.run(queue.fail, attempt, "copies_unreachable", is_fault=False)
+    assert not database.run(backlog.claim, version_id)
+    assert database.run(backlog.claim, version_id, is_urgent=True)
 
 
-def test_a_lease_from_a_clock_that_was_ahead_holds_nothing_back(database, alice):
-    version_id = photo(database, alice).version_id
-    database.run(backlog.claim, version_id)
-    database.age("media", "due_at", -HOUR)
-    assert database.read(backlog.newest_waiting, alice.account_id) == version_id
-    assert database.run(backlog.claim, version_id)
+def test_a_version_has_a_job_exactly_while_it_waits_whatever_made_it_wait(database, alice):
+    def check(expected_count):
+        waiting = database.rows("SELECT version_id FROM media WHERE state = 'waiting' ORDER BY 1")
+        assert database.rows("SELECT subject FROM job WHERE kind = 'preview' ORDER BY 1") == waiting
+        assert len(waiting) == expected_count
+
+    folder = database.mkdir(alice, "folder")
+    file = photo(database, alice)
+    database.run(changes.move, alice, file.file_id, Move(folder), LIMITS)
+    copy_id = database.run(copying.copy, alice, folder, CopyTo("", "copy"), LIMITS, KEEP).entry_id
+    check(2)
+    database.run(changes.purge, alice, copy_id)
+    database.sweep()
+    check(1)
+    database.run(backlog.give_up, file.version_id, "video")
+    check(0)
+    database.run(backlog.resume, "video")
+    check(1)
+    make(database, file)
+    check(0)
+    for taken_at in (0, None):
+        database.run(dating.correct, alice, file.file_id, taken_at)
+    check(1)
+    database.run(changes.move, alice, database.put(alice, "scan", 5), Move(None, "scan.jpg"), LIMITS)
+    check(2)
 
 
 def test_pictures_that_come_too_late_are_left_to_garbage_collection(database, alice):
@@ -192,6 +220,7 @@ def test_the_upgrade_has_undated_photos_read_again_and_they_keep_pictures_throug
     for is_decoded in (False, True):
         database.sql("UPDATE media SET is_dated = FALSE, taken_at = 0")
         database.run(schema.fill_restored, schema.steps()[:17])
+        database.run(schema.fill_derived)
         assert states(database) == ["waiting"]
         assert database.read(previews.find, file.version_id, "thumbnail").picture.chunk_id == old[0]
         if is_decoded:
@@ -229,15 +258,16 @@ def wanted_video(database, person, name, duration_ms=1000):
     version_id = photo(database, person, name).version_id
     facts = Facts(640, 480, duration_ms, [])
     assert database.run(backlog.finish, database.run(backlog.claim, version_id), facts, sent(database), HOUR)
-    database.run(video_copies.want, version_id)
-    return person.account_id, version_id
+    database.run(video_copies.request, version_id, video_copies.PLAYED)
+    return queue.Due(person.account_id, version_id)
 
 
 def test_a_video_that_is_read_again_keeps_its_small_copy(database, alice):
-    _, version_id = wanted_video(database, alice, "a.mp4")
+    version_id = wanted_video(database, alice, "a.mp4").subject
     copy = Picture(-1000, 10, sent(database)[0].chunk)
     database.run(backlog.attach, version_id, [copy])
     database.sql("UPDATE media SET state = 'waiting'")
+    database.run(schema.fill_derived)
     assert database.run(backlog.finish, database.run(backlog.claim, version_id), FACTS, sent(database), HOUR)
     assert database.read(video_copies.stored, version_id) == (copy.chunk.chunk_id, 10)
 
@@ -245,7 +275,8 @@ def test_a_video_that_is_read_again_keeps_its_small_copy(database, alice):
 def test_accounts_take_turns_for_copies_of_videos_and_short_ones_pass_long_ones(database, alice, bob):
     first, second = sorted([alice, bob], key=lambda person: person.account_id)
     long, short = wanted_video(database, first, "a.mp4", 90_000), wanted_video(database, second, "b.mp4")
-    turns = [database.read(video_copies.next_due, after, video_copies.Limits(100)) for after in ("", long[0], short[0])]
+    afters = ("", long.account_id, short.account_id)
+    turns = [database.read(video_copies.next_due, after, video_copies.Limits(100)) for after in afters]
     assert turns == [long, short, long]
     assert database.read(video_copies.next_due, "", video_copies.Limits(100, 60_000)) == short
 
@@ -253,8 +284,22 @@ def test_accounts_take_turns_for_copies_of_videos_and_short_ones_pass_long_ones(
 def test_a_video_is_copied_by_one_gateway_and_given_up_if_that_dies_each_time(database, alice):
     due = wanted_video(database, alice, "a.mp4", 1)
     database.run(lambda: Account.update(quota_bytes=1 << 30).execute())
-    for _ in range(backlog.MAX_ATTEMPTS):
-        assert sum(one is not None for one in database.race([partial(video_copies.claim, *due)] * 3)) == 1
-        database.age("wanted_copy", "due_at", backlog.LEASE_US)
-    assert not database.run(video_copies.claim, *due)
-    assert database.read(video_copies.wanted, due[1]) == ("none", False)
+    for _ in range(VIDEO_COPY.max_faults):
+        assert sum(one is not None for one in database.race([partial(video_copies.claim, due)] * 3)) == 1
+        database.age("job", "due_at", VIDEO_COPY.lease_us)
+    assert not database.run(video_copies.claim, due)
+    assert database.read(video_copies.status, due.subject) == video_copies.Status("none", is_worth_asking=False)
+    assert database.run(backlog.retry) == 1
+    assert database.run(video_copies.claim, due)
+
+
+def test_the_job_of_a_video_that_turns_out_too_long_is_dropped(database, alice):
+    limits = video_copies.Limits(100, 60_000)
+    short = wanted_video(database, alice, "short.mp4")
+    unread_id = photo(database, alice, "unread.mp4").version_id
+    database.run(video_copies.request, unread_id, video_copies.PLAYED)
+    assert not database.read(video_copies.has_impossible, limits)
+    wanted_video(database, alice, "long.mp4", 90_000)
+    assert database.read(video_copies.has_impossible, limits)
+    database.run(video_copies.drop_impossible, limits)
+    assert set(database.rows("SELECT subject FROM job WHERE kind = 'video_copy'")) == {(short.subject,), (unread_id,)}

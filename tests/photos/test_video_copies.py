@@ -88,6 +88,18 @@ def test_a_shared_video_gets_an_upright_h264_copy_without_its_position(either, t
     assert requests.get(f"{link.url}?copy=1").status_code == 404
 
 
+def test_a_link_to_a_folder_or_an_album_queues_only_the_video_that_a_visitor_opens(either):
+    user = someone(either)
+    folder = user.mkdir("Wedding")
+    opened_id, other_id = (user.upload(f"{n}.mp4", video(seed=n, seconds=1), folder=folder).file_id for n in range(2))
+    link = user.link(folder)
+    user.link_several(other_id)
+    assert requests.get(link.url).ok
+    assert (state(user, opened_id), state(user, other_id)) == ("none", "none")
+    assert requests.get(f"{link.url}/0.mp4", headers={"Accept": "text/html"}).ok
+    assert (settled(user, opened_id), state(user, other_id)) == ("ready", "none")
+
+
 def test_a_full_account_gets_a_copy_only_in_place_of_one_that_is_a_day_old(either):
     user, other = someone(either), someone(either)
     first, second = (user.upload(f"{n}.mp4", video(seed=n, seconds=1)).file_id for n in range(2))

@@ -12,7 +12,7 @@ from cloudgrpc.core.accounts.mailboxes import mailbox_digest
 from cloudgrpc.core.accounts.notices import NOTICES, stored
 from cloudgrpc.core.encryption.sealing import open_text
 from cloudgrpc.errors import InvalidField, LinkEnded
-from cloudgrpc.meta.accounts import locales, notice_lists, notices
+from cloudgrpc.meta.accounts import locales, notice_lists, notices, sms
 from cloudgrpc.meta.accounts.models import Account
 
 if TYPE_CHECKING:
@@ -89,7 +89,7 @@ class NoticeLists:
     async def choices(self, caller: Caller) -> Choices:
         def read() -> Choices:
             account = notice_lists.reader(caller.email) or Account()
-            sealed = notice_lists.paid_phone(caller.account_id) if self._config.sms.url else ""
+            sealed = sms.paid_phone(caller.account_id) if self._config.sms.url else ""
             phone = open_text(self.key, caller.account_id, sealed)
             is_muted = notices.is_muted(digest)
             return Choices(account.language, account.time_zone, bool(account.wants_sms), phone, not is_muted)

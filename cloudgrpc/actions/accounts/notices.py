@@ -4,13 +4,14 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from cloudgrpc.actions.jobs import Jobs
 from cloudgrpc.core.accounts import notices as words
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.encryption.sealing import open_text
 from cloudgrpc.core.monitoring.concerns import Concern, MailWaiting, SmsWaiting
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import CloudError
-from cloudgrpc.meta.accounts import mail_budget, notice_lists, notices
+from cloudgrpc.meta.accounts import mail_budget, notice_lists, notices, sms
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
@@ -39,11 +40,13 @@ class Notices:
         budget: MailBudget | None,
     ) -> None:
         self._db = database
+        self._jobs = Jobs(database)
         self._config = config
         self._lists = lists
         self._notify = notify
         self._text = text
         self._budget = budget
+        self._last_texted_id = ""
         self._every_us = int(config.links.digest_s * 1_000_000)
 
     async def round(self) -> None:
@@ -52,33 +55,44 @@ class Notices:
             digest = await self._db.run(notices.take, self._every_us, self._budget, self._config.web.zone)
             if digest is None:
                 continue
-            page = self._lists.page
-            token = self._lists.mail_token(digest.email)
-            mail = words.write_mail(digest.kind, list(digest.notices.values()), digest.locale, page, token)
             try:
-                await self._notify(digest.email, *mail)
+                await self._send_mail(digest)
             except CloudError:
                 await self._db.run(notices.failed, digest)
                 raise
-            await self._db.run(notices.done, digest)
 
     async def send_sms(self) -> None:
-        """Send the SMS that are due. Raises: AlertNotSent."""
-        while await self._db.read(notice_lists.is_sms_due):
-            if sms := await self._db.run(notice_lists.take_sms, self._config.sms.per_day, self._config.web.zone):
-                if phone := open_text(self._lists.key, sms.account_id, sms.sealed_phone):
-                    await self._text(phone, words.write_sms(sms.notice, sms.locale, self._lists.page))
-                await self._db.run(notice_lists.set_sms_due, sms.account_id, sms.number, None)
+        """Send the SMS that are due, one account after another. Raises: AlertNotSent."""
+        config = self._config
+        while await self._db.read(sms.is_any_due):
+            message = await self._db.run(sms.take, config.sms.per_day, config.web.zone, self._last_texted_id)
+            if message is None:
+                continue
+            self._last_texted_id = message.account_id
+            async with self._jobs.running(message.attempt):
+                if phone := open_text(self._lists.key, message.account_id, message.sealed_phone):
+                    await self._text(phone, words.write_sms(message.notice, message.locale, self._lists.page))
+                await self._db.run(sms.done, message)
+
+    async def _send_mail(self, digest: notices.Digest) -> None:
+        async with self._jobs.running(digest.attempt):
+            token = self._lists.mail_token(digest.email)
+            lines = list(digest.notices.values())
+            subject, text = words.write_mail(digest.kind, lines, digest.locale, self._lists.page, token)
+            await self._notify(digest.email, subject, text)
+            await self._db.run(notices.done, digest)
 
     async def concerns(self) -> list[Concern]:
+        """Warn of mails and SMS that have waited for more than an hour."""
+        warnings: list[Concern] = []
         count, waited_us = await self._db.read(notices.waiting)
-        is_late = waited_us >= HOUR_US + self._every_us
-        found: list[Concern] = [MailWaiting(count=count, hours=waited_us // HOUR_US)] if is_late else []
+        if waited_us >= HOUR_US + self._every_us:
+            warnings.append(MailWaiting(count=count, hours=waited_us // HOUR_US))
         if self._config.sms.url:
-            hours = await self._db.read(notice_lists.sms_wait_us) // HOUR_US
-            if hours:
-                found.append(SmsWaiting(hours=hours))
-        return found
+            waited_us = await self._db.read(sms.longest_wait_us)
+            if waited_us >= HOUR_US:
+                warnings.append(SmsWaiting(hours=waited_us // HOUR_US))
+        return warnings
 
     async def figures(self) -> list[str]:
         """Return the lines of the weekly report."""

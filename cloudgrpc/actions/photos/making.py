@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 import contextlib
 import functools
 import logging
@@ -16,7 +15,7 @@ from cloudgrpc.core.photos import media
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, chunk_count
 from cloudgrpc.decoder import programs
 from cloudgrpc.decoder.messages import Request
-from cloudgrpc.errors import DatabaseUnavailable, PreviewPending
+from cloudgrpc.errors import CopiesUnreachable, DataLost, PreviewPending
 from cloudgrpc.meta.encryption.plain_data import Sealed
 from cloudgrpc.meta.files import checksums, chunk_lists
 from cloudgrpc.meta.photos import backlog
@@ -25,6 +24,7 @@ from cloudgrpc.meta.photos.backlog import Facts, Picture
 if TYPE_CHECKING:
     from collections.abc import AsyncGenerator
 
+    from cloudgrpc.actions.jobs import Jobs
     from cloudgrpc.actions.transfers.downloads import Downloads
     from cloudgrpc.actions.transfers.intake import Parts
     from cloudgrpc.core.encryption.sealing import Seal
@@ -35,12 +35,12 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-REST_US = 60_000_000  # of a version that could not be read or stored
 PRIORITIES: dict[media.Size, Priority] = {"thumbnail": Priority.THUMBNAIL, "preview": Priority.PREVIEW}
 
 
 class Making:
-    def __init__(self, parts: Parts, downloads: Downloads, grace_s: float) -> None:
+    def __init__(self, parts: Parts, downloads: Downloads, jobs: Jobs, grace_s: float) -> None:
+        self._jobs = jobs
         self._db = parts.db
         self._nodes = parts.nodes
         self._storing = parts.storing
@@ -48,34 +48,45 @@ class Making:
         self._cache = parts.cache
         self.grace_us = int(grace_s * 1_000_000)
 
-    async def attempt(self, version_id: str, decoder: Decoder) -> int:
-        """Try once, unless the version does not wait or another attempt is running. Return the bytes that were read.
+    async def attempt(self, version_id: str, decoder: Decoder, *, is_urgent: bool = False) -> int:
+        """Try once, if the version's job can be taken. Return the number of bytes that were read.
 
-        Raises: the error of nodes, database or decoder. The version then waits on, and the attempt does not count.
+        An urgent attempt is for somebody who is waiting. Raises: the error of nodes, database or decoder.
         """
-        claimed = await self._db.run(backlog.claim, version_id)
+        claimed = await self._db.run(backlog.claim, version_id, is_urgent=is_urgent)
         if claimed is None:
             return 0
         parts = media.parts(claimed.kind, claimed.size_bytes)
         request = Request(claimed.size_bytes, parts, *media.budgets(claimed.size_bytes), is_wary=claimed.is_wary)
-        try:
+        check = functools.partial(self.check_nodes, claimed, parts, request.preview_bytes)
+        # Urgent attempts ignore the backoff, so a few looks at a gallery would otherwise give an unreadable photo up.
+        async with self._jobs.running(claimed.attempt, check=check, counts_faults=not is_urgent):
             await self._make(claimed, request, decoder)
-        except (Exception, asyncio.CancelledError) as error:
-            rest_us = REST_US if isinstance(error, Exception) else 0
-            with contextlib.suppress(DatabaseUnavailable):
-                await self._db.run(functools.partial(backlog.release, is_counted=False), version_id, rest_us)
-            raise
-        return sum(length for _, length in request.parts)
+        return sum(length for _, length in parts)
+
+    async def check_nodes(self, claimed: Claimed, parts: list[tuple[int, int]], result_bytes: int) -> None:
+        """Check from the metadata alone that nodes can deliver these parts of a version, and can take the result.
+
+        Without this, each attempt would download the chunks before an unreadable one in vain.
+        Raises: CopiesUnreachable, DataLost, NodesTooFew, PoolFull.
+        """
+        nodes = await self._nodes.view()
+        online_ids = {node_id for node_id, node in nodes.items() if node.is_online}
+        for offset, length in parts:
+            first = offset // CHUNK_BYTES
+            count = chunk_count(offset + length) - first
+            for piece in await self._db.read(chunk_lists.pieces, claimed.version_id, first - 1, count):
+                _check_holders(claimed.name, piece, online_ids)
+        await self._nodes.place(result_bytes)
 
     async def _make(self, claimed: Claimed, request: Request, decoder: Decoder) -> None:
         version_id = claimed.version_id
-        await self._nodes.place(request.preview_bytes)  # fail before the work if no node could take its result
         seal = (await self._db.read(checksums.content, version_id)).seal
         async with contextlib.aclosing(self.content(claimed, seal, request.parts)) as content:
             result = await decoder.decode(request, content)
         if result is None:
             log.warning("the decoder of version %s crashed or took too long", version_id)
-            await self._db.run(functools.partial(backlog.release, is_counted=True), version_id)
+            await self._db.run(backlog.note_crash, claimed)
         elif result.problem or result.needs:
             log.debug("version %s gets no preview: %s", version_id, result.problem or f"no program for {result.needs}")
             # A format that has its program would be resumed for ever.
@@ -122,6 +133,16 @@ class Making:
         pictures = await self.store(seal, made, {at: PRIORITIES[size] for size, at in media.POSITIONS.items()})
         if not await self._db.run(backlog.finish, claimed, _facts(result), pictures, self.grace_us):
             raise PreviewPending(name=claimed.name)
+
+
+def _check_holders(name: str, piece: Piece, online_ids: set[str]) -> None:
+    """Check that an online node has a good copy of a chunk of the file `name`. Raises: CopiesUnreachable, DataLost."""
+    if any(holder.is_good and holder.node_id in online_ids for holder in piece.holders):
+        return
+    # Even a copy that counts as bad may turn out to be readable when its node is back.
+    if any(holder.node_id not in online_ids for holder in piece.holders):
+        raise CopiesUnreachable(name=name)
+    raise DataLost(name=name)
 
 
 def _facts(result: Result) -> Facts:

@@ -11,9 +11,11 @@ from collections import defaultdict
 from functools import partial
 from typing import TYPE_CHECKING, Any, TypeVar
 
+from cloudgrpc.core.jobs import PREVIEW
 from cloudgrpc.decoder import programs
 from cloudgrpc.decoder.process import Decoder
 from cloudgrpc.errors import CloudError
+from cloudgrpc.meta.jobs import queue
 from cloudgrpc.meta.photos import backlog
 from cloudgrpc.system import clock
 from cloudgrpc.system.shielding import shielded
@@ -74,7 +76,7 @@ class Scheduler:
         Raises: DriveRestored, and as `Making.attempt`.
         """
         await self._restore_mode.check()
-        await self.with_decoder(account_id, partial(self._making.attempt, version_id))
+        await self.with_decoder(account_id, partial(self._making.attempt, version_id, is_urgent=True))
 
     async def with_decoder(self, account_id: str, work: Callable[[Decoder], Coroutine[Any, Any, T]]) -> T:
         """Return the result of work that somebody waits for, in the account's turn."""
@@ -101,7 +103,7 @@ class Scheduler:
                 await asyncio.sleep(PROGRAMS_S)
 
     async def retry(self) -> int:
-        """Let the files wait again that could not be decoded. Return their number."""
+        """Queue the previews that have failed and the copies of videos that were given up. Return their number."""
         return await self._db.run(backlog.retry)
 
     async def note_decoders(self) -> None:
@@ -135,20 +137,21 @@ class Scheduler:
 
     async def _take_turn(self, decoder: Decoder) -> bool:
         """Work for the next account for about TURN_S. Return False if there is nothing to do."""
-        account_id = await self._db.read(backlog.next_account, self._account_id)
-        if account_id is None or await self._restore_mode.is_paused():
+        due = await self._db.read(queue.next_due, PREVIEW, self._account_id)
+        if due is None or await self._restore_mode.is_paused():
             self._owed_s.clear()
             return False
+        account_id = due.account_id
         self._account_id = account_id
         self._owed_s[account_id] -= TURN_S
         while self._owed_s[account_id] < 0:
-            version_id = await self._db.read(backlog.newest_waiting, account_id)
-            if version_id is None:
+            due = await self._db.read(queue.next_due_of, PREVIEW, account_id)
+            if due is None:
                 self._owed_s[account_id] = 0
                 break
             began = clock.monotonic()
             try:
-                await self._throttle.let(await self._making.attempt(version_id, decoder))
+                await self._throttle.let(await self._making.attempt(due.subject, decoder))
             finally:
                 self._owed_s[account_id] += clock.monotonic() - began
         return True

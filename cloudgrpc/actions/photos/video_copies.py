@@ -1,4 +1,7 @@
-"""Make and hand out the small H.264 copies of videos that are shared or played."""
+"""Make and serve the small H.264 copies of videos, which play in every browser and on slow lines.
+
+Two workers take the jobs of the queue. One takes only short videos, so that no long conversion holds them up.
+"""
 
 from __future__ import annotations
 
@@ -7,147 +10,158 @@ import contextlib
 import logging
 import shutil
 from dataclasses import replace
+from functools import partial
 from pathlib import PurePosixPath
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.photos.making import REST_US
 from cloudgrpc.actions.transfers.spool import MIN_RESERVE_BYTES
 from cloudgrpc.chunks.cache import Priority
 from cloudgrpc.core.photos import video_copies as bounds
 from cloudgrpc.decoder import programs
 from cloudgrpc.decoder.messages import Conversion
 from cloudgrpc.decoder.process import Decoder
-from cloudgrpc.errors import CloudError, DatabaseUnavailable, Missing
+from cloudgrpc.errors import CloudError, DecoderUnavailable, Missing, PreviewPending
 from cloudgrpc.meta.files import checksums
 from cloudgrpc.meta.photos import video_copies
-from cloudgrpc.meta.photos.backlog import LEASE_US
 from cloudgrpc.meta.photos.video_copies import Limits
 
 if TYPE_CHECKING:
     from cloudgrpc.actions.database.restore_mode import RestoreMode
+    from cloudgrpc.actions.jobs import Jobs
     from cloudgrpc.actions.photos.making import Making
     from cloudgrpc.actions.replication.chunk_copier import Throttle
     from cloudgrpc.actions.transfers.downloads import Opened
     from cloudgrpc.actions.transfers.intake import Parts
     from cloudgrpc.config import Previews as Settings
     from cloudgrpc.meta.files.descriptions import File
-    from cloudgrpc.meta.photos.backlog import Picture
-    from cloudgrpc.meta.photos.video_copies import Job
+    from cloudgrpc.meta.photos.backlog import Claimed, Picture
+    from cloudgrpc.meta.photos.video_copies import ClaimedVideo
 
 log = logging.getLogger(__name__)
 
-LOOK_S = 5.0  # between two looks for waiting videos
-RENEW_S = LEASE_US / 4_000_000
+POLL_INTERVAL_S = 5.0
 
 
 class VideoCopies:
-    """`throttle`: paces the reading of originals."""
+    """`throttle` paces the reading of the originals."""
 
     def __init__(
-        self, parts: Parts, making: Making, restore_mode: RestoreMode, throttle: Throttle, settings: Settings
+        self,
+        parts: Parts,
+        making: Making,
+        jobs: Jobs,
+        *,
+        restore_mode: RestoreMode,
+        throttle: Throttle,
+        settings: Settings,
     ) -> None:
         self._db = parts.db
-        self._nodes = parts.nodes
-        self._disk = parts.spool_folder
+        self._spool_folder = parts.spool_folder
         self._making = making
+        self._jobs = jobs
         self._restore_mode = restore_mode
         self._throttle = throttle
-        self._max_bytes = settings.video_copy_mb << 20 if settings.enabled else 0
+        self._limits = Limits(settings.video_copy_mb << 20 if settings.enabled else 0)
 
     async def state(self, file: File, *, is_played: bool) -> bounds.State:
-        """Return the state of the copy of a file whose access the caller has checked. Playing it asks for one."""
-        media = file.media
-        if media is None or media.kind != "video":
+        """Return the state of the copy of a file whose access the caller has checked. Playing it requests a copy."""
+        if file.media is None or file.media.kind != "video":
             return "none"
-        state, is_news = await self._db.read(video_copies.wanted, file.version_id)
-        is_read = media.state == "ready" and 0 < media.duration_ms <= bounds.MAX_DURATION_MS
-        is_possible = (is_read or media.state == "waiting") and file.size_bytes <= self._max_bytes
-        if state != "ready" and not (is_possible and programs.find("video")):
+        status = await self._db.read(video_copies.status, file.version_id)
+        if status.state == "ready":
+            return "ready"
+        if not self._may_get_copy(file):
             return "none"
-        if is_played and is_news and not await self._restore_mode.is_paused():
-            await self._db.run(video_copies.want, file.version_id)
+        if is_played and status.is_worth_asking and not await self._restore_mode.is_paused():
+            await self._db.run(video_copies.request, file.version_id, video_copies.PLAYED)
             return "waiting"
-        return state
+        return status.state
 
     async def open(self, original: Opened) -> tuple[Opened, str]:
         """Return the copy of an opened video as a file, and its tag. Raises: Missing."""
         file = original.file
-        if (found := await self._db.read(video_copies.stored, file.version_id)) is None:
+        found = await self._db.read(video_copies.stored, file.version_id)
+        if found is None:
             raise Missing(what=f"A small copy of {file.name}")
-        (tag, size_bytes) = found
+        tag, size_bytes = found
         name = f"{PurePosixPath(file.name).stem}.mp4"
         copy = replace(file, name=name, mime_type=bounds.MIME_TYPE, size_bytes=size_bytes, digest="")
         return replace(original, file=copy, length=size_bytes, first_position=bounds.FIRST_POSITION), tag
 
     async def run(self) -> None:
-        """Make copies until cancelled. Short videos also have a decoder that no long one holds up."""
-        short = Limits(min(self._max_bytes, bounds.SHORT_BYTES), bounds.SHORT_MS)
+        """Make copies until cancelled."""
         async with asyncio.TaskGroup() as tasks:
-            for limits in (short, Limits(self._max_bytes)) if self._max_bytes else ():
-                tasks.create_task(self._work(limits))
-            await asyncio.Future()  # the gateway ends with the first of its tasks
+            if self._limits.size_bytes:
+                short = Limits(min(self._limits.size_bytes, bounds.SHORT_BYTES), bounds.SHORT_MS)
+                tasks.create_task(self._work(short))
+                tasks.create_task(self._work(self._limits))
+            # The gateway ends with the first of its tasks, so this one must not return even without workers.
+            await asyncio.Future()
+
+    async def tidy(self) -> None:
+        """Delete the jobs that no worker will ever take, because their videos cannot get a copy."""
+        if await self._db.read(video_copies.has_impossible, self._limits):
+            await self._db.run(video_copies.drop_impossible, self._limits)
+
+    def _may_get_copy(self, file: File) -> bool:
+        """Return whether a video is within the limits, as far as they are known before it has been read."""
+        media = file.media
+        if media is None or file.size_bytes > self._limits.size_bytes or not programs.find("video"):
+            return False
+        if media.state == "ready":
+            return 0 < media.duration_ms <= self._limits.duration_ms
+        return media.state == "waiting"
 
     async def _work(self, limits: Limits) -> None:
-        decoder = Decoder(self._disk)
-        account_id = ""
+        """Take the jobs of videos within these limits, one account after another."""
+        decoder = Decoder(self._spool_folder)
+        last_account_id = ""
         try:
             while True:
                 try:
-                    due = await self._db.read(video_copies.next_due, account_id, limits)
+                    due = await self._db.read(video_copies.next_due, last_account_id, limits)
                     if due and programs.find("video") and not await self._restore_mode.is_paused():
-                        account_id = due[0]  # accounts take turns
-                        if job := await self._db.run(video_copies.claim, *due):
-                            await self._attempt(job, decoder)
+                        last_account_id = due.account_id
+                        if claimed := await self._db.run(video_copies.claim, due):
+                            await self._attempt(claimed, decoder)
                         continue
                 except CloudError as error:
                     log.warning("the copy of a video is postponed: %s", error.code)
                 except Exception:
                     log.exception("the copy of a video failed")
-                await asyncio.sleep(LOOK_S)
+                await asyncio.sleep(POLL_INTERVAL_S)
         finally:
             await decoder.close()
 
-    async def _attempt(self, job: Job, decoder: Decoder) -> None:
-        version_id = job.video.version_id
-        renewing = asyncio.create_task(self._renew(version_id))
-        try:
-            await self._throttle.let(job.video.size_bytes)
-            await self._make(job, decoder)
-        except (CloudError, asyncio.CancelledError) as error:  # the video is not to blame, so it does not count
-            with contextlib.suppress(DatabaseUnavailable):
-                rest_us = REST_US if isinstance(error, CloudError) else 0
-                await self._db.run(video_copies.hold, version_id, rest_us, -1)
-            raise
-        finally:
-            renewing.cancel()
+    async def _attempt(self, claimed: ClaimedVideo, decoder: Decoder) -> None:
+        video = claimed.video
+        max_bytes = bounds.max_bytes(claimed.duration_ms)
+        request = Conversion(video.size_bytes, "video", max_bytes, bounds.cpu_s(claimed.duration_ms))
+        async with self._jobs.running(video.attempt, check=partial(self._check_possible, video, request, max_bytes)):
+            await self._throttle.let(video.size_bytes)
+            await self._convert(video, request, decoder)
 
-    async def _renew(self, version_id: str) -> None:
-        while True:
-            await asyncio.sleep(RENEW_S)
-            with contextlib.suppress(CloudError):
-                await self._db.run(video_copies.hold, version_id, LEASE_US)
+    async def _check_possible(self, video: Claimed, request: Conversion, max_bytes: int) -> None:
+        """Check that the gateway's disk and the nodes are ready. Raises: DecoderUnavailable, and as `check_nodes`."""
+        # The original and the copy wait on this disk, which may also hold the database.
+        self._spool_folder.mkdir(mode=0o700, parents=True, exist_ok=True)
+        if shutil.disk_usage(self._spool_folder).free < 2 * video.size_bytes + MIN_RESERVE_BYTES:
+            raise DecoderUnavailable(reason="the gateway's disk is nearly full")
+        await self._making.check_nodes(video, request.parts, max_bytes)
 
-    async def _make(self, job: Job, decoder: Decoder) -> None:
-        video = job.video
-        max_bytes = bounds.max_bytes(job.duration_ms)
-        request = Conversion(video.size_bytes, "video", max_bytes, bounds.cpu_s(job.duration_ms))
-        self._disk.mkdir(mode=0o700, parents=True, exist_ok=True)
-        if shutil.disk_usage(self._disk).free < 2 * video.size_bytes + MIN_RESERVE_BYTES:  # the database may be there
-            log.warning("version %s gets no small copy, because the gateway's disk is nearly full", video.version_id)
-            await self._db.run(video_copies.give_up, video.version_id)
-            return
-        await self._nodes.place(max_bytes)  # fail before the work if no node could take its result
+    async def _convert(self, video: Claimed, request: Conversion, decoder: Decoder) -> None:
         seal = (await self._db.read(checksums.content, video.version_id)).seal
-        stored = list["Picture"]()
+        chunks: list[Picture] = []
 
         async def store(data: bytes) -> None:
-            first = bounds.FIRST_POSITION
-            stored.extend(await self._making.store(seal, {first + len(stored): data}, {first: Priority.VIDEO_START}))
+            position = bounds.FIRST_POSITION + len(chunks)
+            cached = {bounds.FIRST_POSITION: Priority.VIDEO_START}
+            chunks.extend(await self._making.store(seal, {position: data}, cached))
 
         async with contextlib.aclosing(self._making.content(video, seal, request.parts)) as content:
-            is_made = await decoder.convert(request, content, store)
-        if is_made:
-            await self._db.run(video_copies.finish, video, stored, self._making.grace_us)
-        else:
+            is_converted = await decoder.convert(request, content, store)
+        if not is_converted:
             log.info("version %s gets no small copy", video.version_id)
-            await self._db.run(video_copies.give_up, video.version_id)
+            await self._db.run(video_copies.decline, video.version_id)
+        elif not await self._db.run(video_copies.finish, video, chunks, self._making.grace_us):
+            raise PreviewPending(name=video.name)

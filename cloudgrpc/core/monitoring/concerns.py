@@ -265,6 +265,16 @@ class SmsWaiting(Concern):
     hours: int
 
 
+class JobsGivenUp(Concern):
+    """`details` counts the jobs by kind and reason, as in "2 preview (data_lost), 1 mail (expired)"."""
+
+    code = "jobs_given_up"
+    words = "Background jobs were given up in the last 24 hours: {details}."
+    hint = "The gateway's log has the errors. Try previews and videos again with: cloudgrpc admin retry-previews"
+    count: int
+    details: str
+
+
 class MailFails(Concern):
     code = "mail"
     words = "Mail fails, so nobody can sign in."

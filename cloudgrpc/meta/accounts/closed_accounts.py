@@ -16,6 +16,7 @@ from cloudgrpc.meta.db import locked, now, rows
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files import authors
 from cloudgrpc.meta.files.models import Entry
+from cloudgrpc.meta.jobs import queue
 from cloudgrpc.meta.payments import money_changes
 from cloudgrpc.meta.payments.models import Countdown, Payment, Plan
 from cloudgrpc.meta.sharing import contacts
@@ -85,6 +86,7 @@ def erase(account: Account, **cause: Any) -> None:
     AccessKey.delete().where(AccessKey.account == account_id).execute()
     for table in (Mailbox, Passkey, Plan, Countdown, ListedNotice):
         table.delete().where(table.account == account_id).execute()
+    queue.remove_of_account(account_id)
     Payment.update(sealed_phone="").where(Payment.account_id == account_id).execute()
     for (payment_id,) in rows(Payment.select(Payment.payment_id).where(Payment.account_id == account_id).limit(1)):
         money_changes.note(payment_id)  # so that no replay brings the buyer back

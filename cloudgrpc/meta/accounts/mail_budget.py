@@ -37,7 +37,6 @@ RESERVE_OF_PARTY = 5  # a day, for one mailbox
 RESERVE_AT_ONCE = 8  # for one mailbox
 RESERVE_EVERY_US = DAY_US // 12
 NEAR_PERCENT = 75  # of a limit on newcomers, at which the operator is warned
-SMS = 0  # in the place of a rank
 _WHEN_CLOSED = {
     Rank.OWN_DEVICE: warnings.MailBudgetEmpty,
     Rank.PAYING: warnings.MailBudgetReserve,
@@ -105,14 +104,6 @@ def take_for_notice(budget: MailBudget, mail_id: str, rank: Rank) -> int:
     sent = _lock()
     if not (wait_us := _wait_us(budget, rank, sent)):
         _count(budget, mail_id, rank, sent)
-    return wait_us
-
-
-def take_for_sms(limit: int, sms_id: str) -> int:
-    """Do the same for an SMS, of which `limit` may leave in 24 hours."""
-    _lock()
-    if not (wait_us := _until_below(range(SMS, SMS + 1), limit)):
-        prepared.insert_row(MailedCode, mail_id=sms_id, sent_at=now(), rank=SMS)
     return wait_us
 
 
@@ -192,7 +183,7 @@ def _account(email: str) -> Any:
 @prepared.rows(tuple[int, int])
 def _sent(since_at: int) -> Any:
     query = MailedCode.select(MailedCode.rank, fn.COUNT(SQL("*"))).group_by(MailedCode.rank)
-    return query.where(MailedCode.sent_at > since_at, MailedCode.rank != SMS)
+    return query.where(MailedCode.sent_at > since_at)
 
 
 @prepared.row(int)

@@ -64,11 +64,18 @@ class OtpChallenge(Table):
 
 
 class MailedCode(Table):
-    """A mail or an SMS. It counts against its daily budget for 24 hours."""
+    """A mail that has left. It counts against the budget of mails for 24 hours."""
 
     mail_id = TextField(primary_key=True)
     sent_at = BigIntegerField(index=True)
-    rank = IntegerField(default=9)  # of core.accounts.mail_order; 0 for an SMS
+    rank = IntegerField(default=9)  # of core.accounts.mail_order
+
+
+class SentSms(Table):
+    """An attempt to send an SMS. It counts against the budget of SMS for 24 hours."""
+
+    sms_id = TextField(primary_key=True)
+    sent_at = BigIntegerField(index=True)
 
 
 class Proof(Table):
@@ -223,7 +230,7 @@ class Mailbox(Table):
 
 
 class Notice(Table):
-    """A line that waits to be mailed. All lines of one kind for one address go into one mail."""
+    """A line that waits to be mailed, and has a job. All lines of one kind for one address go into one mail."""
 
     notice_id = TextField(primary_key=True)
     email = TextField(index=True)
@@ -231,9 +238,7 @@ class Notice(Table):
     line = TextField()
     facts = TextField(default="")  # JSON; "" before 0.4.0
     created_at = BigIntegerField()
-    due_at = BigIntegerField(index=True)
     rank = IntegerField(default=4)  # of core.accounts.mail_order
-    has_failed = BooleanField(default=False)
 
 
 class ListedNotice(Table):
@@ -246,7 +251,6 @@ class ListedNotice(Table):
     facts = TextField()  # JSON
     created_at = BigIntegerField()
     is_read = BooleanField(default=False)
-    sms_due_at = BigIntegerField(null=True, index=True)  # null if no SMS waits
 
     class Meta:
         table_name = "listed_notice"

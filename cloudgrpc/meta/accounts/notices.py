@@ -1,11 +1,16 @@
-"""Queue all mails but codes. A notice is added in the transaction of its cause, and deleted once it was mailed."""
+"""Queue all mails except sign-in codes, as a transactional outbox.
+
+A notice and its job are added in the transaction of their cause, and deleted once the notice was mailed. All waiting
+notices of one kind for one address leave in one mail, a digest. The job of the oldest one stands for that mail: it
+gets the lease and counts the attempts, and the other jobs follow it.
+"""
 
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, TypedDict
 
-from peewee import SQL, fn
+from peewee import SQL, Case, fn
 
 from cloudgrpc.core import event_kinds
 from cloudgrpc.core.accounts import notices
@@ -13,12 +18,15 @@ from cloudgrpc.core.accounts.mail_order import Rank
 from cloudgrpc.core.accounts.mailboxes import mailbox_digest
 from cloudgrpc.core.accounts.rate_limit import RateLimit
 from cloudgrpc.core.clock import DAY_US
+from cloudgrpc.core.jobs import EXPIRED, MAIL
 from cloudgrpc.meta import named_locks, prepared
 from cloudgrpc.meta.accounts import locales, mail_budget, notice_lists, rate_limits
 from cloudgrpc.meta.accounts.models import Account, MutedMailbox, Notice
 from cloudgrpc.meta.clock.confirmed import confirmed_now
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.events import events
+from cloudgrpc.meta.jobs import queue
+from cloudgrpc.meta.jobs.models import Job
 from cloudgrpc.meta.models import new_id
 from cloudgrpc.meta.payments.models import Countdown
 
@@ -29,9 +37,13 @@ if TYPE_CHECKING:
     from cloudgrpc.core.accounts.locales import Locale
     from cloudgrpc.core.accounts.mail_order import MailBudget
 
-FIRST_RETRY_US = 60_000_000
 LINES_AT_ONCE = 10_000
-USUAL_PER_DAY = 5  # of one kind; further ones can wait, or one account could hold up the receipts of all
+
+# Further notices of one kind for one account rank as news, or that account could hold up the receipts of all others.
+USUAL_PER_DAY = 5
+
+# Mails leave in the order of their ranks. Within its rank, an announcement to all customers comes last.
+_PRIORITY = Notice.rank * 2 + Case(None, [(Notice.kind == notices.Announced.code, 1)], 0)
 
 
 @dataclass(frozen=True)
@@ -43,17 +55,35 @@ class Digest:
     kind: str
     locale: Locale
     notices: dict[str, notices.Notice]
+    attempt: queue.Attempt
+
+
+class _Content(TypedDict):
+    """The columns of `Notice` that do not depend on its reader."""
+
+    kind: str
+    line: str
+    facts: str
+    rank: int
+    created_at: int
 
 
 def add(email: str, notice: notices.Notice, rank: Rank | None = None) -> None:
-    """Tell a person in every way. `rank`: instead of the notice's own."""
-    if email.endswith(".invalid"):  # RFC 2606; `upgrade` checks the drive with such an account
+    """Queue a notice as a mail, and list it for the address's account. `rank` replaces the notice's own rank."""
+    # RFC 2606 reserves this domain. `upgrade` checks the drive with such an account.
+    if email.endswith(".invalid"):
         return
-    earned = mail_budget.seniority(email)
-    rank = rank or notice.rank or (earned.notices if earned else Rank.NEWS)
-    if earned and notice_lists.add(email, notice) > USUAL_PER_DAY:
-        rank = max(rank, Rank.NEWS)
-    prepared.insert_row(Notice, notice_id=new_id(), email=email, **_content(notice, rank))
+    seniority = mail_budget.seniority(email)
+    rank = rank or notice.rank
+    if rank is None:
+        rank = seniority.notices if seniority else Rank.NEWS
+    if seniority:
+        count_today = notice_lists.add(email, notice)
+        if count_today > USUAL_PER_DAY:
+            rank = max(rank, Rank.NEWS)
+    notice_id = new_id()
+    prepared.insert_row(Notice, notice_id=notice_id, email=email, **_content(notice, rank))
+    _add_job(notice_id, now())
 
 
 def announce(english: str, french: str, operator: str) -> int:
@@ -61,74 +91,81 @@ def announce(english: str, french: str, operator: str) -> int:
     notice = notices.Announced(text_en=english, text_fr=french)
     everybody = Account.select().where(Account.root_id != "", ~Account.email.endswith(".invalid"))
     notice_lists.add_for_all(everybody, notice)
-    row = {"notice_id": Account.account_id.concat(new_id()), "email": Account.email, "has_failed": False}
-    row |= _content(notice, Rank.NEWS)
+    row = {"notice_id": Account.account_id.concat(new_id()), "email": Account.email, **_content(notice, Rank.NEWS)}
     Notice.insert_from(everybody.select(*row.values()), list(row)).execute()
-    events.record(event_kinds.Announced(count=(count := everybody.count()), text=english or french), operator=operator)
-    return int(count)
+    add_missing_jobs()
+    count = int(everybody.count())
+    events.record(event_kinds.Announced(count=count, text=english or french), operator=operator)
+    return count
 
 
-def _content(notice: notices.Notice, rank: Rank) -> dict[str, Any]:
-    content = {"kind": notice.code, "line": str(notice), "facts": notice.coded()["facts"], "rank": int(rank)}
-    return content | {"created_at": now(), "due_at": now()}
+def add_missing_jobs() -> None:
+    """Add a job for each notice that has none."""
+    _jobs_for(Notice.notice_id.is_null(False), now()).execute()
 
 
 def is_any_due() -> bool:
-    return _is_due(now())
+    return queue.is_any_due(MAIL)
 
 
 def take(every_us: int, budget: MailBudget | None, default_zone: tzinfo) -> Digest | None:
-    """Return the next mail to send, or None if it has to wait. Unless `done` follows, it is returned again later.
+    """Begin an attempt at the next mail. Return None if that mail was postponed or given up instead.
 
-    `every_us`: the shortest time between two mails of one kind to one address.
+    `every_us` is the shortest time between two mails of one kind to one address.
     """
     named_locks.lock("notices")
-    if (due := _first(now())) is None:
+    due = queue.next_due(MAIL)
+    if due is None:
         return None
-    email, kind, rank = due
-    is_unwanted = kind in notices.ABOUT_SHARES and is_muted(mailbox_digest(email))
-    oldest_at = now() + DAY_US if is_unwanted else confirmed_now() - notices.NOTICES[kind].give_up_days * DAY_US
-    if _give_up(email, kind, oldest_at):
-        # Nothing may be deleted after a warning that never left, so its countdown begins again.
-        owner = Account.select(Account.account_id).where(Account.email == email)
-        Countdown.delete().where(Countdown.account.in_(owner), Countdown.kind == kind).execute()
+    due_notice = _notice(due.subject)
+    # The notice was withdrawn, or it was left out of the backup that has been restored.
+    if due_notice is None:
+        queue.remove(MAIL, due.subject)
         return None
+    email = due_notice.email
+    kind = due_notice.kind
+    lines = _lines(email, kind)
+    if _drop_unsendable(lines):
+        return None
+
+    oldest_id = lines[0].notice_id
+    # The oldest notice normally has its job. If it did not, no mail to this address could ever leave.
+    _add_job(oldest_id, now())
+    attempt = queue.take(MAIL, oldest_id, is_urgent=True)
     mail_id = new_id()
-    pace = [RateLimit(f"notice {kind} {email}", every_us, 1)]
-    if wait_us := rate_limits.wait(pace):
-        _postpone(email, kind, now() + min(wait_us, DAY_US))
+    may_leave = attempt is not None and _count_or_postpone(attempt, due_notice, mail_id, every_us, budget)
+    queue.follow(MAIL, oldest_id, _notice_ids(email, kind))
+    if attempt is None or not may_leave:
         return None
-    if budget and kind == notices.Announced.code:  # it may take weeks, and leaves a quarter to the others of its rank
-        budget = replace(budget, per_day=budget.per_day - budget.per_day // 4)
-    wait_us = mail_budget.take_for_notice(budget, mail_id, Rank(rank)) if budget else 0
-    if wait_us:
-        _hold(rank, now(), now() + wait_us)
-        return None
-    rate_limits.take(pace)
-    found = _waiting(email, kind)
-    retry_us = max(min(FIRST_RETRY_US, every_us), now() - found[0][3])  # doubles with each failure
-    _postpone(email, kind, now() + min(retry_us, DAY_US))
-    lines = {notice_id: notices.stored(kind, facts, line) for notice_id, facts, line, _ in found}
-    return Digest(mail_id, email, kind, locales.of(notice_lists.reader(email), default_zone), lines)
+    locale = locales.of(notice_lists.reader(email), default_zone)
+    content = {line.notice_id: notices.stored(kind, line.facts, line.line) for line in lines}
+    return Digest(mail_id, email, kind, locale, content, attempt)
 
 
 def done(digest: Digest) -> None:
+    """Delete the notices of a mail that has left, and their jobs."""
     _delete(list(digest.notices))
+    for notice_id in digest.notices:
+        queue.remove(MAIL, notice_id)
 
 
 def failed(digest: Digest) -> None:
+    """Give a mail back to the budget, after the queue has recorded that its attempt failed."""
     mail_budget.give_back(digest.mail_id)
-    Notice.update(has_failed=True).where(Notice.email == digest.email, Notice.kind == digest.kind).execute()
+    queue.follow(MAIL, digest.attempt.subject, _notice_ids(digest.email, digest.kind))
 
 
 def waiting() -> tuple[int, int]:
-    """Return how many mails wait for their turn, and for how many microseconds the oldest one has.
+    """Return how many notices wait for their turn, and for how many microseconds the oldest one has waited.
 
     Strangers' shares do not count, nor do mails that failed: a mistyped address needs no operator.
     """
-    query = Notice.select(fn.COUNT(SQL("*")), fn.MIN(Notice.created_at))
-    count, oldest_at = query.where(~Notice.has_failed, Notice.rank < Rank.STRANGER).scalar(as_tuple=True)
-    return count, now() - oldest_at if count else 0
+    is_its_job = (Job.kind == MAIL.name) & (Job.subject == Notice.notice_id)
+    query = Notice.select(fn.COUNT(SQL("*")), fn.MIN(Notice.created_at)).join(Job, on=is_its_job)
+    count, oldest_at = query.where(Job.failed_attempts == 0, Notice.rank < Rank.STRANGER).scalar(as_tuple=True)
+    if not count:
+        return 0, 0
+    return count, now() - oldest_at
 
 
 def is_muted(digest: str) -> bool:
@@ -143,36 +180,84 @@ def set_muted(digest: str, *, is_on: bool) -> None:
         MutedMailbox.delete().where(MutedMailbox.digest == digest).execute()
 
 
-@prepared.exists
-def _is_due(moment: int) -> Any:
-    return Notice.select(Notice.due_at).where(Notice.due_at <= moment)
+def _content(notice: notices.Notice, rank: Rank) -> _Content:
+    return {
+        "kind": notice.code,
+        "line": str(notice),
+        "facts": notice.coded()["facts"],
+        "rank": int(rank),
+        "created_at": now(),
+    }
 
 
-@prepared.row(tuple[str, str, int])
-def _first(moment: int) -> Any:
-    query = Notice.select(Notice.email, Notice.kind, Notice.rank).where(Notice.due_at <= moment)
-    return query.order_by(Notice.rank, Notice.kind == notices.Announced.code, Notice.created_at).limit(1)
+def _drop_unsendable(lines: list[Notice]) -> bool:
+    """Delete those notices of one mail that are unwanted or too old to be of use. Return whether there were any."""
+    email = lines[0].email
+    kind = lines[0].kind
+    if kind in notices.ABOUT_SHARES and is_muted(mailbox_digest(email)):
+        dropped = lines
+    else:
+        oldest_at = confirmed_now() - notices.NOTICES[kind].give_up_days * DAY_US
+        dropped = [line for line in lines if line.created_at < oldest_at]
+    if not dropped:
+        return False
+
+    for line in dropped:
+        # Shares and invitations often go to mistyped addresses, which the operator cannot mend.
+        if line.rank < Rank.NEWS:
+            queue.give_up(MAIL, line.notice_id, EXPIRED)
+        else:
+            queue.remove(MAIL, line.notice_id)
+    _delete([line.notice_id for line in dropped])
+    # Nothing may be deleted after a warning that never left, so its countdown begins again.
+    owner = Account.select(Account.account_id).where(Account.email == email)
+    Countdown.delete().where(Countdown.account.in_(owner), Countdown.kind == kind).execute()
+    return True
 
 
-@prepared.rows(tuple[str, str, str, int])
-def _waiting(email: str, kind: str) -> Any:
-    query = Notice.select(Notice.notice_id, Notice.facts, Notice.line, Notice.created_at)
-    return query.where(Notice.email == email, Notice.kind == kind).order_by(Notice.created_at).limit(LINES_AT_ONCE)
+def _count_or_postpone(
+    attempt: queue.Attempt, notice: Notice, mail_id: str, every_us: int, budget: MailBudget | None
+) -> bool:
+    """Count a mail against its address's pace and the day's budget. If one forbids it, postpone it and return False."""
+    pace = [RateLimit(f"notice {notice.kind} {notice.email}", every_us, 1)]
+    if wait_us := rate_limits.wait(pace):
+        queue.postpone(attempt, wait_us)
+        return False
+    if budget:
+        # An announcement may take weeks, so it leaves a quarter of the budget to the other mails of its rank.
+        if notice.kind == notices.Announced.code:
+            budget = replace(budget, per_day=budget.per_day - budget.per_day // 4)
+        if wait_us := mail_budget.take_for_notice(budget, mail_id, Rank(notice.rank)):
+            queue.postpone(attempt, wait_us)
+            queue.postpone_alike(MAIL, notice.notice_id, wait_us)
+            return False
+    rate_limits.take(pace)
+    return True
+
+
+def _notice_ids(email: str, kind: str) -> Any:
+    return Notice.select(Notice.notice_id).where(Notice.email == email, Notice.kind == kind)
+
+
+def _jobs_for(is_chosen: Any, moment: int) -> Any:
+    chosen = Notice.select().where(is_chosen)
+    return queue.insertion_for_rows(MAIL, chosen, moment, subject=Notice.notice_id, priority=_PRIORITY)
 
 
 @prepared.change
-def _give_up(email: str, kind: str, oldest_at: int) -> Any:
-    return Notice.delete().where(Notice.email == email, Notice.kind == kind, Notice.created_at < oldest_at)
+def _add_job(notice_id: str, moment: int) -> Any:
+    return _jobs_for(Notice.notice_id == notice_id, moment)
 
 
-@prepared.change
-def _postpone(email: str, kind: str, due_at: int) -> Any:
-    return Notice.update(due_at=due_at).where(Notice.email == email, Notice.kind == kind)
+@prepared.row(Notice)
+def _notice(notice_id: str) -> Any:
+    return Notice.select().where(Notice.notice_id == notice_id)
 
 
-@prepared.change
-def _hold(rank: int, moment: int, due_at: int) -> Any:
-    return Notice.update(due_at=due_at).where(Notice.rank == rank, Notice.due_at <= moment)
+@prepared.rows(Notice)
+def _lines(email: str, kind: str) -> Any:
+    query = Notice.select().where(Notice.email == email, Notice.kind == kind)
+    return query.order_by(Notice.created_at, Notice.notice_id).limit(LINES_AT_ONCE)
 
 
 @prepared.change

@@ -14,7 +14,7 @@ do. A test checks that this file names every column that holds a moment. These n
     FormerState.ended_at, FormerState.created_at, Rewind.target_at make a rewind undo more, which its preview shows.
     Cluster.backup_made_at      changes which days are compared with Campay after a restore
     Payment.completed_at        counts the revenue on another day
-    Media.due_at                is ignored when it lies further ahead than any wait
+    Job.created_at              changes the order of an account's jobs, and shortens a postponement
     Payment.from_at, Payment.until_at are what the receipt said.
     Plan.until_at, Plan.ended_at, Plan.settled_at are derived again at Plan.check_at.
     NodeBackup.began_at         makes the next backup due
@@ -47,6 +47,7 @@ from typing import Any
 
 from peewee import SQL, Cast, Select, fn
 
+from cloudgrpc.core import jobs
 from cloudgrpc.core.accounts import otp
 from cloudgrpc.core.accounts.device_links import USED_CHALLENGE_US
 from cloudgrpc.core.clock import DAY_US
@@ -57,22 +58,22 @@ from cloudgrpc.meta.accounts.models import (
     Account,
     AdminKey,
     DeletingKey,
-    ListedNotice,
     MailedCode,
-    Notice,
     OtpChallenge,
     Proof,
+    SentSms,
     Session,
     UsedChallenge,
 )
 from cloudgrpc.meta.database.models import Backup
 from cloudgrpc.meta.files.models import Entry, Rewind
+from cloudgrpc.meta.jobs import queue
+from cloudgrpc.meta.jobs.models import Job
 from cloudgrpc.meta.links.models import Link, LinkDownload
 from cloudgrpc.meta.models import DATABASE, Cluster, Lease
 from cloudgrpc.meta.monitoring.models import OverloadWarning
 from cloudgrpc.meta.nodes.models import Invite, Node
 from cloudgrpc.meta.payments.models import Countdown, Payment, Plan, StorageGrant
-from cloudgrpc.meta.photos.models import WantedCopy
 from cloudgrpc.meta.replication.models import AuditRange, Chunk, Stray
 from cloudgrpc.meta.sharing.models import Share, ShareName
 from cloudgrpc.meta.sharing.share_names import RESERVED_US
@@ -171,13 +172,14 @@ def _waits(spans: Spans) -> list[Limit]:
         Limit(Node.scrub_began_at),  # stops scrubs
         Limit(Cluster.repair_asked_at),  # cancels repair_delay_s
         Limit(MailedCode.sent_at),  # uses up the mail budget
-        Limit(Notice.due_at, DAY_US, ends=True),  # holds a mail back
-        Limit(ListedNotice.sms_due_at, DAY_US, ends=True),
+        Limit(SentSms.sent_at),  # uses up the budget of SMS
+        Limit(Job.due_at, jobs.MAX_DELAY_US, Job.kind.in_(list(jobs.KINDS)), ends=True),  # holds a job back
+        Limit(Job.due_at, jobs.MAX_LEASE_US, Job.lease_id.is_null(False)),  # keeps the lease of a dead gateway
+        Limit(Job.given_up_at, rows=queue.is_given_up()),  # keeps a warning for too long
         Limit(DeletingKey.check_at, DAY_US, ends=True),  # this and the next two hold back the mail about a deletion
         Limit(DeletingKey.began_at),
         Limit(DeletingKey.since_at),
         Limit(DeletingKey.held_at),  # keeps versions too long
-        Limit(WantedCopy.due_at, DAY_US, ends=True),  # holds a video's copy back
         Limit(Rewind.began_at),  # cannot be undone
         Limit(DeletingKey.counts_from_at, DAY_US, ends=True),  # hides a mass change
         Limit(Rewind.worked_at),  # leaves a rewind unfinished

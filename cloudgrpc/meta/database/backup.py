@@ -20,6 +20,7 @@ from cloudgrpc.meta.accounts.models import (
     Pace,
     Passkey,
     Proof,
+    SentSms,
     Session,
     UsedChallenge,
 )
@@ -73,6 +74,7 @@ LEFT_OUT: frozenset[type[Table]] = frozenset(
         UploadPart,
         UploadTail,
         MailedCode,
+        SentSms,
         Clock,
         Backup,
         NodeBackup,

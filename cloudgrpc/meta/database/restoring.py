@@ -15,7 +15,7 @@ from cloudgrpc.core.payments.payment_states import State
 from cloudgrpc.errors import BackupUnreadable, GatewayNotEmpty
 from cloudgrpc.meta import bulk, schema
 from cloudgrpc.meta.accounts.models import AccessKey, AdminKey, ConsoleSignOut, Invitation, Passkey, SiteSetting
-from cloudgrpc.meta.database import restore_mode
+from cloudgrpc.meta.database import restore_mode, retired
 from cloudgrpc.meta.database.backup import KEPT, MOVED, WITH_KEYS, columns_of, name_of
 from cloudgrpc.meta.db import is_postgres, lift_timeouts, now, rows
 from cloudgrpc.meta.encryption import sealing
@@ -119,7 +119,8 @@ def _insert_all(file: BinaryIO, *, is_move: bool) -> tuple[Header, dict[str, int
             header = part
             check_schema(header)
         elif is_move or not (part.heading.table in map(name_of, MOVED) and restore_mode.is_stopped()):
-            _put(part, WITH_KEYS + MOVED if is_move else WITH_KEYS)
+            for converted in retired.convert(part):
+                _put(converted, WITH_KEYS + MOVED if is_move else WITH_KEYS)
             counts[part.heading.table] = counts.get(part.heading.table, 0) + len(part.rows)
     if header is None or counts[name_of(Cluster)] != 1:
         raise BackupUnreadable(reason="it does not say which cluster it belongs to")

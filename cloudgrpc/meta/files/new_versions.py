@@ -70,6 +70,7 @@ def add_copies(
         ids += [None] * (count * len(_COLUMNS) - len(ids))  # unused rows match nothing
         for statement in _STATEMENTS:
             statement(owner_id, made_by, moment, number, is_foreign, *ids)
+    media.queue_new([twin.version_id for twin in twins if twin.version_id], moment)
 
 
 def _copying(key: Any) -> Callable[[str, str, int, int, bool, *tuple[str | None, ...]], int]:

@@ -120,8 +120,9 @@ def create(
         raise LinksSuspended
     if terms.access != "drop":
         takedowns.check(link)
-    if terms.may_read and not terms.max_downloads:
-        video_copies.want_linked(entry.entry_id, album_id)
+    # The videos of a folder or an album get their copies only when somebody plays them.
+    if terms.may_read and not terms.max_downloads and entry.version_id and not album_id:
+        video_copies.request(entry.version_id, video_copies.LINKED)
     return _recorded(kinds.LinkMade, person, link.link_id)
 
 

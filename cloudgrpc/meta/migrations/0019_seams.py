@@ -1,6 +1,9 @@
 """Add the tables and columns for rewinds, revocations, the state of boxes and the job queue."""
 
-from peewee import Database
+import re
+from typing import Any
+
+from peewee import Database, SqliteDatabase
 from playhouse.migrate import SchemaMigrator
 
 # Rewinds, and the protection against mass changes.
@@ -33,7 +36,44 @@ NODE_STATEMENTS: list[str] = []
 NODE_FILLS: list[str] = []
 
 # The job queue.
-JOB_STATEMENTS: list[str] = []
+JOB_STATEMENTS: list[str] = [
+    """CREATE TABLE job (
+        kind TEXT NOT NULL, subject TEXT NOT NULL, account_id TEXT NOT NULL DEFAULT '',
+        version_id TEXT REFERENCES version (version_id) ON DELETE CASCADE, priority BIGINT NOT NULL DEFAULT 0,
+        created_at BIGINT NOT NULL, due_at BIGINT, lease_id TEXT, failed_attempts INTEGER NOT NULL DEFAULT 0,
+        faults INTEGER NOT NULL DEFAULT 0, reason TEXT NOT NULL DEFAULT '', given_up_at BIGINT,
+        PRIMARY KEY (kind, subject))""",
+    "CREATE INDEX job_due ON job (kind, due_at)",
+    "CREATE INDEX job_turn ON job (kind, account_id, priority, created_at)",
+    "CREATE INDEX job_version ON job (version_id)",
+    "CREATE INDEX job_running ON job (due_at) WHERE lease_id IS NOT NULL",
+    # Move the waiting work into the queue. The jobs of previews follow from `media.state`, in `schema.fill_derived`.
+    """INSERT INTO job (kind, subject, account_id, version_id, priority, created_at, due_at)
+        SELECT 'video_copy', version_id, account_id, version_id, CASE WHEN is_played THEN 0 ELSE 1 END,
+            created_at, due_at
+        FROM wanted_copy JOIN version USING (version_id) WHERE attempts <= 3""",
+    """INSERT INTO job (kind, subject, priority, created_at, due_at, failed_attempts)
+        SELECT 'mail', notice_id, 2 * rank + CASE WHEN kind = 'announced' THEN 1 ELSE 0 END, created_at, due_at,
+            CASE WHEN has_failed THEN 1 ELSE 0 END
+        FROM notice""",
+    """INSERT INTO job (kind, subject, account_id, created_at, due_at)
+        SELECT 'sms', account_id || ' ' || CAST(number AS TEXT), account_id, created_at, sms_due_at
+        FROM listed_notice WHERE sms_due_at IS NOT NULL""",
+    "DROP TABLE wanted_copy",
+    "DROP INDEX media_waiting",
+    "DROP INDEX notice_due",
+    "DROP INDEX listednotice_sms_due_at",
+    # An SMS was a mail of rank 0.
+    "CREATE TABLE sent_sms (sms_id TEXT PRIMARY KEY, sent_at BIGINT NOT NULL)",
+    "CREATE INDEX sent_sms_sent ON sent_sms (sent_at)",
+    "INSERT INTO sent_sms SELECT mail_id, sent_at FROM mailed_code WHERE rank = 0",
+    "DELETE FROM mailed_code WHERE rank = 0",
+]
+JOB_DROPPED_COLUMNS = {
+    "media": ["attempts", "due_at"],
+    "notice": ["due_at", "has_failed"],
+    "listed_notice": ["sms_due_at"],
+}
 JOB_FILLS: list[str] = []
 
 # Things that shared a table with something else before.
@@ -59,6 +99,8 @@ FILLS = REWIND_FILLS + REVOCATION_FILLS + NODE_FILLS + JOB_FILLS + OWN_TABLE_FIL
 def up(_migrator: SchemaMigrator, db: Database) -> None:
     for statement in STATEMENTS:
         db.execute_sql(statement)  # type: ignore[no-untyped-call]
+    for table, columns in JOB_DROPPED_COLUMNS.items():
+        _drop_columns(db, table, columns)
     fill(db)
 
 
@@ -66,3 +108,36 @@ def fill(db: Database) -> None:
     """Give the rows of earlier releases their new columns, also after the restore of their backup."""
     for statement in FILLS:
         db.execute_sql(statement)  # type: ignore[no-untyped-call]
+
+
+def _drop_columns(db: Any, table: str, columns: list[str]) -> None:
+    """Drop columns without indexes from a table to which no foreign key refers."""
+    if not isinstance(db, SqliteDatabase):
+        for column in columns:
+            db.execute_sql(f"ALTER TABLE {table} DROP COLUMN {column}")
+        return
+    _rebuild_without(db, table, columns)
+
+
+def _rebuild_without(db: Any, table: str, columns: list[str]) -> None:
+    """Create a table again without some columns, because SQLite 3.34 cannot drop a column."""
+    schema = db.execute_sql("SELECT type, sql FROM sqlite_master WHERE tbl_name = ? AND sql IS NOT NULL", (table,))
+    indexes_and_triggers = []
+    create_table = ""
+    for kind, sql in schema.fetchall():
+        if kind == "table":
+            create_table = sql
+        else:
+            indexes_and_triggers.append(sql)
+    for column in columns:
+        create_table = re.sub(rf",\s*{column} [^,)]*", "", create_table)
+    kept = ", ".join(column.name for column in db.get_columns(table) if column.name not in columns)
+
+    db.execute_sql(f"CREATE TABLE rows_before AS SELECT {kept} FROM {table}")  # noqa: S608 - our own tables
+    db.execute_sql(f"DROP TABLE {table}")
+    db.execute_sql(create_table)
+    db.execute_sql(f"INSERT INTO {table} ({kept}) SELECT {kept} FROM rows_before")  # noqa: S608 - our own tables
+    db.execute_sql("DROP TABLE rows_before")
+    # The triggers come last, or they would count the rows a second time.
+    for sql in indexes_and_triggers:
+        db.execute_sql(sql)

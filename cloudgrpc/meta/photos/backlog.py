@@ -1,8 +1,7 @@
-"""Hand out the versions that wait for previews, and record what became of them.
+"""Take the jobs of versions that wait for previews, and record what became of them.
 
-An attempt is counted before it begins, and holds its version for LEASE_US. So two gateways do not make the same
-previews, and a file that ends the decoder, or the whole machine, is given up after MAX_ATTEMPTS and
-a wary one.
+Each version whose `Media.state` is "waiting" has a job in the queue. Its lease keeps two gateways from making the same
+previews, and its count of faults ends the attempts at a file that crashes the decoder or the whole machine.
 """
 
 from __future__ import annotations
@@ -10,14 +9,16 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
+from cloudgrpc.core.jobs import CRASHED, PREVIEW, VIDEO_COPY
 from cloudgrpc.core.photos.media import POSITIONS
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.db import locked, now
 from cloudgrpc.meta.encryption import plain_data
 from cloudgrpc.meta.files import purging, tree
 from cloudgrpc.meta.files.models import Entry, Extent, Version
+from cloudgrpc.meta.jobs import queue
 from cloudgrpc.meta.models import Cluster
-from cloudgrpc.meta.photos import dating
+from cloudgrpc.meta.photos import dating, media
 from cloudgrpc.meta.photos.models import Media
 from cloudgrpc.meta.prepared import insert_row, update_row
 from cloudgrpc.meta.replication.models import Chunk
@@ -27,29 +28,36 @@ if TYPE_CHECKING:
 
     from cloudgrpc.meta.encryption.plain_data import Sealed
 
-MAX_ATTEMPTS = 3
-KNOWN_DECODERS = 50  # gateways may have different ones
-LEASE_US = 240_000_000  # longer than any attempt, and than any other wait
+# The gateways of one drive may have different decoders, so this many fingerprints are remembered.
+KNOWN_DECODERS = 50
 
 
 @dataclass(frozen=True)
 class Claimed:
-    """A version whose previews this gateway is making."""
+    """A version whose previews or small copy this gateway is making."""
 
     version_id: str
     owner_id: str
     kind: str
     name: str
     size_bytes: int
-    is_wary: bool = False  # as in `decoder.messages.Request`
+    attempt: queue.Attempt
+
+    @property
+    def is_wary(self) -> bool:
+        """Whether this is the last attempt after crashes. It avoids full decoding, see `decoder.messages.Request`."""
+        attempt = self.attempt
+        return attempt.reason == CRASHED and attempt.kind.is_exhausted(attempt.faults + 1)
 
 
 @dataclass(frozen=True)
 class Facts:
+    """What a decoder has read from a file. `taken` has the dates in the file, the most trusted first."""
+
     width: int
     height: int
     duration_ms: int
-    taken: Sequence[str]  # the dates in the file, the most trusted first
+    taken: Sequence[str]
     is_transposed: bool = False
     is_motion: bool = False
 
@@ -63,45 +71,38 @@ class Picture:
     chunk: Sealed
 
 
-def next_account(after: str) -> str | None:
-    """Return the next account in a circle that has a version which is due."""
-    found = (one for start in dict.fromkeys((after, "")) for one in _next_account(after=start, moment=now()))
-    return next(found, None)
+def claim(version_id: str, *, is_urgent: bool = False) -> Claimed | None:
+    """Begin an attempt. Return None if the version does not wait, if its job is not due, or if it is running.
 
-
-def newest_waiting(account_id: str) -> str | None:
-    return _newest(account_id, now())
-
-
-def claim(version_id: str) -> Claimed | None:
-    """Begin an attempt. Return None if the version does not wait, or if another attempt is running.
-
-    A version that only rests after a postponement is taken too, because somebody may be asking for it.
+    An urgent attempt, for which somebody is waiting, does not wait for the backoff.
     """
-    if (row := _waiting(version_id)) is None:
+    waiting = _lock_if_waiting(version_id)
+    if waiting is None:
+        # A job that was given up stays for the operator's warning.
+        job = queue.state(PREVIEW, version_id)
+        if job and job.given_up_at is None:
+            queue.remove(PREVIEW, version_id)
         return None
-    account_id, kind, attempts, due_at = row
-    if attempts and now() < due_at <= now() + LEASE_US:
-        return None
+    owner_id, kind = waiting
     ((entry_id, name, size_bytes),) = _about(version_id)
-    if attempts > MAX_ATTEMPTS or not tree.is_kept(entry_id):
+    if not tree.is_kept(entry_id):
         give_up(version_id)
         return None
-    update_row(Media.version, version_id, attempts=attempts + 1, due_at=now() + LEASE_US)
-    return Claimed(version_id, account_id, kind, name, size_bytes, attempts == MAX_ATTEMPTS)
+    attempt = queue.take(PREVIEW, version_id, is_urgent=is_urgent, on_give_up=lambda: _stop_waiting(version_id))
+    if attempt is None:
+        return None
+    return Claimed(version_id, owner_id, kind, name, size_bytes, attempt)
 
 
-def release(version_id: str, rest_us: int = 0, *, is_counted: bool) -> None:
-    """End an attempt without a result. It counts only if the file may be to blame."""
-    _release(version_id, due_at=now() + rest_us if rest_us else 0, refund=int(not is_counted))
+def note_crash(claimed: Claimed) -> None:
+    """Record that the decoder crashed or took too long. Somebody may be waiting, so the next attempt is due at once."""
+    queue.fail(claimed.attempt, CRASHED, is_fault=True, delay_us=0)
 
 
 def give_up(version_id: str, needs: str = "") -> None:
     """Record that a version cannot be decoded, or only with a program for the format `needs`."""
-    if _has_pictures(version_id):  # of an earlier reading
-        _end(version_id, state="ready", needs="")
-    else:
-        _end(version_id, state="unsupported" if needs else "failed", needs=needs)
+    _stop_waiting(version_id, needs)
+    queue.remove(PREVIEW, version_id)
 
 
 def finish_undecoded(claimed: Claimed, facts: Facts, needs: str) -> None:
@@ -113,8 +114,10 @@ def finish_undecoded(claimed: Claimed, facts: Facts, needs: str) -> None:
 
 
 def retry() -> int:
-    """Let the versions wait again that could not be decoded. Return their number."""
-    return int(Media.update(state="waiting").where(Media.state == "failed").execute())
+    """Queue the previews that have failed and the copies of videos that were given up. Return their number."""
+    count = int(Media.update(state="waiting").where(Media.state == "failed").execute())
+    media.queue_waiting()
+    return count + queue.restart_given_up(VIDEO_COPY)
 
 
 def note_decoders(fingerprint: str) -> int:
@@ -128,14 +131,15 @@ def note_decoders(fingerprint: str) -> int:
 
 def unsupported(formats: Sequence[str]) -> list[str]:
     """Return those of the formats for which versions have been set aside."""
-    return [needs for needs in formats if _unsupported(needs)]
+    return [needs for needs in formats if _is_any_unsupported(needs)]
 
 
 def resume(needs: str) -> int:
-    """Let the versions of a format wait again, because its program is installed. Return their number."""
-    return int(
-        Media.update(state="waiting", needs="").where(Media.state == "unsupported", Media.needs == needs).execute()
-    )
+    """Queue the versions of a format again, because its program is installed now. Return their number."""
+    is_set_aside = (Media.state == "unsupported") & (Media.needs == needs)
+    count = int(Media.update(state="waiting", needs="").where(is_set_aside).execute())
+    media.queue_waiting()
+    return count
 
 
 def plan(chunks: Sequence[tuple[str, int]], *, is_sealed: bool) -> None:
@@ -146,9 +150,10 @@ def plan(chunks: Sequence[tuple[str, int]], *, is_sealed: bool) -> None:
 
 def finish(claimed: Claimed, facts: Facts, pictures: Sequence[Picture], grace_us: int) -> bool:
     """Make the pictures extents of their version. Return False if it is too late; garbage collection takes them."""
-    tree.lock([claimed.owner_id])  # against a copy or a purge of the version
     version_id = claimed.version_id
-    if not (confirm(version_id, pictures, grace_us) and _waiting(version_id)):
+    # The lock keeps the version from being copied or purged meanwhile.
+    tree.lock([claimed.owner_id])
+    if not confirm(version_id, pictures, grace_us) or _lock_if_waiting(version_id) is None:
         return False
     if _has_pictures(version_id):
         purging.release_previews(version_id, Extent.position.in_(list(POSITIONS.values())))
@@ -157,8 +162,6 @@ def finish(claimed: Claimed, facts: Facts, pictures: Sequence[Picture], grace_us
         Media.version,
         version_id,
         state="ready",
-        attempts=0,
-        due_at=0,
         width=facts.width,
         height=facts.height,
         duration_ms=facts.duration_ms,
@@ -166,51 +169,53 @@ def finish(claimed: Claimed, facts: Facts, pictures: Sequence[Picture], grace_us
         is_motion=facts.is_motion,
     )
     dating.redate(version_id, facts.taken)
-    plain_data.drop_thumbnail(version_id)  # a client's
+    # The gateway's thumbnail replaces the one that a client may have sent.
+    plain_data.drop_thumbnail(version_id)
+    queue.remove(PREVIEW, version_id)
     return True
 
 
 def confirm(version_id: str, pictures: Sequence[Picture], grace_us: int) -> bool:
-    """Record the copies of new chunks, and return whether these may still become extents of the version."""
-    planned = [_planned(picture.chunk.chunk_id) for picture in pictures]
-    copies = [at is not None and plain_data.note_stored(one.chunk) for at, one in zip(planned, pictures, strict=True)]
-    if not all(copies) or any(at is None or now() - at >= grace_us for at in planned):
+    """Record the copies of new chunks, and return whether the chunks may still become extents of the version."""
+    # This is a list, because the copies of every chunk must be recorded, also after one chunk has proved unusable.
+    are_usable = [_record_copies(picture, grace_us) for picture in pictures]
+    if not all(are_usable):
         return False
-    return any(tree.is_kept(entry_id) for entry_id, *_ in _about(version_id))
+    return any(tree.is_kept(entry_id) for entry_id, _, _ in _about(version_id))
 
 
 def attach(version_id: str, pictures: Sequence[Picture]) -> None:
-    for one in pictures:
-        insert_row(Extent, version=version_id, position=one.position, chunk=one.chunk.chunk_id, length=one.length)
-        update_row(Chunk.chunk_id, one.chunk.chunk_id, unreferenced_at=None)
+    """Make confirmed chunks extents of a version."""
+    for picture in pictures:
+        chunk_id = picture.chunk.chunk_id
+        insert_row(Extent, version=version_id, position=picture.position, chunk=chunk_id, length=picture.length)
+        update_row(Chunk.chunk_id, chunk_id, unreferenced_at=None)
 
 
-def _is_due(moment: int) -> Any:
-    # A moment beyond any lease comes from a clock that was ahead.
-    is_held = (Media.due_at > moment) & (Media.due_at - LEASE_US <= moment)
-    return (Media.state == "waiting") & ~is_held
+def _record_copies(picture: Picture, grace_us: int) -> bool:
+    """Record a new chunk's copies. Return False if it has none, or if garbage collection may have begun to take it."""
+    planned_at = _lock_planned(picture.chunk.chunk_id)
+    if planned_at is None:
+        return False
+    has_copies = plain_data.note_stored(picture.chunk)
+    return bool(has_copies) and now() - planned_at < grace_us
+
+
+def _stop_waiting(version_id: str, needs: str = "") -> None:
+    # A version that is being read again keeps the pictures of its earlier reading.
+    if _has_pictures(version_id):
+        _end_waiting(version_id, state="ready", needs="")
+    else:
+        _end_waiting(version_id, state="unsupported" if needs else "failed", needs=needs)
 
 
 def _is_waiting(version_id: str) -> Any:
     return (Media.version == version_id) & (Media.state == "waiting")
 
 
-@prepared.rows(str)
-def _next_account(after: str, moment: int) -> Any:
-    query = Media.select(Media.account_id).where(_is_due(moment), Media.account_id > after)
-    return query.order_by(Media.account_id).limit(1)
-
-
-@prepared.row(str)
-def _newest(account_id: str, moment: int) -> Any:
-    query = Media.select(Media.version).where(_is_due(moment), Media.account_id == account_id)
-    return query.order_by(Media.taken_at.desc()).limit(1)
-
-
-@prepared.row(tuple[str, str, int, int])
-def _waiting(version_id: str) -> Any:
-    query = Media.select(Media.account_id, Media.kind, Media.attempts, Media.due_at)
-    return locked(query.where(_is_waiting(version_id)))
+@prepared.row(tuple[str, str])
+def _lock_if_waiting(version_id: str) -> Any:
+    return locked(Media.select(Media.account_id, Media.kind).where(_is_waiting(version_id)))
 
 
 @prepared.rows(tuple[str, str, int])
@@ -220,14 +225,8 @@ def _about(version_id: str) -> Any:
 
 
 @prepared.change
-def _release(version_id: str, due_at: int, refund: int) -> Any:
-    query = Media.update(due_at=due_at, attempts=Media.attempts - refund)
-    return query.where(_is_waiting(version_id), Media.attempts > 0)
-
-
-@prepared.change
-def _end(version_id: str, state: str, needs: str) -> Any:
-    return Media.update(state=state, needs=needs, attempts=0, due_at=0).where(_is_waiting(version_id))
+def _end_waiting(version_id: str, state: str, needs: str) -> Any:
+    return Media.update(state=state, needs=needs).where(_is_waiting(version_id))
 
 
 @prepared.exists
@@ -236,10 +235,10 @@ def _has_pictures(version_id: str) -> Any:
 
 
 @prepared.exists
-def _unsupported(needs: str) -> Any:
+def _is_any_unsupported(needs: str) -> Any:
     return Media.select(Media.version).where(Media.state == "unsupported", Media.needs == needs).limit(1)
 
 
 @prepared.row(int | None)
-def _planned(chunk_id: str) -> Any:
+def _lock_planned(chunk_id: str) -> Any:
     return locked(Chunk.select(Chunk.unreferenced_at).where(Chunk.chunk_id == chunk_id))

@@ -68,6 +68,7 @@ def correct(person: Person, file_id: str, taken_at: int | None) -> None:
         Media.update(is_dated=False, dated_by="", state="waiting", needs="").where(
             of_file, Media.dated_by == "owner"
         ).execute()
+        media.queue_waiting(of_file)
     else:
         Media.update(taken_at=taken_at, is_dated=True, dated_by="owner").where(of_file).execute()
     _note_change(row[5])

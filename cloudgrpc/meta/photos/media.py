@@ -4,19 +4,25 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 from datetime import timedelta, timezone, tzinfo
-from typing import Any, Protocol, TypedDict
+from typing import TYPE_CHECKING, Any, Protocol, TypedDict
 
 from peewee import JOIN, fn
 
+from cloudgrpc.core.jobs import PREVIEW
 from cloudgrpc.core.photos import dates, takeout
 from cloudgrpc.core.photos.media import MediaInfo, kind_of
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts import locales
 from cloudgrpc.meta.accounts.models import Account
+from cloudgrpc.meta.db import now
 from cloudgrpc.meta.files.models import Entry, Version
+from cloudgrpc.meta.jobs import queue
 from cloudgrpc.meta.models import Cluster
 from cloudgrpc.meta.photos.models import Media, SideFile
 from cloudgrpc.meta.prepared import inserted_together
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
 
 PAGE = 2_000
 COLUMNS = (  # for `info`
@@ -77,15 +83,33 @@ def info(row: Columns) -> MediaInfo | None:
 
 
 def add(file: Described, version_id: str, stored_at: int, modified_at: int | None = None) -> None:
-    """Add the row of a new version, if it needs one. `modified_at`: of its file, unless that is `stored_at`."""
-    has_content = file.size_bytes and not file.link_target
-    kind = kind_of(file.name, file.mime_type) if has_content else None
-    if kind:
-        taken_at = dates.by_name(file.name, file.modified_ns, stored_at, zone_of(file.owner_id))
-        changed_at = (modified_at or stored_at) if file.modified_ns is None else file.modified_ns // 1000
-        insert(version_id, account_id=file.owner_id, kind=kind, taken_at=taken_at, changed_at=changed_at)
-    elif takeout.is_side_file(file.name, file.size_bytes):
-        insert_side_file(version_id)
+    """Add the row of a new version and the job for its previews, if it needs them.
+
+    `modified_at` is the time of change of its file, unless that is `stored_at`.
+    """
+    taken_at = _add_row(file, version_id, stored_at, modified_at or stored_at)
+    if taken_at is not None:
+        queue.insert(
+            PREVIEW.name,
+            version_id,
+            account_id=file.owner_id,
+            version_id=version_id,
+            priority=_priority(taken_at),
+            moment=stored_at,
+        )
+
+
+def queue_waiting(is_chosen: Any = True) -> None:
+    """Give each waiting version a job, also if its last one was given up. `is_chosen` is a condition on `Media`."""
+    waiting = Media.select(Media.version).where(Media.state == "waiting", is_chosen)
+    queue.forget_given_up(PREVIEW, waiting)
+    _jobs_for(is_chosen, now()).execute()
+
+
+@prepared.change
+def queue_new(version_ids: Sequence[str], moment: int) -> Any:
+    """Do as `queue_waiting` for new versions, which cannot have a job yet."""
+    return _jobs_for(Media.version.in_(version_ids), moment)
 
 
 def review(version_id: str | None) -> None:
@@ -117,13 +141,44 @@ def copied(version_id: Any, account_id: Any) -> dict[Any, Any]:
 
 
 def add_missing() -> None:
-    """Add the rows of the versions that an earlier release has stored."""
+    """Add the rows and the jobs of the versions that an earlier release has stored."""
     after = ""
     while found := _without_row(after):
         with inserted_together(insert, insert_side_file):
             for version in found:
-                add(version, version.version_id, version.created_at, version.modified_at)
+                _add_row(version, version.version_id, version.created_at, version.modified_at)
         after = found[-1].version_id
+    queue_waiting()
+
+
+def _add_row(file: Described, version_id: str, stored_at: int, modified_at: int) -> int | None:
+    """Add a version's row in `Media` and return its date. Any other version gets None, and a side file its own row."""
+    kind = kind_of(file.name, file.mime_type) if file.size_bytes and not file.link_target else ""
+    if not kind:
+        if takeout.is_side_file(file.name, file.size_bytes):
+            insert_side_file(version_id)
+        return None
+    taken_at = dates.by_name(file.name, file.modified_ns, stored_at, zone_of(file.owner_id))
+    changed_at = modified_at if file.modified_ns is None else file.modified_ns // 1000
+    insert(version_id, account_id=file.owner_id, kind=kind, taken_at=taken_at, changed_at=changed_at)
+    return taken_at
+
+
+def _priority(taken_at: Any) -> Any:
+    """Return the priority of a version's job, as a number or as SQL. The newest photos get their previews first."""
+    return 0 - taken_at
+
+
+def _jobs_for(is_chosen: Any, moment: int) -> Any:
+    return queue.insertion_for_rows(
+        PREVIEW,
+        Media.select().where(Media.state == "waiting", is_chosen),
+        moment,
+        subject=Media.version,
+        priority=_priority(Media.taken_at),
+        account_id=Media.account_id,
+        version_id=Media.version,
+    )
 
 
 def _named() -> Any:

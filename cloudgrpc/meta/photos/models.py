@@ -40,8 +40,6 @@ class Media(Table):
     is_transposed = BooleanField(default=False)  # EXIF's orientation is 5 or 7, which Android does not turn
     state = TextField(default="waiting")
     needs = TextField(default="")  # the format that no installed program reads; set only while it is unsupported
-    attempts = IntegerField(default=0)  # that began and had no result
-    due_at = BigIntegerField(default=0)  # no attempt begins before this, because one is running or has just failed
 
     class Meta:
         # The migration adds partial indexes for the waiting and the unsupported rows, and for Live Photos.
@@ -57,16 +55,6 @@ class SideFile(Table):
     version = ForeignKeyField(Version, primary_key=True, on_delete="CASCADE")
     is_read = BooleanField(default=False)
     taken_at = BigIntegerField(null=True)  # of its photo, in UTC; null if it names none
-
-
-class WantedCopy(Table):
-    """A video that was shared or played, and has no small copy yet."""
-
-    version = ForeignKeyField(Version, primary_key=True, on_delete="CASCADE")
-    account_id = TextField()  # the owner
-    is_played = BooleanField()
-    attempts = IntegerField()  # as in `Media`, like the next; more than MAX_ATTEMPTS once it is given up
-    due_at = BigIntegerField()
 
 
 class Thumbnail(Table):

@@ -13,7 +13,7 @@ from cloudgrpc.meta import prepared
 from cloudgrpc.meta.database.restore_mode import is_read_only
 from cloudgrpc.meta.files import chunk_lists, files, purging, tree
 from cloudgrpc.meta.files.models import Extent
-from cloudgrpc.meta.photos import thumbnails
+from cloudgrpc.meta.photos import media, thumbnails
 from cloudgrpc.meta.photos.models import Media
 from cloudgrpc.meta.replication.models import Copy
 
@@ -71,6 +71,7 @@ def discard(version_id: str) -> None:
     tree.lock([row[0]])  # against a copy, which would refer to the chunks again
     purging.release_previews(version_id)
     Media.update(state="waiting").where(Media.version == version_id, Media.state == "ready").execute()
+    media.queue_waiting(Media.version == version_id)
 
 
 @prepared.rows(tuple[str, str, int])

@@ -1,6 +1,7 @@
-"""Find the small copies of videos, and hand out the videos that wait for one.
+"""Find the small copies of videos, queue the jobs that make them, and store the results.
 
-As with previews, an attempt is counted before it begins and holds its video for LEASE_US, which it renews.
+A video gets a job when somebody plays it, or when its owner makes a link to this one file. An account's copies are a
+cache of limited size: a new copy evicts the oldest ones.
 """
 
 from __future__ import annotations
@@ -8,19 +9,21 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
-from peewee import Value, fn
+from peewee import fn
 
 from cloudgrpc.core.clock import DAY_US
+from cloudgrpc.core.jobs import VIDEO_COPY
 from cloudgrpc.core.photos import video_copies as bounds
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.db import now, rows
 from cloudgrpc.meta.files import purging, tree
-from cloudgrpc.meta.files.models import Entry, Extent, Version
-from cloudgrpc.meta.links.models import AlbumMember
+from cloudgrpc.meta.files.models import Extent, Version
+from cloudgrpc.meta.jobs import queue
+from cloudgrpc.meta.jobs.models import Job
 from cloudgrpc.meta.photos import backlog
-from cloudgrpc.meta.photos.backlog import LEASE_US, MAX_ATTEMPTS, Claimed
-from cloudgrpc.meta.photos.models import Media, WantedCopy
+from cloudgrpc.meta.photos.backlog import Claimed
+from cloudgrpc.meta.photos.models import Media
 from cloudgrpc.meta.replication.models import Chunk
 
 if TYPE_CHECKING:
@@ -28,135 +31,171 @@ if TYPE_CHECKING:
 
     from cloudgrpc.meta.photos.backlog import Picture
 
+# The priorities of the jobs: a video that somebody is watching comes before one that was only linked.
+PLAYED = 0
+LINKED = 1
+
 _IS_COPY = Extent.position < bounds.END_POSITION
 
 
 @dataclass(frozen=True)
-class Job:
+class ClaimedVideo:
     video: Claimed
     duration_ms: int
 
 
 @dataclass(frozen=True)
 class Limits:
-    """Of the videos that get a copy."""
+    """The largest and the longest video that gets a copy."""
 
     size_bytes: int
     duration_ms: int = bounds.MAX_DURATION_MS
 
 
+@dataclass(frozen=True)
+class Status:
+    """The state of a video's copy. `is_worth_asking` says whether `request` would change anything for a player."""
+
+    state: bounds.State
+    is_worth_asking: bool
+
+
 @prepared.row(tuple[str, int])
 def stored(version_id: str) -> Any:
-    """Return a tag and the size of a version's copy, or None."""
+    """Return a tag and the size of a version's copy, or None if it has none."""
     query = Extent.select(fn.MIN(Extent.chunk), fn.SUM(Extent.length).cast("BIGINT"))
     return query.where(Extent.version == version_id, _IS_COPY).group_by(Extent.version)
 
 
-def wanted(version_id: str) -> tuple[bounds.State, bool]:
-    """Return the state of a version's copy, and whether `want` would change anything."""
-    row = WantedCopy.get_or_none(WantedCopy.version == version_id)  # first: it ends together with the copy's beginning
+def status(version_id: str) -> Status:
+    # One transaction deletes the job and stores the copy. Reading the job first means that one of them is found.
+    job = queue.state(VIDEO_COPY, version_id)
     if stored(version_id):
-        return "ready", False
-    if row is None or row.attempts > MAX_ATTEMPTS:
-        return "none", row is None or row.due_at <= now()
-    return "waiting", not row.is_played
+        return Status("ready", is_worth_asking=False)
+    if job is None:
+        return Status("none", is_worth_asking=True)
+    if job.given_up_at is not None:
+        return Status("none", is_worth_asking=not job.blocks_adding(now()))
+    return Status("waiting", is_worth_asking=job.priority != PLAYED)
 
 
-def want(version_id: str) -> None:
-    """Let a video that somebody plays get its copy before those that are only shared."""
-    is_it = WantedCopy.version == version_id
-    WantedCopy.delete().where(is_it, WantedCopy.attempts > MAX_ATTEMPTS, WantedCopy.due_at <= now()).execute()
-    _add(Media.version == version_id)
-    WantedCopy.update(is_played=True).where(is_it).execute()
+def request(version_id: str, priority: int) -> None:
+    """Queue the copy of a version if it is a video. If its job exists, playing it moves the job forward."""
+    video = Media.get_or_none(Media.version == version_id, Media.kind == "video")
+    if video is None:
+        return
+    queue.add(VIDEO_COPY, version_id, account_id=video.account_id, priority=priority, version_id=version_id)
+    if priority == PLAYED:
+        queue.set_priority(VIDEO_COPY, version_id, PLAYED)
 
 
-def want_linked(entry_id: str, album_id: str | None) -> None:
-    """Let the videos on the first page of a link get their copies."""
-    members = AlbumMember.select(AlbumMember.entry).where(AlbumMember.album == album_id)
-    is_shown = Entry.entry_id.in_(members) if album_id else (Entry.entry_id == entry_id) | (Entry.parent == entry_id)
-    _add(Media.version.in_(Entry.select(Entry.version_id).where(is_shown)))
+def next_due(after_account_id: str, limits: Limits) -> queue.Due | None:
+    """Return the first due job of the next account in the circle, among those for a worker with these limits."""
+    if not queue.is_any_due(VIDEO_COPY):
+        return None
+    moment = now()
+    later = _first_due(after_account_id, moment, limits.size_bytes, limits.duration_ms)
+    return later or _first_due("", moment, limits.size_bytes, limits.duration_ms)
 
 
-def next_due(after: str, limits: Limits) -> tuple[str, str] | None:
-    """Return the next account in a circle that has a video which is due, and that video's version."""
-    found = (_next_due(start, now(), limits.size_bytes, limits.duration_ms) for start in (after, ""))
-    return next(filter(None, found), None)
+def drop_impossible(limits: Limits) -> None:
+    """Delete the jobs of videos that have turned out too long, too large or undecodable."""
+    impossible = _due_videos(now()).where(Media.state != "waiting", ~_fits(limits.size_bytes, limits.duration_ms))
+    for _, version_id in rows(impossible.limit(None)):
+        queue.remove(VIDEO_COPY, version_id)
 
 
-def claim(owner_id: str, version_id: str) -> Job | None:
-    """Begin an attempt. Return None if another is running, or if the video gets no copy today."""
-    tree.lock([owner_id])
-    row = WantedCopy.get_or_none(WantedCopy.version == version_id, _is_due(now()))
-    if row is None:
+def has_impossible(limits: Limits) -> bool:
+    """Return whether `drop_impossible` would delete anything."""
+    return queue.is_any_due(VIDEO_COPY) and _is_any_impossible(now(), limits.size_bytes, limits.duration_ms)
+
+
+def claim(due: queue.Due) -> ClaimedVideo | None:
+    """Begin an attempt. Return None if another one is running, or if the video gets no copy now."""
+    version_id = due.subject
+    tree.lock([due.account_id])
+    attempt = queue.take(VIDEO_COPY, version_id)
+    if attempt is None:
         return None
     version = Version.get_by_id(version_id)
-    media = Media.get_by_id(version_id)
     if stored(version_id) or not tree.is_kept(version.entry_id):
-        row.delete_instance()
-    elif row.attempts == MAX_ATTEMPTS or not _evict_for(owner_id, bounds.max_bytes(media.duration_ms)):
-        give_up(version_id)
-    else:
-        hold(version_id, LEASE_US, 1)
-        video = Claimed(version_id, owner_id, "video", version.entry.name, version.size_bytes)
-        return Job(video, media.duration_ms)
-    return None
+        queue.remove(VIDEO_COPY, version_id)
+        return None
+    duration_ms = Media.get_by_id(version_id).duration_ms
+    if not _evict_for(due.account_id, bounds.max_bytes(duration_ms)):
+        decline(version_id)
+        return None
+    video = Claimed(version_id, due.account_id, "video", version.entry.name, version.size_bytes, attempt)
+    return ClaimedVideo(video, duration_ms)
 
 
-def hold(version_id: str, span_us: int, attempts: int = 0) -> None:
-    """Let no attempt begin for a time, and add to their count."""
-    query = WantedCopy.update(due_at=now() + span_us, attempts=WantedCopy.attempts + attempts)
-    query.where(WantedCopy.version == version_id).execute()
+def decline(version_id: str) -> None:
+    """Record that a video gets no copy, for a reason that needs no operator. After a day, playing it tries again."""
+    queue.give_up(VIDEO_COPY, version_id, reason="")
 
 
-def give_up(version_id: str) -> None:
-    """Record that a video gets no copy, unless somebody plays it after a day."""
-    prepared.update_row(WantedCopy.version, version_id, attempts=MAX_ATTEMPTS + 1, due_at=now() + DAY_US)
-
-
-def finish(video: Claimed, chunks: Sequence[Picture], grace_us: int) -> None:
-    """Make the chunks extents of their version, unless it is too late; garbage collection takes them then."""
+def finish(video: Claimed, chunks: Sequence[Picture], grace_us: int) -> bool:
+    """Make the chunks extents of their version. Return False if it is too late; garbage collection takes them."""
     tree.lock([video.owner_id])
-    if backlog.confirm(video.version_id, chunks, grace_us) and not stored(video.version_id):
-        backlog.attach(video.version_id, chunks)
-        WantedCopy.delete().where(WantedCopy.version == video.version_id).execute()
+    if not backlog.confirm(video.version_id, chunks, grace_us) or stored(video.version_id):
+        return False
+    backlog.attach(video.version_id, chunks)
+    queue.remove(VIDEO_COPY, video.version_id)
+    return True
 
 
 def _evict_for(owner_id: str, needed_bytes: int) -> bool:
-    """Delete an account's oldest copies until another fits. Those of the last day stay, which bounds the turnover."""
-    made_at = fn.MAX(Chunk.created_at)
-    query = Extent.select(Extent.version, fn.SUM(Extent.length), made_at).join(Chunk)
-    query = query.join(Media, on=(Media.version == Extent.version)).where(Media.account_id == owner_id, _IS_COPY)
-    copies = rows(query.where(Media.kind == "video").group_by(Extent.version).order_by(made_at))
+    """Delete an account's oldest copies until a new one fits. If it cannot fit, delete nothing and return False.
+
+    The copies of the last day stay, which limits how many copies an account can have made in a day.
+    """
+    copies = _copies_oldest_first(owner_id)
+    used_bytes = sum(size_bytes for _, size_bytes, _ in copies)
     allowed_bytes = Account.get_by_id(owner_id).quota_bytes * bounds.SHARE_OF_QUOTA
-    excess_bytes = sum(int(size_bytes) for _, size_bytes, _ in copies) + needed_bytes - allowed_bytes
-    evicted = []
-    for version_id, size_bytes, at in copies:
-        if excess_bytes > 0 and at <= now() - DAY_US:
-            evicted.append(version_id)
-            excess_bytes -= int(size_bytes)
-    for version_id in evicted if excess_bytes <= 0 else ():
+    excess_bytes = used_bytes + needed_bytes - allowed_bytes
+
+    day_ago = now() - DAY_US
+    evicted_ids = []
+    for version_id, size_bytes, made_at in copies:
+        if excess_bytes > 0 and made_at <= day_ago:
+            evicted_ids.append(version_id)
+            excess_bytes -= size_bytes
+    if excess_bytes > 0:
+        return False
+    for version_id in evicted_ids:
         purging.release_previews(version_id, _IS_COPY)
-    return bool(excess_bytes <= 0)
+    return True
 
 
-def _add(is_chosen: Any) -> None:
-    videos = Media.select(Media.version, Media.account_id, Value(False), Value(0), Value(0))
-    columns = WantedCopy.version, WantedCopy.account_id, WantedCopy.is_played, WantedCopy.attempts, WantedCopy.due_at
-    WantedCopy.insert_from(videos.where(is_chosen, Media.kind == "video"), columns).on_conflict_ignore().execute()
-
-
-def _is_due(moment: int) -> Any:
-    return (WantedCopy.attempts <= MAX_ATTEMPTS) & (WantedCopy.due_at <= moment)
-
-
-@prepared.row(tuple[str, str])
-def _next_due(after: str, moment: int, size_bytes: int, duration_ms: int) -> Any:
-    return (
-        WantedCopy.select(WantedCopy.account_id, WantedCopy.version)
-        .join(Version)
-        .join(Media, on=(Media.version == Version.version_id))
-        .where(_is_due(moment), WantedCopy.account_id > after, Media.state.in_(("waiting", "ready")))
-        .where(Version.size_bytes <= size_bytes, Media.duration_ms.between(1, duration_ms))
-        .order_by(WantedCopy.account_id, WantedCopy.is_played.desc(), Version.size_bytes)
-        .limit(1)
+def _copies_oldest_first(owner_id: str) -> list[tuple[str, int, int]]:
+    """Return the version, the size in bytes and the time of creation of each copy in an account."""
+    made_at = fn.MAX(Chunk.created_at)
+    return rows(
+        Extent.select(Extent.version, fn.SUM(Extent.length).cast("BIGINT"), made_at)
+        .join(Chunk)
+        .join(Media, on=(Media.version == Extent.version))
+        .where(Media.account_id == owner_id, Media.kind == "video", _IS_COPY)
+        .group_by(Extent.version)
+        .order_by(made_at)
     )
+
+
+def _due_videos(moment: int) -> Any:
+    query = queue.due_jobs(VIDEO_COPY.name, moment)
+    return query.join(Version, on=(Version.version_id == Job.version)).join(Media, on=(Media.version == Job.version))
+
+
+def _fits(size_bytes: int, duration_ms: int) -> Any:
+    """Return the condition that a video can be decoded and is within the limits. Its duration is 0 until it is read."""
+    is_decodable = Media.state.in_(("waiting", "ready"))
+    return is_decodable & (Version.size_bytes <= size_bytes) & Media.duration_ms.between(1, duration_ms)
+
+
+@prepared.row(queue.Due)
+def _first_due(after_account_id: str, moment: int, size_bytes: int, duration_ms: int) -> Any:
+    return _due_videos(moment).where(Job.account_id > after_account_id, _fits(size_bytes, duration_ms))
+
+
+@prepared.exists
+def _is_any_impossible(moment: int, size_bytes: int, duration_ms: int) -> Any:
+    return _due_videos(moment).where(Media.state != "waiting", ~_fits(size_bytes, duration_ms))

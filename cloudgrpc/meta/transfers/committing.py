@@ -30,6 +30,7 @@ from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files import auto_free, former_states, new_versions, saves, vacated_names
 from cloudgrpc.meta.files.changes import record
 from cloudgrpc.meta.files.names import name_columns
+from cloudgrpc.meta.jobs import queue
 from cloudgrpc.meta.links import drops
 from cloudgrpc.meta.models import Cluster, new_id
 from cloudgrpc.meta.nodes.models import Node
@@ -300,7 +301,7 @@ def _write(checked: Sequence[_Checked], keep: int) -> dict[str, Answer]:
     moment = now()
     sizes = Counter[str]()
     tables = queries.new_file, new_versions.add_uploaded, queries.new_chunk, queries.new_copy, queries.new_extent
-    with inserted_together(*tables, media.insert, media.insert_side_file):
+    with inserted_together(*tables, media.insert, media.insert_side_file, queue.insert):
         added = {one.upload.upload_id: _add_version(one, moment) for one in checked}
     queries.forget_chunks_of_all(list(added))
     for one in checked:

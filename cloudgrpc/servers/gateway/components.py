@@ -36,6 +36,7 @@ from cloudgrpc.actions.files.rewinds import Rewinds
 from cloudgrpc.actions.files.searching import Searching
 from cloudgrpc.actions.files.trash import Trash
 from cloudgrpc.actions.files.versions import Versions
+from cloudgrpc.actions.jobs import Jobs
 from cloudgrpc.actions.links.albums import Albums
 from cloudgrpc.actions.links.clean_downloads import CleanDownloads
 from cloudgrpc.actions.links.links import Links
@@ -167,6 +168,7 @@ class GatewayComponents:
         self.meters = Meters()
         self.budget = Budget(usable_bytes() // config.gateway.processes)
         self.audit = Audit(database)
+        self.jobs = Jobs(database)
         self.limiter = PeerLimiter(config.limits.peer_calls_per_second)
         self.overload = Overload(database)
         self.restore_mode = RestoreMode(database, sells=sells)
@@ -387,7 +389,7 @@ class PhotoComponents:
     def __init__(self, base: Foundation, built: GatewayComponents) -> None:
         config = base.config
         downloads = built.transfers.downloads
-        making = Making(built.transfers.parts, downloads, config.upkeep.grace_s)
+        making = Making(built.transfers.parts, downloads, built.jobs, config.upkeep.grace_s)
         pace = Throttle(config.previews.background_mib_s, built.busy)
         side_files = SideFiles(base.database, downloads, built.restore_mode)
         self.scheduler = Scheduler(
@@ -395,7 +397,14 @@ class PhotoComponents:
         )
         self.previews = Previews(base.database, downloads, self.scheduler)
         self.jpegs = Jpegs(downloads, self.scheduler, built.transfers.parts.spool_folder)
-        self.videos = VideoCopies(built.transfers.parts, making, built.restore_mode, pace, config.previews)
+        self.videos = VideoCopies(
+            built.transfers.parts,
+            making,
+            built.jobs,
+            restore_mode=built.restore_mode,
+            throttle=pace,
+            settings=config.previews,
+        )
 
 
 class PaymentComponents:
@@ -464,6 +473,7 @@ class MonitoringComponents:
                 cluster.names.concerns,
                 accounts.concerns,
                 built.people.notices.concerns,
+                built.jobs.concerns,
                 probes.concerns,
                 built.public.links.concerns,
                 built.database.node_backups.concerns,
@@ -494,6 +504,8 @@ def _build_upkeep(base: Foundation, built: GatewayComponents) -> Upkeep:
             "proofs": replication.scrub.prove,
             "checksums": built.transfers.checksums.round,
             "lost previews": built.photos.previews.replace_lost,
+            "impossible video copies": built.photos.videos.tidy,
+            "jobs that were given up": built.jobs.tidy,
             "closed accounts": built.people.own_account.tidy,
             "old trash": drive.trash.end_old,
             "rewinds": drive.rewinds.round,

@@ -2896,6 +2896,7 @@ export interface Concerns {
   "mail_budget.empty": { node_id: string; sent: number; per_day: number };
   "mail_waiting": { node_id: string; count: number; hours: number };
   "sms_waiting": { node_id: string; hours: number };
+  "jobs_given_up": { node_id: string; count: number; details: string };
   "mail": { node_id: string; error: string };
   "campay": { node_id: string; error: string };
   "proxy_down": { node_id: string };

@@ -1,0 +1,101 @@
+"""Run the attempts of queued jobs: renew their leases, record their failures, and warn of jobs that were given up.
+
+`meta.jobs.queue` explains the queue, and `core.jobs` the rules for retries. The code of each kind takes its jobs, and
+finishes each one in the transaction that stores its result.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+from functools import partial
+from typing import TYPE_CHECKING
+
+from cloudgrpc.core import jobs
+from cloudgrpc.core.monitoring.concerns import Concern, JobsGivenUp
+from cloudgrpc.errors import CloudError, DatabaseUnavailable, DataLost, Limit, NotNow, Unavailable
+from cloudgrpc.meta.jobs import queue
+
+if TYPE_CHECKING:
+    from collections.abc import AsyncIterator, Awaitable, Callable
+
+    from cloudgrpc.meta.db import Database
+    from cloudgrpc.meta.jobs.queue import Attempt
+
+RENEWALS_PER_LEASE = 4
+
+# These errors say nothing about the job: a node, the database or another service cannot be used at present.
+TRANSIENT_ERRORS = (Unavailable, Limit, NotNow)
+
+
+class Jobs:
+    def __init__(self, database: Database) -> None:
+        self._db = database
+
+    @contextlib.asynccontextmanager
+    async def running(
+        self,
+        attempt: Attempt,
+        *,
+        check: Callable[[], Awaitable[None]] | None = None,
+        counts_faults: bool = True,
+    ) -> AsyncIterator[None]:
+        """Hold an attempt's lease while the block does the job.
+
+        If the block raises an error, the attempt has failed, and the error is raised again. `check` runs before the
+        block, and raises an error if the job cannot succeed now. It must be cheap, because a transient error from it
+        only postpones the job. Without `counts_faults`, no error brings the job nearer to being given up.
+        """
+        renewing = asyncio.create_task(self._renew(attempt))
+        has_begun = False
+        try:
+            if check:
+                await check()
+            has_begun = True
+            yield
+        except asyncio.CancelledError:
+            # The gateway is stopping, so another one may go on at once.
+            await self._record(partial(queue.postpone, attempt, delay_us=0))
+            raise
+        except Exception as error:
+            await self._record(_outcome_of(attempt, error, has_begun=has_begun, counts_faults=counts_faults))
+            raise
+        finally:
+            renewing.cancel()
+
+    async def tidy(self) -> None:
+        """Delete the jobs that were given up more than a day ago."""
+        if await self._db.read(queue.has_outdated):
+            await self._db.run(queue.delete_outdated)
+
+    async def concerns(self) -> list[Concern]:
+        """Return a warning if jobs were given up within the last day."""
+        groups = await self._db.read(queue.given_up)
+        if not groups:
+            return []
+        count = sum(group.count for group in groups)
+        details = ", ".join(f"{group.count} {group.kind} ({group.reason})" for group in groups)
+        return [JobsGivenUp(count=count, details=details)]
+
+    async def _renew(self, attempt: Attempt) -> None:
+        interval_s = attempt.kind.lease_us / 1_000_000 / RENEWALS_PER_LEASE
+        while True:
+            await asyncio.sleep(interval_s)
+            await self._record(partial(queue.renew, attempt))
+
+    async def _record(self, change: Callable[[], None]) -> None:
+        """Change a job in the queue. If the database fails, the job's lease runs out, and the job is due again."""
+        with contextlib.suppress(DatabaseUnavailable):
+            await self._db.run(change)
+
+
+def _outcome_of(attempt: Attempt, error: Exception, *, has_begun: bool, counts_faults: bool) -> Callable[[], None]:
+    """Return the change in the queue that an attempt's error causes."""
+    is_transient = isinstance(error, TRANSIENT_ERRORS)
+    if is_transient and not has_begun:
+        return partial(queue.postpone, attempt)
+    reason = error.code if isinstance(error, CloudError) else type(error).__name__
+    is_fault = counts_faults and not is_transient
+    # A lost chunk returns only if somebody brings a disk back, which takes days rather than minutes.
+    delay_us = jobs.MAX_DELAY_US if isinstance(error, DataLost) else None
+    return partial(queue.fail, attempt, reason, is_fault=is_fault, delay_us=delay_us)

@@ -1,0 +1,127 @@
+"""Queue the notices that also go by SMS, and limit how many SMS leave within any 24 hours (a sliding window log).
+
+The job of an SMS names a notice in its account's list. Every attempt counts against the limits, because an attempt
+that got no answer may still cost money.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from peewee import fn
+
+from cloudgrpc.core.accounts import notices
+from cloudgrpc.core.accounts.rate_limit import per_day
+from cloudgrpc.core.clock import DAY_US
+from cloudgrpc.core.jobs import EXPIRED, SMS
+from cloudgrpc.meta import named_locks
+from cloudgrpc.meta.accounts import locales, rate_limits
+from cloudgrpc.meta.accounts.models import ListedNotice, SentSms
+from cloudgrpc.meta.clock.confirmed import earliest_now
+from cloudgrpc.meta.db import now
+from cloudgrpc.meta.jobs import queue
+from cloudgrpc.meta.jobs.models import Job
+from cloudgrpc.meta.models import new_id
+from cloudgrpc.meta.payments.models import Payment
+
+if TYPE_CHECKING:
+    from datetime import tzinfo
+
+    from cloudgrpc.core.accounts.locales import Locale
+
+PER_ACCOUNT_AND_DAY = 2
+GIVE_UP_US = 2 * DAY_US
+
+
+@dataclass(frozen=True)
+class Sms:
+    """An SMS that may be sent now."""
+
+    account_id: str
+    sealed_phone: str
+    locale: Locale
+    notice: notices.Notice
+    attempt: queue.Attempt
+
+
+def subject_of(account_id: str, number: int) -> str:
+    """Return the subject of the job that sends the listed notice with this number."""
+    return f"{account_id} {number}"
+
+
+def add(account_id: str, number: int) -> None:
+    queue.add(SMS, subject_of(account_id, number), account_id=account_id)
+
+
+def cancel(account_id: str, number: int) -> None:
+    queue.remove(SMS, subject_of(account_id, number))
+
+
+def is_any_due() -> bool:
+    return queue.is_any_due(SMS)
+
+
+def take(limit_per_day: int, default_zone: tzinfo, after_account_id: str = "") -> Sms | None:
+    """Begin an attempt at the next account's SMS. Return None if that SMS was postponed or dropped instead."""
+    named_locks.lock("sms")
+    due = queue.next_due(SMS, after_account_id)
+    attempt = queue.take(SMS, due.subject) if due else None
+    if attempt is None:
+        return None
+    account_id, _, number = attempt.subject.partition(" ")
+    listed = ListedNotice.get_or_none(ListedNotice.account == account_id, ListedNotice.number == int(number))
+    sealed_phone = paid_phone(account_id)
+    if listed is None or listed.is_read or not sealed_phone or not listed.account.wants_sms:
+        queue.remove(SMS, attempt.subject)
+        return None
+    if listed.created_at < now() - GIVE_UP_US:
+        queue.give_up(SMS, attempt.subject, EXPIRED)
+        return None
+    if wait_us := _count(account_id, limit_per_day):
+        queue.postpone(attempt, wait_us)
+        return None
+    locale = locales.of(listed.account, default_zone)
+    return Sms(account_id, sealed_phone, locale, notices.stored(listed.kind, listed.facts), attempt)
+
+
+def done(sms: Sms) -> None:
+    queue.remove(SMS, sms.attempt.subject)
+
+
+def longest_wait_us() -> int:
+    """Return the age of the oldest notice whose SMS has not left yet, or 0 if none waits."""
+    subject = ListedNotice.account.concat(" ").concat(ListedNotice.number.cast("TEXT"))
+    is_its_notice = (ListedNotice.account == Job.account_id) & (subject == Job.subject)
+    query = Job.select(fn.MIN(ListedNotice.created_at)).join(ListedNotice, on=is_its_notice)
+    oldest_at = query.where(Job.kind == SMS.name, Job.due_at.is_null(False)).scalar()
+    return now() - oldest_at if oldest_at else 0
+
+
+def paid_phone(account_id: str) -> str:
+    """Return the sealed number of the last completed payment, or "". Anybody can begin one with a stranger's number."""
+    is_paid = (Payment.account_id == account_id) & Payment.completed_at.is_null(False) & (Payment.sealed_phone != "")
+    newest_first = Payment.select(Payment.sealed_phone).where(is_paid).order_by(Payment.created_at.desc())
+    return str(newest_first.scalar() or "")
+
+
+def _count(account_id: str, limit_per_day: int) -> int:
+    """Count an SMS against the account's limit and the drive's, and return 0. Or return the microseconds to wait."""
+    own_limit = [per_day(f"sms to {account_id}", PER_ACCOUNT_AND_DAY)]
+    wait_us = max(rate_limits.wait(own_limit), _wait_for_budget_us(limit_per_day))
+    if not wait_us:
+        rate_limits.take(own_limit)
+        SentSms.create(sms_id=new_id(), sent_at=now())
+    return wait_us
+
+
+def _wait_for_budget_us(limit_per_day: int) -> int:
+    """Return how long it takes until fewer SMS than the limit are younger than a day."""
+    if not limit_per_day:
+        return DAY_US
+    SentSms.delete().where(SentSms.sent_at <= earliest_now() - DAY_US).execute()
+    newest_first = SentSms.select(SentSms.sent_at).order_by(SentSms.sent_at.desc())
+    blocking_at = newest_first.offset(limit_per_day - 1).limit(1).scalar()
+    if blocking_at is None:
+        return 0
+    return max(0, int(blocking_at) + DAY_US - now())

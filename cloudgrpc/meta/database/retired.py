@@ -1,0 +1,79 @@
+"""Convert the rows of older backups whose tables or columns the schema no longer has.
+
+A migration moves such data inside a database. A restore begins with today's schema, so it needs these conversions.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+from cloudgrpc.core import jobs
+from cloudgrpc.core.database.backup_format import Heading, TableRows
+from cloudgrpc.meta.accounts import sms
+from cloudgrpc.meta.db import now
+from cloudgrpc.meta.photos import video_copies
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    Row = dict[str, Any]
+
+RETIRED_TABLES = {"wanted_copy"}
+RETIRED_COLUMNS = {
+    # The jobs of waiting previews and mails follow from the other columns, see `schema.fill_derived`.
+    "media": {"attempts", "due_at"},
+    "notice": {"due_at", "has_failed"},
+    "listed_notice": {"sms_due_at"},
+}
+
+# Version 0.4.0 marked a video that it had given up by more attempts than this.
+MAX_ATTEMPTS_OF_WANTED_COPY = 3
+
+
+def convert(part: TableRows) -> Iterator[TableRows]:
+    """Yield a part of a backup as rows of today's tables."""
+    table = part.heading.table
+    if table not in RETIRED_TABLES and not RETIRED_COLUMNS.get(table, set()) & set(part.heading.columns):
+        yield part
+        return
+    rows = [dict(zip(part.heading.columns, values, strict=True)) for values in part.rows]
+    if table not in RETIRED_TABLES:
+        kept_columns = [column for column in part.heading.columns if column not in RETIRED_COLUMNS[table]]
+        yield _part(table, kept_columns, rows)
+    if waiting_jobs := _jobs_in(table, rows):
+        yield _part("job", list(waiting_jobs[0]), waiting_jobs)
+
+
+def _jobs_in(table: str, rows: list[Row]) -> list[Row]:
+    """Return the jobs that version 0.4.0 kept in these rows."""
+    if table == "wanted_copy":
+        return [_video_job(row) for row in rows if row["attempts"] <= MAX_ATTEMPTS_OF_WANTED_COPY]
+    if table == "listed_notice":
+        return [_sms_job(row) for row in rows if row["sms_due_at"] is not None]
+    return []
+
+
+def _video_job(row: Row) -> Row:
+    return {
+        "kind": jobs.VIDEO_COPY.name,
+        "subject": row["version_id"],
+        "account_id": row["account_id"],
+        "version_id": row["version_id"],
+        "priority": video_copies.PLAYED if row["is_played"] else video_copies.LINKED,
+        "created_at": now(),
+        "due_at": row["due_at"],
+    }
+
+
+def _sms_job(row: Row) -> Row:
+    return {
+        "kind": jobs.SMS.name,
+        "subject": sms.subject_of(row["account_id"], row["number"]),
+        "account_id": row["account_id"],
+        "created_at": row["created_at"],
+        "due_at": row["sms_due_at"],
+    }
+
+
+def _part(table: str, columns: list[str], rows: list[Row]) -> TableRows:
+    return TableRows(Heading(table, columns), [[row[column] for column in columns] for row in rows])

@@ -1,0 +1,414 @@
+"""Keep background jobs in the database, so that they survive crashes and all gateways can share them.
+
+This is a transactional job queue with leases. A job is added in the transaction of its cause. A gateway takes it for
+one attempt, and holds a lease meanwhile. The transaction that stores the result also finishes the job. If the gateway
+dies, the lease runs out and the job is due again, so a job may run twice but is never lost.
+
+Each lease has a random ID, as a fencing token: a gateway that has lost its lease can no longer reschedule the job.
+Accounts take turns in a circle (round robin). `core.jobs` has the kinds of jobs and the rules for retries.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Any
+
+from peewee import SQL, Value, fn
+
+from cloudgrpc.core import jobs
+from cloudgrpc.meta import prepared
+from cloudgrpc.meta.db import locked, now
+from cloudgrpc.meta.jobs.models import Job
+from cloudgrpc.meta.models import new_id
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from cloudgrpc.core.jobs import JobKind
+
+
+@dataclass(frozen=True)
+class Due:
+    """A job whose next attempt may begin."""
+
+    account_id: str
+    subject: str
+
+
+@dataclass(frozen=True)
+class Attempt:
+    """The lease on a job, and what the job's earlier attempts have left. `Job` explains the fields."""
+
+    kind: JobKind
+    subject: str
+    lease_id: str
+    created_at: int
+    failed_attempts: int
+    faults: int
+    reason: str
+
+
+@dataclass(frozen=True)
+class JobState:
+    """The columns of `Job` that change."""
+
+    priority: int
+    created_at: int
+    due_at: int | None
+    lease_id: str | None
+    failed_attempts: int
+    faults: int
+    reason: str
+    given_up_at: int | None
+
+    def blocks_adding(self, moment: int) -> bool:
+        """Return whether the job was given up so recently that it cannot be added again."""
+        return self.given_up_at is not None and moment < self.given_up_at + jobs.GIVEN_UP_US
+
+
+@dataclass(frozen=True)
+class GivenUp:
+    """How many jobs of one kind were given up for one reason."""
+
+    kind: str
+    reason: str
+    count: int
+
+
+# Adding and removing jobs
+
+
+def add(kind: JobKind, subject: str, *, account_id: str = "", priority: int = 0, version_id: str | None = None) -> None:
+    """Add a job that is due at once, unless it exists or was given up within the last day."""
+    moment = now()
+    _delete_given_up(kind.name, subject, moment - jobs.GIVEN_UP_US)
+    _insert_unless_present(
+        kind.name, subject, account_id=account_id, version_id=version_id, priority=priority, moment=moment
+    )
+
+
+@prepared.change
+def insert(kind: str, subject: str, *, account_id: str, version_id: str | None, priority: int, moment: int) -> Any:
+    """Add a job that cannot exist yet. Unlike `add`, this works with `prepared.inserted_together`."""
+    return _insertion(kind, subject, account_id=account_id, version_id=version_id, priority=priority, moment=moment)
+
+
+def insertion_for_rows(
+    kind: JobKind, query: Any, moment: Any, *, subject: Any, priority: Any, account_id: Any = "", version_id: Any = None
+) -> Any:
+    """Return the statement that adds a job for each row of a query, unless that job exists.
+
+    The arguments after `moment` are expressions over the query's tables. The query must have a WHERE clause.
+    """
+    values = {
+        Job.kind: Value(kind.name),
+        Job.subject: subject,
+        Job.account_id: Value(account_id),
+        Job.version: Value(version_id),
+        Job.priority: priority,
+        Job.created_at: Value(moment),
+        Job.due_at: Value(moment),
+    }
+    return Job.insert_from(query.select(*values.values()), list(values)).on_conflict_ignore()
+
+
+def set_priority(kind: JobKind, subject: str, priority: int) -> None:
+    Job.update(priority=priority).where(_is(kind.name, subject)).execute()
+
+
+def remove(kind: JobKind, subject: str) -> None:
+    """Delete a job, because it is finished or no longer needed."""
+    _delete(kind.name, subject)
+
+
+def remove_of_account(account_id: str) -> None:
+    Job.delete().where(Job.kind.in_(list(jobs.KINDS)), Job.account_id == account_id).execute()
+
+
+# Finding jobs
+
+
+def state(kind: JobKind, subject: str) -> JobState | None:
+    """Return the state of a job, or None if there is no such job."""
+    return _state(kind.name, subject)
+
+
+def is_any_due(kind: JobKind) -> bool:
+    """Return whether a job of this kind is due. This is all that an idle worker asks, and takes one index lookup."""
+    return _is_any_due(kind.name, now())
+
+
+def next_due(kind: JobKind, after_account_id: str = "") -> Due | None:
+    """Return the first due job of the next account in the circle."""
+    if not is_any_due(kind):
+        return None
+    moment = now()
+    return _first_after(kind.name, after_account_id, moment) or _first(kind.name, moment)
+
+
+def next_due_of(kind: JobKind, account_id: str) -> Due | None:
+    """Return the first due job of one account."""
+    return _first_of(kind.name, account_id, now())
+
+
+def due_jobs(kind_name: str, moment: int) -> Any:
+    """Return the query for the first due job, as `Due`. A caller may add conditions."""
+    # Adding 0 keeps the database from choosing the index of `due_at`, with which it would sort all due jobs.
+    is_due = Job.due_at + SQL("0") <= moment
+    query = Job.select(Job.account_id, Job.subject).where(Job.kind == kind_name, is_due)
+    return query.order_by(Job.account_id, Job.priority, Job.created_at).limit(1)
+
+
+# Attempts
+
+
+def take(
+    kind: JobKind, subject: str, *, is_urgent: bool = False, on_give_up: Callable[[], None] | None = None
+) -> Attempt | None:
+    """Begin an attempt. Return None if the job does not exist, is running, is not due, or is given up now.
+
+    An urgent attempt does not wait until the job is due. A job with too many faults is given up here, and
+    `on_give_up` then runs in the same transaction.
+    """
+    job = _locked_state(kind.name, subject)
+    if job is None or job.due_at is None:
+        return None
+    moment = now()
+    has_lease = job.lease_id is not None
+    if job.due_at > moment and (has_lease or not is_urgent):
+        return None
+
+    failed_attempts = job.failed_attempts
+    faults = job.faults
+    reason = job.reason
+    # The lease has run out, so its gateway has died. The job may have caused that.
+    if has_lease:
+        failed_attempts += 1
+        faults += 1
+        reason = jobs.CRASHED
+    if kind.is_exhausted(faults):
+        give_up(kind, subject, reason)
+        if on_give_up:
+            on_give_up()
+        return None
+
+    attempt = Attempt(kind, subject, new_id(), job.created_at, failed_attempts, faults, reason)
+    _lease(
+        kind.name,
+        subject,
+        attempt.lease_id,
+        until_at=moment + kind.lease_us,
+        failed_attempts=failed_attempts,
+        faults=faults,
+        reason=reason,
+    )
+    return attempt
+
+
+def renew(attempt: Attempt) -> None:
+    """Extend the lease of an attempt that is still running."""
+    _renew(attempt.kind.name, attempt.subject, attempt.lease_id, now() + attempt.kind.lease_us)
+
+
+def postpone(attempt: Attempt, delay_us: int | None = None) -> None:
+    """End an attempt that cost nothing, and do not count it. By default the delay grows with the job's age."""
+    if delay_us is None:
+        delay_us = jobs.postponement_us(now() - attempt.created_at)
+    _reschedule(attempt, delay_us, attempt.failed_attempts, attempt.faults, attempt.reason)
+
+
+def fail(attempt: Attempt, reason: str, *, is_fault: bool, delay_us: int | None = None) -> None:
+    """End an attempt that failed. By default the next one follows after the backoff of the job's kind."""
+    failed_attempts = attempt.failed_attempts + 1
+    faults = attempt.faults + 1 if is_fault else attempt.faults
+    if attempt.kind.is_exhausted(faults):
+        # The next `take` gives the job up, so the operator's warning should not wait for a backoff.
+        delay_us = 0
+    elif delay_us is None:
+        delay_us = attempt.kind.delay_us(failed_attempts)
+    _reschedule(attempt, delay_us, failed_attempts, faults, reason)
+
+
+def postpone_alike(kind: JobKind, subject: str, delay_us: int) -> None:
+    """Postpone all due jobs with the account and the priority of this one, because they wait for the same thing."""
+    model = Job.get(_is(kind.name, subject))
+    is_alike = (Job.kind == kind.name) & (Job.account_id == model.account_id) & (Job.priority == model.priority)
+    moment = now()
+    due_at = moment + min(delay_us, jobs.MAX_DELAY_US)
+    Job.update(due_at=due_at, lease_id=None).where(is_alike, Job.due_at <= moment).execute()
+
+
+def follow(kind: JobKind, leader: str, subjects: Any) -> None:
+    """Give the jobs that one attempt does together the schedule of their leader. `subjects` is a query for them."""
+    leading = _state(kind.name, leader)
+    if leading is None or leading.due_at is None:
+        return
+    query = Job.update(due_at=leading.due_at, lease_id=None, failed_attempts=leading.failed_attempts)
+    query.where(Job.kind == kind.name, Job.subject.in_(subjects), Job.subject != leader).execute()
+
+
+# Jobs that were given up
+
+
+def give_up(kind: JobKind, subject: str, reason: str) -> None:
+    """Stop trying a job, and warn the operator. With "" as the reason, the operator is not warned."""
+    Job.update(due_at=None, lease_id=None, reason=reason, given_up_at=now()).where(_is(kind.name, subject)).execute()
+
+
+def given_up() -> list[GivenUp]:
+    """Count the jobs of which the operator is warned, the most frequent reason first."""
+    return _count_given_up(now() - jobs.GIVEN_UP_US)
+
+
+def restart_given_up(kind: JobKind) -> int:
+    """Make the jobs of which the operator is warned due again, without their failures. Return their number."""
+    query = Job.update(due_at=now(), given_up_at=None, failed_attempts=0, faults=0, reason="")
+    return int(query.where(Job.kind == kind.name, Job.due_at.is_null(), Job.reason != "").execute())
+
+
+def forget_given_up(kind: JobKind, subjects: Any) -> None:
+    """Delete those jobs that were given up, so that they can be added again at once. `subjects` is a query for them."""
+    Job.delete().where(Job.kind == kind.name, Job.due_at.is_null(), Job.subject.in_(subjects)).execute()
+
+
+def has_outdated() -> bool:
+    """Return whether `delete_outdated` would delete anything."""
+    return _has_given_up_until(now() - jobs.GIVEN_UP_US)
+
+
+def delete_outdated() -> None:
+    """Delete the jobs that were given up more than a day ago."""
+    Job.delete().where(is_given_up(), Job.given_up_at <= now() - jobs.GIVEN_UP_US).execute()
+
+
+def is_given_up() -> Any:
+    """Return the condition that a job was given up. It names all kinds, so that the index of `due_at` serves it."""
+    return Job.kind.in_(list(jobs.KINDS)) & Job.due_at.is_null()
+
+
+def _reschedule(attempt: Attempt, delay_us: int, failed_attempts: int, faults: int, reason: str) -> None:
+    due_at = now() + min(delay_us, jobs.MAX_DELAY_US)
+    _release(
+        attempt.kind.name,
+        attempt.subject,
+        attempt.lease_id,
+        due_at=due_at,
+        failed_attempts=failed_attempts,
+        faults=faults,
+        reason=reason,
+    )
+
+
+def _is(kind: str, subject: str) -> Any:
+    return (Job.kind == kind) & (Job.subject == subject)
+
+
+def _insertion(kind: str, subject: str, *, account_id: str, version_id: str | None, priority: int, moment: int) -> Any:
+    return Job.insert(
+        kind=kind,
+        subject=subject,
+        account_id=account_id,
+        version=version_id,
+        priority=priority,
+        created_at=moment,
+        due_at=moment,
+    )
+
+
+def _select_state(kind: str, subject: str) -> Any:
+    query = Job.select(
+        Job.priority,
+        Job.created_at,
+        Job.due_at,
+        Job.lease_id,
+        Job.failed_attempts,
+        Job.faults,
+        Job.reason,
+        Job.given_up_at,
+    )
+    return query.where(_is(kind, subject))
+
+
+@prepared.change
+def _insert_unless_present(
+    kind: str, subject: str, *, account_id: str, version_id: str | None, priority: int, moment: int
+) -> Any:
+    return _insertion(
+        kind, subject, account_id=account_id, version_id=version_id, priority=priority, moment=moment
+    ).on_conflict_ignore()
+
+
+@prepared.change
+def _delete(kind: str, subject: str) -> Any:
+    return Job.delete().where(_is(kind, subject))
+
+
+@prepared.change
+def _delete_given_up(kind: str, subject: str, until_at: int) -> Any:
+    return Job.delete().where(_is(kind, subject), Job.given_up_at <= until_at)
+
+
+@prepared.row(JobState)
+def _state(kind: str, subject: str) -> Any:
+    return _select_state(kind, subject)
+
+
+@prepared.row(JobState)
+def _locked_state(kind: str, subject: str) -> Any:
+    return locked(_select_state(kind, subject))
+
+
+@prepared.exists
+def _is_any_due(kind: str, moment: int) -> Any:
+    return Job.select(Job.due_at).where(Job.kind == kind, Job.due_at <= moment).order_by(Job.due_at).limit(1)
+
+
+@prepared.row(Due)
+def _first(kind: str, moment: int) -> Any:
+    return due_jobs(kind, moment)
+
+
+@prepared.row(Due)
+def _first_after(kind: str, account_id: str, moment: int) -> Any:
+    return due_jobs(kind, moment).where(Job.account_id > account_id)
+
+
+@prepared.row(Due)
+def _first_of(kind: str, account_id: str, moment: int) -> Any:
+    return due_jobs(kind, moment).where(Job.account_id == account_id)
+
+
+@prepared.change
+def _lease(
+    kind: str, subject: str, lease_id: str, *, until_at: int, failed_attempts: int, faults: int, reason: str
+) -> Any:
+    query = Job.update(
+        lease_id=lease_id, due_at=until_at, failed_attempts=failed_attempts, faults=faults, reason=reason
+    )
+    return query.where(_is(kind, subject))
+
+
+@prepared.change
+def _renew(kind: str, subject: str, lease_id: str, until_at: int) -> Any:
+    return Job.update(due_at=until_at).where(_is(kind, subject), Job.lease_id == lease_id)
+
+
+@prepared.change
+def _release(
+    kind: str, subject: str, lease_id: str, *, due_at: int, failed_attempts: int, faults: int, reason: str
+) -> Any:
+    query = Job.update(lease_id=None, due_at=due_at, failed_attempts=failed_attempts, faults=faults, reason=reason)
+    return query.where(_is(kind, subject), Job.lease_id == lease_id)
+
+
+@prepared.rows(GivenUp)
+def _count_given_up(since_at: int) -> Any:
+    count = fn.COUNT(SQL("*"))
+    query = Job.select(Job.kind, Job.reason, count.alias("count"))
+    query = query.where(is_given_up(), Job.given_up_at > since_at, Job.reason != "")
+    return query.group_by(Job.kind, Job.reason).order_by(count.desc(), Job.reason)
+
+
+@prepared.exists
+def _has_given_up_until(until_at: int) -> Any:
+    return Job.select(Job.kind).where(is_given_up(), Job.given_up_at <= until_at).limit(1)

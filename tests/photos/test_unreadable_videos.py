@@ -1,0 +1,104 @@
+"""What a video costs the nodes' lines while one of its chunks cannot be read, on a moved clock."""
+
+from __future__ import annotations
+
+import random
+import sys
+
+import psutil
+import pytest
+
+from cloudgrpc.errors import Exit
+from support.clients.admin_cli import admin
+from support.clients.cookie_client import Browser
+from support.clients.file_transfers import someone
+from support.cluster import CALM
+from support.installed import installed
+from support.media_files import video
+from support.moved_clock import MovedClock
+from support.program import PATIENCE_S, free_port
+
+pytestmark = [pytest.mark.slow, pytest.mark.skipif(sys.platform != "linux", reason="counts the bytes of read calls")]
+
+HOUR_S = 3600
+DAY_S = 24 * HOUR_S
+NODES = ("node1", "node2")
+SETTINGS = {
+    **CALM,
+    "previews_video_copy_mb": 20,
+    "cluster_replication_factor": 1,
+    "cluster_write_quorum": 1,
+    # Proofs and scrubs would read chunks, too.
+    "cluster_proof_s": 0,
+    "upkeep_scrub_days": 3650,
+    "cluster_offline_after_s": 3 * DAY_S,
+}
+
+
+@pytest.fixture
+def cluster(make_cluster):
+    installed("ffmpeg")
+    return make_cluster(nodes=2, movable=True, web_port=free_port(), **SETTINGS)
+
+
+@pytest.fixture(scope="module")
+def film():
+    """A video of three chunks."""
+    return video(seconds=1) + random.Random(1).randbytes(9 << 20)
+
+
+def upload(user, film):
+    """Return the video's ID, and the node and the file that hold its last chunk."""
+    cluster = user.cluster
+    file_id = user.upload("a.mp4", film).file_id
+    cluster.wait(lambda: user.ls().files[0].media.state == "ready", 6 * PATIENCE_S)
+    chunk_id = cluster.chunks_of(file_id)[-1]
+    (node_id,) = (node_id for node_id in NODES if chunk_id in cluster.chunk_files(node_id))
+    return file_id, node_id, cluster.chunk_files(node_id)[chunk_id]
+
+
+def read_bytes(cluster, node_ids=NODES):
+    return sum(psutil.Process(cluster.node(node_id).pid).io_counters().read_chars for node_id in node_ids)
+
+
+def pass_time(cluster, seconds):
+    """Move the clock, and wait until the gateway has done the jobs that became due."""
+    cluster.advance(seconds)
+    moment = MovedClock(cluster.logs).wall()
+    busy = f"SELECT 1 FROM job WHERE due_at <= {moment} OR lease_id IS NOT NULL"
+    cluster.wait(lambda: not cluster.rows(busy), what="the due jobs")
+
+
+def test_a_video_with_a_lost_chunk_costs_less_than_five_times_its_size_in_a_day_and_is_reported(cluster, film):
+    user = someone(cluster)
+    file_id, _, chunk_file = upload(user, film)
+    chunk_file.unlink()
+    read_before = read_bytes(cluster)
+    user.link(file_id)
+    for seconds in [0] + [60] * 10 + [HOUR_S] * 24:
+        pass_time(cluster, seconds)
+    assert len(film) // 2 < read_bytes(cluster) - read_before < 5 * len(film)
+
+    for _ in range(2):
+        pass_time(cluster, DAY_S)
+    status = admin(cluster, "--status", exit_code=Exit.LOST)
+    assert "given up in the last 24 hours: 1 video_copy (data_lost)" in status
+
+
+def test_a_video_whose_node_is_away_for_a_week_costs_nothing_and_then_gets_its_copy(cluster, film):
+    user = someone(cluster)
+    file_id, away_id, _ = upload(user, film)
+    others = [node_id for node_id in NODES if node_id != away_id]
+    cluster.kill(away_id)
+    cluster.change(f"UPDATE node SET is_online = FALSE WHERE node_id = '{away_id}'")
+    pass_time(cluster, 60)
+    read_before = read_bytes(cluster, others)
+    user.link(file_id)
+    for _ in range(14):
+        pass_time(cluster, DAY_S // 2)
+    assert read_bytes(cluster, others) - read_before < len(film) // 4
+
+    cluster.start_node(away_id)
+    cluster.advance(HOUR_S)
+    cluster.wait(lambda: not cluster.rows("SELECT 1 FROM job WHERE kind = 'video_copy'"), 6 * PATIENCE_S)
+    assert Browser(cluster.login(user.email)).get(f"/videos/{file_id}").ok
