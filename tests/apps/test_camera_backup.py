@@ -87,10 +87,12 @@ class BadDays:
 
     def lapse(self) -> None:
         self.cluster.set_wrong_clock(timedelta(days=60))
-        self.cluster.wait(lambda: self.cluster.advance(30) or not admin_json(self.cluster, "clock")["confirmed"])
+        self.cluster.run_round("clock check")
+        assert not admin_json(self.cluster, "clock")["confirmed"]
         admin(self.cluster, "clock", "--confirm", "--force", "--yes")
         ended = "SELECT 1 FROM plan WHERE ended_at IS NOT NULL"
-        self.cluster.wait(lambda: self.cluster.advance(30) or self.cluster.rows(ended), what="the lapse")
+        self.cluster.run_round("shop")
+        assert self.cluster.rows(ended)
 
     def pause(self, seconds: float = 45) -> None:
         def stall() -> None:

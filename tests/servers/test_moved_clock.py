@@ -37,11 +37,10 @@ def test_the_trash_of_a_running_cluster_expires_when_its_clock_passes_a_month(ma
     trash = "SELECT name FROM entry WHERE trashed_at IS NOT NULL"
     assert cluster.rows(trash)
 
-    cluster.advance(31 * DAY_S)
-    cluster.wait(lambda: cluster.rows(f"SELECT 1 FROM lease WHERE until_at > {int(time.time() + 31 * DAY_S) * 10**6}"))
-    cluster.wait(lambda: cluster.advance(3600) or not cluster.rows(trash), what="the trash expiring")
-    # PostgreSQL's clock moves a moment after the gateway's. A check in between doubts the time until the next round.
-    cluster.wait(lambda: admin_json(cluster, "clock")["confirmed"] or cluster.advance(3600), what="a confirmed time")
+    cluster.pass_time(31 * DAY_S)
+    cluster.run_round("old trash", "purged trash")
+    assert not cluster.rows(trash)
+    assert admin_json(cluster, "clock")["confirmed"]
 
 
 def test_property_tests_draw_the_same_examples_whichever_modules_are_loaded(is_soak, tmp_path, monkeypatch):

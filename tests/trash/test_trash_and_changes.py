@@ -200,16 +200,12 @@ def test_upkeep_deletes_expired_trash_and_surplus_versions_and_releases_their_ch
     assert lying.deleted_at < lying.ends_at
     cluster.stop_gateway()
     cluster.start_gateway(drive_keep_versions=2, drive_trash_days=1 / 1440)
-    cluster.advance(60)
-    cluster.wait(
-        lambda: cluster.advance(1) or user.storage().used_bytes == 2 + 3, what="the end of trash and older versions"
-    )
+    cluster.pass_time(61)
+    cluster.run_round("old trash", "extra versions", "purged trash")
+    assert user.storage().used_bytes == 2 + 3
     assert [one.version for one in versions_of(user, kept)] == [5, 4]
     assert trash_of(user) == []
-    cluster.wait(
-        lambda: cluster.advance(1) or cluster.rows("SELECT count(*) FROM version") == [(2,)],
-        what="the end of their rows",
-    )
+    assert cluster.rows("SELECT count(*) FROM version") == [(2,)]
     named = cluster.rows("SELECT count(*) FROM chunk WHERE unreferenced_at IS NULL")
     assert named == cluster.rows("SELECT count(DISTINCT chunk_id) FROM extent")
     assert {"trash.ended", "versions.ended"} <= {one.event_type for one in user.history()}
