@@ -35,8 +35,11 @@ def find_file(person: Person, file_id: str, version: int = 0) -> File:
     """
     reached = tree.reach_file(person, file_id)
     found = _numbered(version, reached.entry_id) if version else _newest(reached.entry_id)
-    is_older = found and found[0]["version_id"] != reached.version_id
-    if not found or (version and is_older and version < shared_versions.first_number(person, reached)):
+    if not found:
+        raise VersionUnknown(version=version, name=reached.name)
+    is_older = version != 0 and found[0]["version_id"] != reached.version_id
+    # A member of a share must not learn that there are versions from before the file was shared.
+    if is_older and version < shared_versions.first_number(person, reached):
         raise VersionUnknown(version=version, name=reached.name)
     descriptions.mark_favourites(found, person)
     return descriptions.file_to_read(found[0], descriptions.own_shared(reached), person, is_top=reached.is_top)

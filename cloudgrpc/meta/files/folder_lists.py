@@ -19,15 +19,25 @@ if TYPE_CHECKING:
 
     _PageQuery = prepared.Query[[str, str, str, str, int], list[Listed]]
 
-KINDS = ("folder", "file")  # lists show all folders first
+# A list shows all folders first, and then all files.
+KINDS = ("folder", "file")
+
+# This sorts behind every other character, so `prefix + LAST_CHARACTER` is the end of all names with that prefix.
+LAST_CHARACTER = "\U0010ffff"
 
 
 @dataclass(frozen=True)
 class Page:
+    """One page of a folder's contents."""
+
     folders: list[Folder]
     files: list[File]
-    last: tuple[str, str, str] | None  # kind, key and ID of the last entry; None if no page follows
-    rename_count: int = 0  # of the folder; 0 if the list has only one page
+
+    # The kind, the sort key and the ID of the last entry, after which the next page begins. None if no page follows.
+    last: tuple[str, str, str] | None
+
+    # How often entries of the folder were renamed, see `core.files.paged_lists`. 0 if the list has only one page.
+    rename_count: int = 0
 
 
 def page(
@@ -46,31 +56,41 @@ def page(
 
     With `with_trash`, the folder's owner also gets the entries that were moved from it to the trash. `after` is
     `Page.last` of the previous page, or None for the first page. Decrypting the digests takes most of the time.
-    `is_natural`: sort as people do, and not by code points. It allows no `prefix`.
+    With `is_natural`, names are sorted as people sort them, and not by code points. That order allows no `prefix`.
 
     Raises: Missing.
     """
     folder = tree.reach_folder(person, folder_id)
-    places = [False, True] if with_trash and folder.is_own and not tree.is_confined(person) else [False]
-    start = paths.name_key(prefix)
+    lists_trash = with_trash and folder.is_own and not tree.is_confined(person)
+    prefix_key = paths.name_key(prefix)
+    end_key = prefix_key + LAST_CHARACTER
     order: Literal["sort_key", "name_key"] = "sort_key" if is_natural else "name_key"
+    first_kind = KINDS.index(after[0]) if after else 0
+
     found: list[Listed] = []
-    for kind in kinds[KINDS.index(after[0]) if after else 0 :]:
-        key, entry_id = max((start, ""), after[1:]) if after and after[0] == kind else (start, "")
-        bounds = folder.entry_id, key, entry_id, start + "\U0010ffff", limit + 1 - len(found)
-        # Each kind and each place has its own query. An index then returns the rows in order, so that few are read.
-        queries = (_of_kind(kind, in_trash, bool(prefix), with_digests, is_natural) for in_trash in places)
-        rows_of_kind = [row for query in queries for row in query(*bounds)]
+    for kind in kinds[first_kind:]:
+        start = (prefix_key, "")
+        if after and after[0] == kind:
+            start = max(start, after[1:])
+        # One row more than the page holds shows whether another page follows.
+        wanted_count = limit + 1 - len(found)
+
+        # Each kind has one query for the live entries and one for the trash. An index then returns the rows of each in
+        # order, so that few are read.
+        rows_of_kind: list[Listed] = []
+        for in_trash in (False, True) if lists_trash else (False,):
+            query = _of_kind(kind, in_trash, bool(prefix), with_digests, is_natural)
+            rows_of_kind += query(folder.entry_id, *start, end_key, wanted_count)
         found += sorted(rows_of_kind, key=lambda row: (row[order], row["entry_id"]))
         if len(found) > limit:
             break
-    more = len(found) > limit
+
+    has_more = len(found) > limit
     found = found[:limit]
-    return Page(
-        *descriptions.views(found, person, is_own=folder.is_own),
-        last=(found[-1]["kind"], found[-1][order], found[-1]["entry_id"]) if more else None,
-        rename_count=rename_count(folder.entry_id) if more or after else 0,
-    )
+    folders, files = descriptions.views(found, person, is_own=folder.is_own)
+    last = (found[-1]["kind"], found[-1][order], found[-1]["entry_id"]) if has_more else None
+    is_only_page = after is None and not has_more
+    return Page(folders, files, last, rename_count=0 if is_only_page else rename_count(folder.entry_id))
 
 
 def order_column(*, is_natural: bool) -> Any:
@@ -93,7 +113,8 @@ def _of_kind(kind: str, in_trash: bool, has_end: bool, with_digests: bool, is_na
         query = descriptions.listed(with_digests=with_digests).where(
             Entry.kind == kind,
             is_trashed if in_trash else Entry.parent == folder_id,
-            order >= key,  # apart from the next condition, so that the database can use an index
+            # This stands apart from the next condition, so that the database can use an index.
+            order >= key,
             (order > key) | (Entry.entry_id > entry_id),
         )
         if has_end:
