@@ -2,7 +2,7 @@
 # Unpack Debian 13's nextcloudcmd with its libraries into a folder, for tests/apps. Nothing is installed on this machine.
 # The packages come from the Debian mirror that apt is configured with. A folder that is already there is kept.
 set -euo pipefail
-folder=${CLOUDGRPC_SYNC_APP:-/var/tmp/cloudgrpc-sync-app}
+folder=${TEST_SYNC_APP:-/var/tmp/cloudgrpc-sync-app}
 [ ! -x "$folder/nextcloudcmd" ] || exit 0
 
 # This reads only the configuration, so it also works before the first `apt-get update`.

@@ -7,8 +7,9 @@ import shutil
 
 import pytest
 
-# Debian's rclone has no `serve s3`, and cannot send more than 100 WebDAV requests a second.
-NEWER_RCLONE = os.environ.get("CLOUDGRPC_RCLONE", "/var/tmp/cloudgrpc-rclone/bin/rclone")
+# Debian's rclone has no `serve s3`, and cannot send more than 100 WebDAV requests a second. The variable must
+# not begin with CLOUDGRPC_, because the tests remove those from their environment.
+NEWER_RCLONE = os.environ.get("TEST_RCLONE", "/var/tmp/cloudgrpc-rclone/bin/rclone")
 
 
 def search_path() -> str:

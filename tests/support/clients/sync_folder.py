@@ -26,7 +26,7 @@ OWN_FILES = (".sync_", "._sync_", ".nextcloudsync", ".owncloudsync")  # the begi
 
 def each_app(test: Callable[..., None]) -> Callable[..., None]:
     """Run a test with `app`: the installed program, and the current one that scripts/sync_app.sh unpacks."""
-    current = os.environ.get("CLOUDGRPC_SYNC_APP", "/var/tmp/cloudgrpc-sync-app") + "/nextcloudcmd"
+    current = os.environ.get("TEST_SYNC_APP", "/var/tmp/cloudgrpc-sync-app") + "/nextcloudcmd"
     return pytest.mark.parametrize("app", ["nextcloudcmd", current], ids=["installed", "current"])(test)
 
 
