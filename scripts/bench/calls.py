@@ -31,10 +31,9 @@ if TYPE_CHECKING:
 
 Figures = dict[str, float]  # milliseconds by call
 PAGE = 50
-REPEATS = 21
 
 
-def measure(disk: Path, files: int) -> dict[str, list[Figures]]:
+def measure(disk: Path, files: int, repeats: int) -> dict[str, list[Figures]]:
     """Return each engine's times with a tenth of `files`, with `files` of another customer, and with as many own."""
     with ExitStack() as cleanup:
         server = Postgres(cleanup.enter_context(closing(Reaper())))
@@ -42,7 +41,8 @@ def measure(disk: Path, files: int) -> dict[str, list[Figures]]:
         cleanup.enter_context(sealing_with(MASTER_KEYS))
         place = server.fresh_database()
         postgres = config.Database(host=place.host, port=place.port, name=place.name, user=place.user)
-        return {"SQLite": _grown(config.Database(), disk, files), "PostgreSQL": _grown(postgres, disk, files)}
+        engines = {"SQLite": config.Database(), "PostgreSQL": postgres}
+        return {name: _grown(settings, disk, files, repeats) for name, settings in engines.items()}
 
 
 def table(engines: dict[str, list[Figures]], files: int) -> str:
@@ -55,7 +55,7 @@ def table(engines: dict[str, list[Figures]], files: int) -> str:
     return "\n".join(lines)
 
 
-def _grown(settings: config.Database, disk: Path, files: int) -> list[Figures]:
+def _grown(settings: config.Database, disk: Path, files: int, repeats: int) -> list[Figures]:
     with closing(Meta(db.open_database(settings, disk))) as database:
         database.run(schema.migrate)
         database.run(schema.cluster_id)
@@ -66,13 +66,13 @@ def _grown(settings: config.Database, disk: Path, files: int) -> list[Figures]:
         for owner, first, end in ((person, 0, few), (other, files, 2 * files), (person, few, files)):
             say(f"generating the rows of {end - first:,} files …")
             usual_calls.grow(database, owner, first, end)
-            found.append(_times(database, person))
+            found.append(_times(database, person, repeats))
         return found
 
 
-def _times(database: Meta, person: Caller) -> Figures:
+def _times(database: Meta, person: Caller, repeats: int) -> Figures:
     return {
-        name: statistics.median(database.run(_time_ms, call) for _ in range(REPEATS))
+        name: statistics.median(database.run(_time_ms, call) for _ in range(repeats))
         for name, call in usual_calls.calls(person, PAGE).items()
     }
 

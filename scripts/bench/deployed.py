@@ -22,13 +22,12 @@ from bench.ops import GIB, MIB, SMALL_BYTES, check_arrived, random_file
 from bench.results import MINIO, ONE_BY_ONE, OURS, SEAWEEDFS, Results
 
 if TYPE_CHECKING:
-    from collections.abc import Collection
+    import argparse
     from pathlib import Path
 
     System = Drive | peers.ObjectStore
 
 ROUNDS_S = 220.0  # a further round begins only if it will probably end within this time
-FAR_SHARE = 8  # the file for the far line is this many times smaller
 ZIPPED_PER_FILE = 2
 
 
@@ -103,9 +102,10 @@ class Comparison:
         return self._files / name
 
 
-def measure(disk: Path, files: Path, *, size: int, count: int, rounds: int, parts: Collection[str]) -> Results:
-    """Measure these parts of the table. After Ctrl-C, return what is known so far."""
+def measure(disk: Path, files: Path, options: argparse.Namespace) -> Results:
+    """Measure the chosen parts of the table. After Ctrl-C, return what is known so far."""
     results = Results()
+    parts = options.parts
     try:
         with ExitStack() as closing:
             site = Site(disk, closing)
@@ -113,22 +113,27 @@ def measure(disk: Path, files: Path, *, size: int, count: int, rounds: int, part
             comparison = Comparison(site, files, results)
             if "zip" in parts:
                 with results.attempt("zip"):
-                    comparison.zip(drive, count * ZIPPED_PER_FILE, rounds)
+                    comparison.zip(drive, options.files * ZIPPED_PER_FILE, options.rounds)
             if "far" in parts:
                 environment.say("the far line …")
                 with results.attempt("far line"):
-                    FarLine(site, drive, random_file(files / "far.bin", size // FAR_SHARE), results).measure()
+                    FarLine(site, drive, files, options.size // options.far_divisor, results).measure()
             systems: dict[str, System] = {OURS: drive} if "near" in parts else {}
             for name, start in {SEAWEEDFS: peers.seaweedfs, MINIO: peers.minio}.items() if "peers" in parts else ():
                 with results.attempt(f"start of {name}"):
                     systems[name] = start(site)
             if systems:
-                comparison.in_turns(systems, size, count, rounds)
+                comparison.in_turns(systems, options.size, options.files, options.rounds)
     except KeyboardInterrupt:
         results.failures.append("the run was stopped")
     return results
 
 
-def table(results: Results, size: int, count: int) -> str:
-    sizes = {"size": f"{size // MIB:,} MiB", "far_size": f"{size // FAR_SHARE // MIB:,} MiB"}
-    return results.table(files=count, zipped=count * ZIPPED_PER_FILE, **sizes)
+def table(results: Results, options: argparse.Namespace) -> str:
+    size_mib = options.size // MIB
+    return results.table(
+        files=options.files,
+        zipped=options.files * ZIPPED_PER_FILE,
+        size=f"{size_mib:,} MiB",
+        far_size=f"{size_mib // options.far_divisor:,} MiB",
+    )

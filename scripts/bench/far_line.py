@@ -11,13 +11,15 @@ from typing import TYPE_CHECKING
 
 from bench import peers
 from bench.machines import COMMAND_S, Stopwatch
-from bench.ops import check_arrived
+from bench.ops import check_arrived, random_file
 from bench.results import CURL, OURS
 from support.clients.browser_tab import launched
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
     from pathlib import Path
+
+    from playwright.sync_api import Response
 
     from bench.drive import Drive
     from bench.machines import Site
@@ -30,10 +32,11 @@ LOSS = 0.01
 
 
 class FarLine:
-    def __init__(self, site: Site, drive: Drive, source: Path, results: Results) -> None:
+    def __init__(self, site: Site, drive: Drive, files: Path, size_bytes: int, results: Results) -> None:
         self._site = site
         self._drive = drive
-        self._source = source
+        self._files = files
+        self._size_bytes = size_bytes
         self._results = results
 
     def measure(self) -> None:
@@ -42,45 +45,53 @@ class FarLine:
         with ThreadPoolExecutor(len(ways)) as threads:
             list(threads.map(self._attempt, ways, ways.values(), hosts))
 
-    def _attempt(self, name: str, way: Callable[[Host, Path], None], host: Host) -> None:
-        out = self._source.with_name(f"far-{name}")
+    def _attempt(self, name: str, way: Callable[[Host, Path, Path], None], host: Host) -> None:
+        # Each client has a file of its own, because the page would not send content that the drive has already.
+        source = random_file(self._files / f"far-{name}.bin", self._size_bytes)
+        out = self._files / f"far-{name}"
         out.mkdir()
         with self._results.attempt(f"far line, {name}"):
-            host.inside.call(lambda: way(host, out))  # a browser stays in the namespace of the thread that starts it
+            # A browser stays in the namespace of the thread that starts it.
+            host.inside.call(lambda: way(host, source, out))
 
-    def _by_curl(self, host: Host, out: Path) -> None:
-        url = f"{peers.nginx(self._site)}/{self._source.name}"
+    def _by_curl(self, host: Host, source: Path, out: Path) -> None:
+        url = f"{peers.nginx(self._site)}/{source.name}"
         with self._timed(CURL, "shell_up", "page_up"):
-            self._site.curl(host, "-T", self._source, url)
+            self._site.curl(host, "-T", source, url)
         with self._timed(CURL, "shell_down", "page_down"):
-            self._site.curl(host, "-o", out / self._source.name, url)
-            check_arrived(out, self._source)
+            self._site.curl(host, "-o", out / source.name, url)
+            check_arrived(out, source)
 
-    def _by_shell(self, host: Host, out: Path) -> None:
+    def _by_shell(self, host: Host, source: Path, out: Path) -> None:
         self._drive.prepare(out.name)
         with self._timed(OURS, "shell_up"):
-            self._drive.upload(host, self._source, out.name)
+            self._drive.upload(host, source, out.name)
         with self._timed(OURS, "shell_down"):
-            self._drive.download(host, self._source, out.name, out)
-            check_arrived(out, self._source)
+            self._drive.download(host, source, out.name, out)
+            check_arrived(out, source)
 
-    def _by_page(self, _host: Host, out: Path) -> None:
+    def _by_page(self, _host: Host, source: Path, out: Path) -> None:
         self._drive.prepare(out.name)
         with launched() as chromium:
             tab = self._drive.open_page(chromium, out.name)
             tab.context.set_default_timeout(COMMAND_S * 1000)
-            with tab.page.expect_response(lambda response: "cloudgrpc-file-id" in response.headers) as stored:
-                tab.give(self._source)
+            with tab.page.expect_response(_is_end_of_upload) as stored:
+                tab.give(source)
                 with self._timed(OURS, "page_up"):
                     stored.value.finished()
-            tab.press("More for {name}", name=self._source.name)
+            tab.press("More for {name}", name=source.name)
             with self._timed(OURS, "page_down"):
                 _, saved = tab.download(lambda: tab.press("Download", "menuitem"))
-                check_arrived(saved, self._source)
+                check_arrived(saved, source)
 
     @contextmanager
     def _timed(self, system: str, *rows: str) -> Iterator[None]:
         with (watch := Stopwatch()):
             yield
         for row in rows:
-            self._results.note(row, system, self._source.stat().st_size * 8 / 1e6 / watch.seconds)
+            self._results.note(row, system, self._size_bytes * 8 / 1e6 / watch.seconds)
+
+
+def _is_end_of_upload(response: Response) -> bool:
+    """The page sends a small file with one PUT. It sends a large one in pieces, and the last answer names the file."""
+    return response.request.method == "PUT" or "cloudgrpc-file-id" in response.headers

@@ -105,9 +105,11 @@ def main(words: list[str]) -> int:
 
 def transfers(options: argparse.Namespace) -> int:
     # Each round stores its file twice, in up to three ways. Small files occupy whole disk blocks.
-    needed = 1 << 30 if options.only == "photos" else (options.size * 6 + options.files * 131_072) * options.rounds
-    in_memory = MEMORY.is_dir() and shutil.disk_usage(MEMORY).free > options.size * 3
-    needed += 0 if in_memory else options.size * 3
+    size = options.size or 0
+    count = options.files or 0
+    needed = 1 << 30 if options.only == "photos" else (size * 6 + count * 131_072) * options.rounds
+    in_memory = MEMORY.is_dir() and shutil.disk_usage(MEMORY).free > size * 3
+    needed += 0 if in_memory else size * 3
     if shutil.disk_usage(options.disk).free < needed * 1.2:
         return refuse(f"{options.disk} has not the {needed * 1.2 / (1 << 30):.1f} GiB free that this takes; see --disk")
     with folder_in(options.disk) as disk, folder_in(MEMORY if in_memory else options.disk) as files:
@@ -119,7 +121,7 @@ def measure_calls(options: argparse.Namespace) -> int:
     from bench import calls
 
     with folder_in(options.disk) as disk:
-        figures = calls.measure(disk, options.rows)
+        figures = calls.measure(disk, options.rows, options.repeats)
     print(json.dumps(figures) if options.json else calls.table(figures, options.rows))
     return 0
 
@@ -198,10 +200,8 @@ def measure_deployed(options: argparse.Namespace, disk: Path, files: Path) -> in
             "the peers are missing; run `micromamba create -p DIR -c conda-forge seaweedfs minio-server curl`,"
             " and add --peers DIR/bin"
         )
-    size = options.size
-    count = options.files
-    results = deployed.measure(disk, files, size=size, count=count, rounds=options.rounds, parts=options.parts)
-    print(json.dumps({"figures": results.figures()}) if options.json else deployed.table(results, size, count))
+    results = deployed.measure(disk, files, options)
+    print(json.dumps({"figures": results.figures()}) if options.json else deployed.table(results, options))
     return refuse("\n".join(results.failures)) if results.failures else 0
 
 

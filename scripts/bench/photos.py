@@ -17,7 +17,7 @@ from bench.web import BITS_PER_S, LATENCY_MS, Figure
 from cloudgrpc.network.rpc import BATCH_FILES
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support import media_files
-from support.clients.browser_tab import Tab, launched
+from support.clients.browser_tab import NO_FOLDER_HANDLES, Tab, launched
 from support.clients.cookie_client import Browser
 from support.clients.grpc_user import small_file
 from support.program import free_port
@@ -99,6 +99,7 @@ def backing_up(chromium: Chromium, user: User, camera: Path, count: int) -> Iter
         tab.sign_in_as(user)
         for when, limit_kb in (("by digest", None), ("again", 500)):
             tab.page.goto("/backup")
+            tab.page.evaluate(NO_FOLDER_HANDLES)
             tab.page.evaluate("navigator.serviceWorker.ready.then(() => true)")
             tab.slow_down(LATENCY_MS, BITS_PER_S)
             tab.devtools.send("Emulation.setCPUThrottlingRate", {"rate": CPU_SLOWER})

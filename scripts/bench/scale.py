@@ -53,8 +53,6 @@ MIB = 1 << 20
 NODES = 3
 COPIES = 2
 USERS = 8
-REPEATS = 9
-CALLS = 100
 LOOK_S = 10  # a connection to PostgreSQL may end during long work, and take its CPU time with it
 SERVING = "SELECT pid FROM pg_stat_activity WHERE datname = current_database() AND backend_type = 'client backend'"
 SETTINGS: dict[str, Any] = {
@@ -156,9 +154,8 @@ def _load(users: list[User], at_once: int, work: Callable[[User], object], secon
 def _metadata(folder: Path, place: Database | None, options: argparse.Namespace) -> dict[str, Figures]:
     files = options.rows
     columns = {}
-    with closing(
-        Cluster(folder, NODES, database=place, quick=False, capacity_gb=100_000, as_deployed=True, **UPKEEP)
-    ) as cluster:
+    cluster = Cluster(folder, NODES, database=place, quick=False, as_deployed=True, capacity_gb=100_000, **UPKEEP)
+    with closing(cluster):
         account_id = cluster.start().enroll("person@example.org").user_id
         cluster.wait(lambda: not cluster.rows("SELECT 1 FROM node WHERE inventory_at IS NULL"), what="inventories")
         for first, end in ((0, files // 10), (files // 10, files)):
@@ -167,7 +164,7 @@ def _metadata(folder: Path, place: Database | None, options: argparse.Namespace)
                 db.open_database(settings_of(place) if place else config.Database(), cluster.data)
             ) as database:
                 _fill(database, account_id, first, end)
-                figures = _of_database(database, end)
+                figures = _of_database(database, end, options.repair_batches)
             columns[f"{folder.name}, {end:,} files"] = figures | _of_gateway(cluster, options)
     return columns
 
@@ -184,7 +181,7 @@ def _fill(database: db.Database, account_id: str, first: int, end: int) -> None:
             cursor.execute("VACUUM ANALYZE")
 
 
-def _of_database(database: db.Database, files: int) -> Figures:
+def _of_database(database: db.Database, files: int, repair_batches: int) -> Figures:
     """Measure the parts of upkeep that would need nodes with the chunks."""
     say("measuring the audit, repair and inventories …")
     figures = {
@@ -195,7 +192,7 @@ def _of_database(database: db.Database, files: int) -> Figures:
         raise RuntimeError(f"the generated rows are not those of {files} files: {counted}")
     _sql(database, "UPDATE node SET is_online = FALSE, offline_since_at = 1 WHERE node_id = 'node1'")
     figures["repair batch of 2,000 chunks, CPU ms"] = 1000 * statistics.median(
-        _repair_s(database) for _ in range(REPEATS)
+        _repair_s(database) for _ in range(repair_batches)
     )
     _sql(database, "UPDATE node SET is_online = TRUE, offline_since_at = NULL")
     figures["inventories, CPU ms a minute"] = 1000 * NODES * _inventory_s(database) * 60 / config.Upkeep().inventory_s
@@ -245,7 +242,9 @@ def _of_gateway(cluster: Cluster, options: argparse.Namespace) -> Figures:
     def serving() -> list[int]:
         return [cluster.gateway.pid, *(pid for (pid,) in (cluster.rows(SERVING) if cluster.database else []))]
 
-    figures["status call, CPU ms"] = 1000 * _cpu_s(serving, lambda: [status() for _ in range(CALLS)]) / CALLS
+    figures["status call, CPU ms"] = (
+        1000 * _cpu_s(serving, lambda: [status() for _ in range(options.status_calls)]) / options.status_calls
+    )
     figures["idle minute without inventories, CPU ms"] = (
         1000 * _cpu_s(serving, lambda: time.sleep(idle_s)) * 60 / idle_s
     )

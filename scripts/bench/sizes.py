@@ -25,7 +25,13 @@ ROUNDS = Size(full=3, tiny=1)
 ROWS = Size(full=100_000, tiny=200)
 
 SIZES: dict[str, dict[str, Size]] = {
-    MAIN_TABLE: {"size": BIG_FILE, "files": SMALL_FILES, "rounds": ROUNDS},
+    MAIN_TABLE: {
+        "size": BIG_FILE,
+        "files": SMALL_FILES,
+        "rounds": ROUNDS,
+        # The file for the far line is this many times smaller than the big one.
+        "far_divisor": Size(full=8, tiny=32),
+    },
     "crowd": {
         "accounts": Size(full=1000, tiny=10),
         "seconds": Size(full=30, tiny=0.5),
@@ -56,8 +62,10 @@ SIZES: dict[str, dict[str, Size]] = {
         "warm_up_s": Size(full=5, tiny=0),
         "transfers_at_once": Size(full=(8, 64), tiny=(2,)),
         "transfer_mib": Size(full=8, tiny=1),
+        "repair_batches": Size(full=9, tiny=1),
+        "status_calls": Size(full=100, tiny=2),
     },
-    "calls": {"rows": ROWS},
+    "calls": {"rows": ROWS, "repeats": Size(full=21, tiny=1)},
     "photos": {
         "rounds": ROUNDS,
         "photos_per_round": Size(full=10, tiny=1),

@@ -70,8 +70,8 @@ def test_webdav_is_compared_with_a_bare_server() -> None:
 
 def test_the_main_table_has_the_figures_of_the_peers() -> None:
     require_root()
-    peers = os.environ.get("CLOUDGRPC_PEERS")
+    peers = os.environ.get("TEST_PEERS")
     if not peers:
-        pytest.skip("needs CLOUDGRPC_PEERS: the folder of programs that docs/running/performance.md installs")
+        pytest.skip("needs TEST_PEERS: the folder of programs that docs/running/performance.md installs")
     table = run_tiny("--parts", "peers", "--peers", peers)
     assert re.search(rf"(?m)^\| upload of [^|]+\|  \| {FIGURE} \| {FIGURE} \|", table), table
