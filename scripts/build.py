@@ -224,13 +224,17 @@ def _give_up(words: str) -> None:
     sys.exit(1)
 
 
-def main(words: list[str]) -> int:
+def build_parser() -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(prog="build.py", description=(__doc__ or "").partition("\n")[0])
     parser.add_argument("--onedir", action="store_true", help="a folder that starts at once, and a .tar.gz of it")
     parser.add_argument("--both", action="store_true", help="one file, and the folder")
     parser.add_argument("--release", action="store_true", help="as --onedir, and a wheel and checksums")
     parser.add_argument("--if-needed", action="store_true", help="nothing, when the sources are the same")
-    options = parser.parse_args(words)
+    return parser
+
+
+def main(words: list[str]) -> int:
+    options = build_parser().parse_args(words)
     if options.both:
         kinds = ["file", "folder"]
     elif options.onedir or options.release:

@@ -17,6 +17,7 @@ Each table is between two HTML comments, which readers of the page do not see.
 
 from __future__ import annotations
 
+import argparse
 import ast
 import dataclasses
 import inspect
@@ -324,21 +325,25 @@ def rewritten(text: str, name: str) -> str:
     return f"{before}{begin}\n\n{make(table.strip())}\n\n{end}\n{after}"
 
 
+def build_parser() -> argparse.ArgumentParser:
+    parser = argparse.ArgumentParser(prog="docs.py", description=(__doc__ or "").partition("\n")[0])
+    parser.add_argument("--check", action="store_true", help="change nothing, and fail if something is stale")
+    return parser
+
+
 def main(words: list[str]) -> int:
-    if words not in ([], ["--check"]):
-        print("usage: python3 scripts/docs.py [--check]", file=sys.stderr)
-        return 2
+    options = build_parser().parse_args(words)
     stale = []
     for name, (page, _) in TABLES.items():
         text = page.read_text(encoding="utf-8")
         fresh = rewritten(text, name)
         if fresh != text:
             stale.append(f"{name} in {page.relative_to(ROOT)}")
-            if not words:
+            if not options.check:
                 page.write_text(fresh, encoding="utf-8")
-    if words and stale:
+    if options.check and stale:
         print(f"stale: {', '.join(stale)}; run: python3 scripts/docs.py")
-    return 1 if words and stale else 0
+    return 1 if options.check and stale else 0
 
 
 if __name__ == "__main__":

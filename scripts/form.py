@@ -14,6 +14,7 @@ Without arguments the script checks all of `cloudgrpc/` and `scripts/`. With pat
 
 from __future__ import annotations
 
+import argparse
 import ast
 import re
 import sys
@@ -181,10 +182,17 @@ def source_files() -> list[Path]:
     return sorted(path for path in paths if not EXEMPT.match(path.relative_to(ROOT).as_posix()))
 
 
-def main(arguments: list[str]) -> int:
+def build_parser() -> argparse.ArgumentParser:
+    parser = argparse.ArgumentParser(prog="form.py", description=(__doc__ or "").partition("\n")[0])
+    parser.add_argument("paths", metavar="PATH", nargs="*", type=Path, help="report only on these files or folders")
+    return parser
+
+
+def main(words: list[str]) -> int:
+    options = build_parser().parse_args(words)
     modules = {path: ast.parse(path.read_bytes(), path) for path in source_files()}
     boolean_members = declared_booleans(modules.values())
-    requested = [Path(argument).resolve() for argument in arguments] or [ROOT]
+    requested = [path.resolve() for path in options.paths] or [ROOT]
     exit_code = 0
     for path, module in modules.items():
         if not any(path.is_relative_to(place) for place in requested):

@@ -5,6 +5,7 @@ The digest of the proto file is written to cloudgrpc/pb/__init__.py. So a start 
 
 from __future__ import annotations
 
+import argparse
 import subprocess
 import sys
 import tempfile
@@ -48,11 +49,15 @@ def _contents(folder: Path) -> dict[str, bytes]:
     return {path.name: path.read_bytes() for path in folder.glob("*.py*") if path.is_file()}
 
 
+def build_parser() -> argparse.ArgumentParser:
+    parser = argparse.ArgumentParser(prog="generate.py", description=(__doc__ or "").partition("\n")[0])
+    parser.add_argument("--check", action="store_true", help="change nothing, and fail if something is stale")
+    return parser
+
+
 def main(words: list[str]) -> int:
-    if words not in ([], ["--check"]):
-        print("usage: python3 scripts/generate.py [--check]", file=sys.stderr)
-        return 2
-    if not words:
+    options = build_parser().parse_args(words)
+    if not options.check:
         generate(ROOT)
         return 0
     stale = differences()

@@ -10,6 +10,7 @@ packages of those before it. The files name no registry, so that each machine us
 
 from __future__ import annotations
 
+import argparse
 import hashlib
 import subprocess
 import sys
@@ -65,17 +66,23 @@ def stale() -> list[str]:
     ]
 
 
+def build_parser() -> argparse.ArgumentParser:
+    parser = argparse.ArgumentParser(prog="lock.py", description=(__doc__ or "").partition("\n")[0])
+    mode = parser.add_mutually_exclusive_group()
+    mode.add_argument("--upgrade", action="store_true", help="take the newest versions that fit")
+    mode.add_argument("--check", action="store_true", help="only report whether the files fit pyproject.toml")
+    return parser
+
+
 def main(words: list[str]) -> int:
-    if words not in ([], ["--check"], ["--upgrade"]):
-        print("usage: python3 scripts/lock.py [--upgrade | --check]", file=sys.stderr)
-        return 2
-    if words == ["--check"]:
+    options = build_parser().parse_args(words)
+    if options.check:
         if names := stale():
             print(f"pyproject.toml asks for something else than {', '.join(names)}; run: python3 scripts/lock.py")
         return 1 if names else 0
     environment.ensure("dev")
     for flavour in FLAVOURS:
-        lock(flavour, upgrade=bool(words))
+        lock(flavour, upgrade=options.upgrade)
         print(f"{lock_of(flavour).relative_to(ROOT)}: {_count(flavour)} packages")
     return 0
 

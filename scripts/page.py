@@ -5,6 +5,7 @@ The bundle is committed, so that users need neither deno nor node. deno.lock pin
 
 from __future__ import annotations
 
+import argparse
 import hashlib
 import os
 import re
@@ -131,12 +132,16 @@ def _contents(folder: Path) -> dict[str, bytes]:
     return {path.name: path.read_bytes() for path in folder.iterdir()}
 
 
+def build_parser() -> argparse.ArgumentParser:
+    parser = argparse.ArgumentParser(prog="page.py", description=(__doc__ or "").partition("\n")[0])
+    parser.add_argument("--check", action="store_true", help="change nothing, and fail if something is stale")
+    return parser
+
+
 def main(words: list[str]) -> int:
-    if words not in ([], ["--check"]):
-        print("usage: python3 scripts/page.py [--check]", file=sys.stderr)
-        return 2
+    options = build_parser().parse_args(words)
     environment.ensure("dev")
-    if not words:
+    if not options.check:
         for path, text in generated().items():
             path.write_text(text, encoding="utf-8")
         build(STATIC)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import argparse
 import posixpath
 import re
 import sys
@@ -93,7 +94,12 @@ def _loaded_too_early(graph: Graph) -> Iterator[str]:
                 first_visit.append(other)
 
 
+def build_parser() -> argparse.ArgumentParser:
+    return argparse.ArgumentParser(prog="page_layers.py", description=(__doc__ or "").partition("\n")[0])
+
+
 def main() -> int:
+    build_parser().parse_args()
     paths = [*SOURCES.rglob("*.ts"), *SOURCES.rglob("*.tsx")]
     found = list(violations({path.relative_to(SOURCES).as_posix(): path.read_text("utf-8") for path in paths}))
     sys.stdout.writelines(f"{line}\n" for line in found)

@@ -6,6 +6,7 @@ because an answer leaves out default values. The session token and the admin key
 
 from __future__ import annotations
 
+import argparse
 import json
 from types import NoneType, UnionType
 from typing import TYPE_CHECKING, Any, Literal, Union, get_args, get_origin, get_type_hints
@@ -144,5 +145,10 @@ def _single(field: FieldDescriptor) -> str:
     return "string" if field.cpp_type in LONG | {FieldDescriptor.CPPTYPE_STRING} else "number"
 
 
+def build_parser() -> argparse.ArgumentParser:
+    return argparse.ArgumentParser(prog="page_types.py", description=(__doc__ or "").partition("\n")[0])
+
+
 if __name__ == "__main__":
+    build_parser().parse_args()
     print(page_types())

@@ -5,6 +5,7 @@ The tests run it under Wine. This needs micromamba, and `ld` of binutils for x86
 
 from __future__ import annotations
 
+import argparse
 import shutil
 import subprocess
 import sys
@@ -18,7 +19,12 @@ FOLDER = environment.ROOT / "build" / "windows"
 RANDOM = "LIBRARY bcryptprimitives.dll\nEXPORTS\nProcessPrng = advapi32.SystemFunction036\n"
 
 
+def build_parser() -> argparse.ArgumentParser:
+    return argparse.ArgumentParser(prog="windows.py", description=(__doc__ or "").partition("\n")[0])
+
+
 def main() -> None:
+    build_parser().parse_args()
     if not shutil.which("micromamba"):
         sys.exit("error: this needs micromamba, to install Python for Windows from conda-forge")
     environment.ensure("dev")

@@ -5,12 +5,15 @@ from __future__ import annotations
 import ast
 import difflib
 import functools
+import io
 import re
-import shlex
+import runpy
+from contextlib import redirect_stderr
 from typing import TYPE_CHECKING
 
 import pytest
 
+import bench.main
 from cloudgrpc import cli
 from cloudgrpc.about.command_tree import tree
 from cloudgrpc.admin import role as admin_role
@@ -18,62 +21,40 @@ from cloudgrpc.admin.certs import role as certs_role
 from cloudgrpc.admin.secrets import role as secrets_role
 from cloudgrpc.admin.views import selection
 from cloudgrpc.client.session import Gateway, SessionStore
-from cloudgrpc.errors import CATALOGUE
+from cloudgrpc.errors import CATALOGUE, CloudError, UsageWrong
 from cloudgrpc.shell.shell import Shell
-from support.manual import PAGES, ROOT, anchors, blocks, prose, spans
+from support.manual import PAGES, ROOT, anchors, prose, spans
+from support.manual_commands import PROGRAM, CommandLine, command_lines
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    import argparse
+    from collections.abc import Callable, Iterator, Sequence
     from pathlib import Path
 
     from cloudgrpc.about.command_tree import Word
 
-# What can stand before a command: a prompt, a line of a systemd unit, or variables.
-BEFORE = re.compile(r"^(?:\w*\$ +|ExecStart=\S*/|(?:[A-Z_]+=\S+ )+)")
-# Placeholders for which the parser expects a number or one of a few words. Such commands cannot be parsed.
-PLACEHOLDER = re.compile(r"[…\[|]|\b(?:PORT CAPACITY_GB|SIZE|SHELL)\b")
+ALL = sorted({(page, line) for page, text in PAGES.items() for line in command_lines(text)})
+
+# Other modules of scripts/ are only imported. run.py has no parser, because it passes its arguments to `cloudgrpc`.
+SCRIPTS = [
+    f"scripts/{path.name}"
+    for path in sorted((ROOT / "scripts").glob("*.py"))
+    if '__name__ == "__main__"' in path.read_text(encoding="utf-8") and path.name != "run.py"
+]
 
 
-def lines_to_type(text: str) -> Iterator[str]:
-    """Yield the lines of every code block."""
-    for _, block in blocks(text):
-        yield from block.splitlines()
-    for line in prose(text).splitlines():
-        if line.startswith("    "):
-            yield line.strip()
-
-
-def commands(text: str) -> Iterator[tuple[str, ...]]:
-    """Yield the words of every cloudgrpc command, from code blocks and from inline code."""
-    for typed in lines_to_type(text):
-        line = BEFORE.sub("", typed).replace("python3 scripts/run.py", "cloudgrpc")
-        if line.startswith("cloudgrpc "):
-            lexer = shlex.shlex(line, posix=True, punctuation_chars=True)
-            lexer.whitespace_split = True
-            words = list(lexer)
-            yield tuple(words[1 : next((at for at, word in enumerate(words) if word in {">", "<", "&&", "|"}), None)])
-    for span in spans(text):
-        if span.startswith("cloudgrpc ") and not PLACEHOLDER.search(span):
-            yield tuple(shlex.split(span.partition(" < ")[0])[1:])
-
-
-ALL = sorted({(page, words) for page, text in PAGES.items() for words in commands(text)})
-
-
-@pytest.mark.parametrize(("page", "words"), ALL, ids=lambda value: value if isinstance(value, str) else " ".join(value))
-def test_a_command_on_a_page_is_understood(page: str, words: tuple[str, ...], tmp_path: Path) -> None:
-    """Check a command with the role's parser, and then with the parser of its subcommand.
-
-    A wrong command raises an exception.
-    """
+def parse_program(words: Sequence[str], home: Path) -> None:
+    """Read a command with the role's parser, and then with the parser of its subcommand."""
     args = cli.parsed(words)
     behind = list(getattr(args, "words", None) or [])
     if args.module == cli.SANDBOX:
         return
     if args.role in {"shell", "pay"} and behind:
         with Gateway("127.0.0.1:1") as gateway:
-            shell = Shell(gateway, SessionStore(tmp_path))
-            shell.commands[behind[0]].parser.parse_args(behind[1:])
+            commands = Shell(gateway, SessionStore(home)).commands
+            if behind[0] not in commands:
+                raise UsageWrong(reason=f"the shell has no command {behind[0]}")
+            commands[behind[0]].parser.parse_args(behind[1:])
     elif args.role == "admin" and behind and behind[0] not in cli.ON_DATABASE:
         admin_role.parsed(behind)
     elif args.role == "admin" and selection.given(args):
@@ -84,11 +65,92 @@ def test_a_command_on_a_page_is_understood(page: str, words: tuple[str, ...], tm
         secrets_role.build_parser().parse_args(behind)
 
 
+def parser_of(script: str) -> argparse.ArgumentParser:
+    """Return the parser of a script without running the script."""
+    if script == "scripts/bench.py":
+        return bench.main.build_parser()
+    return runpy.run_path(str(ROOT / script))["build_parser"]()
+
+
+def parse_script(script: str, words: Sequence[str], config: pytest.Config) -> None:
+    if script == "scripts/bench.py":
+        # This also checks the rules between options.
+        bench.main.arguments(list(words))
+    elif script == "scripts/test.py":
+        _, for_pytest = parser_of(script).parse_known_args(words)
+        _, unknown = config._parser.parse_known_and_unknown_args(for_pytest)
+        if unknown:
+            raise UsageWrong(reason=f"neither the script nor pytest knows {unknown}")
+    else:
+        parser_of(script).parse_args(words)
+
+
+@pytest.fixture
+def refusal(tmp_path: Path, pytestconfig: pytest.Config) -> Callable[[CommandLine], str]:
+    """Return a function that returns why the real parser refuses a command line, or "" if it accepts it."""
+
+    def refusal(line: CommandLine) -> str:
+        reason = ""
+        try:
+            with redirect_stderr(io.StringIO()) as printed:
+                if line.program == PROGRAM:
+                    parse_program(line.words, tmp_path)
+                else:
+                    parse_script(line.program, line.words, pytestconfig)
+        except SystemExit as end:
+            # After --help, the exit code is 0.
+            reason = printed.getvalue() if end.code else ""
+        except CloudError as error:
+            reason = str(error)
+
+        # A parser stops at missing arguments, before it has looked for unknown ones.
+        if line.may_lack_arguments and "required" in reason and line.program == PROGRAM:
+            return unknown_word(list(line.words))
+        return reason
+
+    return refusal
+
+
+@pytest.mark.parametrize(("page", "line"), ALL, ids=str)
+def test_a_command_on_a_page_is_understood(page: str, line: CommandLine, refusal: Callable[[CommandLine], str]) -> None:
+    assert refusal(line) == "", page
+
+
+@pytest.mark.parametrize(
+    "page",
+    [
+        "Run `cloudgrpc pay history --wrong`.",
+        "Run `sudo cloudgrpc node ID PORT CAPACITY_GB --wrong`.",
+        "Run `cloudgrpc node … --wrong`.",
+        "Run `cloudgrpc admin backups [--wrong]`.",
+        "Run `sudo python3 scripts/run.py setup --wrong`.",
+        "Run `python3 scripts/bench.py --only wrong`.",
+        "Run `scripts/docs.py --wrong`.",
+        "| `python3 scripts/test.py` with | runs |\n|---|---|\n| `--wrong` | nothing |\n",
+        "| an error | List them with: cloudgrpc shell wrong |",
+        "| an error | Run cloudgrpc certs invite --wrong, then start it. |",
+        "```sh\ncd drive && cloudgrpc admin \\\n  --wrong > file\n```",
+        "```sh\nrunuser -u cloudgrpc -- /opt/cloudgrpc/bin/cloudgrpc certs init --wrong\n```",
+        "```\n0 2 * * * cloudgrpc shell ls --wrong >/dev/null || echo failed\n```",
+        "    $ cloudgrpc pay buy --wrong\n",
+    ],
+)
+def test_a_wrong_command_is_found_wherever_a_page_has_it(page: str, refusal: Callable[[CommandLine], str]) -> None:
+    (line,) = command_lines(page)
+    assert "wrong" in refusal(line)
+
+
 def test_the_pages_show_commands_of_every_part() -> None:
     """Check that the search for commands really finds them."""
-    roles = {"demo-cluster", "gateway", "node", "shell", "pay", "admin", "certs", "secrets"}
-    assert {words[0] for _, words in ALL} >= roles
-    assert len(ALL) >= 100
+    roles = {"demo-cluster", "gateway", "node", "shell", "pay", "admin", "certs", "secrets", "setup", "upgrade"}
+    assert {line.words[0] for _, line in ALL if line.program == PROGRAM and line.words} >= roles
+    assert {line.program for _, line in ALL} >= {"scripts/bench.py", "scripts/build.py", "scripts/test.py"}
+    assert len(ALL) >= 250
+
+
+@pytest.mark.parametrize("script", SCRIPTS)
+def test_a_script_offers_its_parser(script: str) -> None:
+    assert "--help" in parser_of(script).format_help()
 
 
 @functools.cache
