@@ -101,23 +101,26 @@ def tree(parser: argparse.ArgumentParser, further: Mapping[tuple[str, str], argp
 
 
 def _word(path: tuple[str, ...], named: Named, further: Mapping[tuple[str, str], argparse.ArgumentParser]) -> Word:
-    below = list(words_of(named.parser))
-    if any(action.nargs == argparse.REMAINDER for action in named.parser._actions):  # noqa: SLF001 - argparse has no public list of its arguments
-        below = list(second_words(path[0]))
-        below += [
-            Named(subcommand, first_sentence(each.description), each)
-            for (role, subcommand), each in further.items()
-            if role == path[0]
-        ]
-    shown = [action for action in named.parser._actions if _is_shown(action)]  # noqa: SLF001 - argparse has no public list of its arguments
-    return Word(
-        path,
-        named.meaning,
-        named.parser,
-        tuple(_option(action) for action in shown if action.option_strings),
-        tuple(_argument(action) for action in shown if not action.option_strings),
-        tuple(_word((*path, each.name), each, further) for each in below),
-    )
+    """Build the tree of the subcommand that the words in `path` name."""
+    actions = named.parser._actions  # noqa: SLF001 - argparse has no public list of its arguments
+
+    # A role such as `admin` leaves the rest of the line to parsers that its own parser does not contain.
+    passes_rest_on = any(action.nargs == argparse.REMAINDER for action in actions)
+    subcommands = _subcommands_of_role(path[0], further) if passes_rest_on else list(words_of(named.parser))
+
+    shown = [action for action in actions if _is_shown(action)]
+    options = [_option(action) for action in shown if action.option_strings]
+    arguments = [_argument(action) for action in shown if not action.option_strings]
+    subtrees = [_word((*path, subcommand.name), subcommand, further) for subcommand in subcommands]
+    return Word(path, named.meaning, named.parser, tuple(options), tuple(arguments), tuple(subtrees))
+
+
+def _subcommands_of_role(role: str, further: Mapping[tuple[str, str], argparse.ArgumentParser]) -> list[Named]:
+    subcommands = list(second_words(role))
+    for (parser_role, name), parser in further.items():
+        if parser_role == role:
+            subcommands.append(Named(name, first_sentence(parser.description), parser))
+    return subcommands
 
 
 def _is_shown(action: argparse.Action) -> bool:

@@ -94,9 +94,11 @@ class ReplicatedStore:
         """
         for chunk_id in chunk_ids:
             check_id(chunk_id)
-        left = await _gather(self._delete_in(store, chunk_ids) for store in self._stores)
-        still_here = {chunk_id for ids in left for chunk_id in ids}
-        return [chunk_id for chunk_id in chunk_ids if chunk_id in still_here]
+        left_in_each_store = await _gather(self._delete_in(store, chunk_ids) for store in self._stores)
+        left_anywhere: set[str] = set()
+        for left in left_in_each_store:
+            left_anywhere.update(left)
+        return [chunk_id for chunk_id in chunk_ids if chunk_id in left_anywhere]
 
     async def _delete_in(self, store: ChunkStore, chunk_ids: Sequence[str]) -> Sequence[str]:
         try:

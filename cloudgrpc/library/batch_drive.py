@@ -15,7 +15,7 @@ from cloudgrpc.library.paths import parsed
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Sequence
+    from collections.abc import Callable, Iterable, Sequence
     from pathlib import Path
 
     from cloudgrpc.client.address import Address
@@ -38,19 +38,32 @@ class BatchDrive(Drive):
     def upload_pairs(self, pairs: Sequence[FilePair]) -> None:
         """Upload all files. Raises: the first failure, with the others as notes."""
         addresses = {pair: parsed(pair.remote) for pair in pairs}
-        inside = {address.parent: address for address in addresses.values() if not address.parent.is_shared_list}
-        with ThreadPoolExecutor(WORKERS) as pool:
-            folder_ids = dict(zip(inside, pool.map(self._folder_id, inside.values()), strict=True))
+        folder_ids = self._target_folder_ids(addresses.values())
+        transfers = self._operation().transfers
+
+        def suits_batch(pair: FilePair) -> bool:
+            # A batch puts each file into a known folder, under its local name.
+            address = addresses[pair]
+            return address.parent in folder_ids and address.name == pair.path.name
 
         def upload_batch(batch: Sequence[FilePair]) -> list[bool | CloudError | None]:
-            fitting = [pair for pair in batch if addresses[pair].parent in inside]
-            fitting = [pair for pair in fitting if addresses[pair].name == pair.path.name]
-            sent = transfers.upload_together([(pair.path, folder_ids[addresses[pair].parent]) for pair in fitting])
-            outcomes = dict(zip(fitting, sent, strict=True))
+            suitable = [pair for pair in batch if suits_batch(pair)]
+            sent = transfers.upload_together([(pair.path, folder_ids[addresses[pair].parent]) for pair in suitable])
+            outcomes = dict(zip(suitable, sent, strict=True))
+            # The other files get None, which leaves them to `upload_one`.
             return [_result(outcomes.get(pair)) for pair in batch]
 
-        transfers = self._operation().transfers
-        _move(transfers, pairs, lambda pair: bool(self.upload(pair.path, pair.remote)), upload_batch)
+        def upload_one(pair: FilePair) -> bool:
+            return bool(self.upload(pair.path, pair.remote))
+
+        _move(transfers, pairs, upload_one, upload_batch)
+
+    def _target_folder_ids(self, files: Iterable[Address]) -> dict[Address, str]:
+        """Resolve the folders of these files concurrently, each once. The virtual list of shares is left out."""
+        one_file_by_folder = {file.parent: file for file in files if not file.parent.is_shared_list}
+        with ThreadPoolExecutor(WORKERS) as pool:
+            folder_ids = pool.map(self._folder_id, one_file_by_folder.values())
+            return dict(zip(one_file_by_folder, folder_ids, strict=True))
 
     def download_pairs(self, pairs: Sequence[FilePair]) -> None:
         """Download all files. Raises: the first failure, with the others as notes."""

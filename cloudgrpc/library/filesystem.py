@@ -208,11 +208,14 @@ class DriveFileSystem(AbstractFileSystem):  # type: ignore[misc]  # fsspec has n
         **options: Any,
     ) -> None:
         pairs = pair_up(LocalFileSystem(), lpath, self, rpath, recursive=recursive, maxdepth=maxdepth)
-        files = [] if options or self._intrans else [pair for pair in pairs if Path(pair.source).is_file()]
-        sized = {
-            pair.target: FilePair(Path(pair.source), pair.target, Path(pair.source).stat().st_size) for pair in files
-        }
-        _transfer(pairs, sized, self.drive.upload_pairs, self.put_file, callback, **options)
+        # Batches know neither options nor fsspec's transactions. With these, every file goes through `put_file`.
+        batchable = {}
+        if not options and not self._intrans:
+            for pair in pairs:
+                source = Path(pair.source)
+                if source.is_file():
+                    batchable[pair.target] = FilePair(source, pair.target, source.stat().st_size)
+        _transfer(pairs, batchable, self.drive.upload_pairs, self.put_file, callback, **options)
 
     @_os_errors()
     def get(
@@ -391,11 +394,17 @@ def _transfer(
     callback: Callback,
     **options: Any,
 ) -> None:
-    """Transfer the small ones of `files` by `many`, and the other pairs by `one`. `files`: by their targets."""
+    """Transfer the small files in batches with `many`, and then each of the other pairs with `one`.
+
+    `files` has the pairs that may go into a batch if they are small, by their targets.
+    """
     small = {target: file for target, file in files.items() if file.size <= SMALL_FILE_BYTES}
-    # The batches create the folders above their files.
-    done = {*small, *(str(folder) for target in small for folder in PurePosixPath(target).parents)}
-    rest = [pair for pair in pairs if pair.target not in done]
+
+    # The batches also create the folders above their files.
+    covered_by_batches = set(small)
+    for target in small:
+        covered_by_batches.update(str(folder) for folder in PurePosixPath(target).parents)
+    rest = [pair for pair in pairs if pair.target not in covered_by_batches]
     callback.set_size(len(pairs))
     many(list(small.values()))
     callback.relative_update(len(pairs) - len(rest))

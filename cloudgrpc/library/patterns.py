@@ -104,28 +104,57 @@ def pair_up(
 
 
 def _fitting(top: str, pairs: list[Pair], unfit: list[CloudError]) -> list[Pair]:
-    """Return the pairs whose names below the local path `top` the disk can hold."""
-    paths = [tuple(filter(None, pair.target.removeprefix(top.rstrip("/")).split("/"))) for pair in pairs]
-    folders: dict[tuple[str, ...], set[str]] = defaultdict(set)  # each before the folders in it
+    """Return the pairs whose names below the local path `top` the disk can hold.
+
+    Add an error to `unfit` for the rest.
+    """
+    paths = [_names_below(top, pair.target) for pair in pairs]
+    faults = _faults(top, paths)
+    fitting = []
+    for pair, names in zip(pairs, paths, strict=True):
+        if names in faults:
+            unfit.append(NameUnfit(path=pair.source, reason=faults[names]))
+        else:
+            fitting.append(pair)
+    return fitting
+
+
+def _names_below(top: str, path: str) -> tuple[str, ...]:
+    relative = path.removeprefix(top.rstrip("/"))
+    return tuple(name for name in relative.split("/") if name)
+
+
+def _faults(top: str, paths: list[tuple[str, ...]]) -> dict[tuple[str, ...], str]:
+    """Return the paths below `top` that the disk cannot hold, with reasons.
+
+    A folder's fault applies to its contents.
+    """
+    # Each folder gets its entry here before the folders in it, so the loop below works from the top down.
+    children_by_folder: dict[tuple[str, ...], set[str]] = defaultdict(set)
     for names in paths:
-        for end, name in enumerate(names):
-            folders[names[:end]].add(name)
+        for depth, name in enumerate(names):
+            children_by_folder[names[:depth]].add(name)
+
+    # Windows gives long names a second, short name such as PROGRA~1, with which a name of the drive can collide.
+    may_collide_with_short_name = sys.platform == "win32" and any("~" in name for names in paths for name in names)
+
     faults: dict[tuple[str, ...], str] = {}
-    has_short_names = sys.platform == "win32" and any("~" in name for names in paths for name in names)
-    for names, inner in folders.items():
+    for names, children in children_by_folder.items():
         folder = Path(top, *names)
-        if has_short_names and names and names not in faults:
-            with suppress(OSError):  # a folder gets its short name when it is created
+        if may_collide_with_short_name and names and names not in faults:
+            # A folder gets its short name only when it is created.
+            with suppress(OSError):
                 folder.mkdir(parents=True)
             if is_short_name(folder):
                 faults[names] = f"its folder {SHORT_NAME}"
+
         if names in faults:
-            faults |= {(*names, name): faults[names] for name in inner}
+            child_faults = dict.fromkeys(children, faults[names])
         else:
-            faults |= {(*names, name): why for name, why in DiskFolder(folder).faults(inner, names_in(folder)).items()}
-    both = list(zip(pairs, paths, strict=True))
-    unfit += [NameUnfit(path=pair.source, reason=faults[names]) for pair, names in both if names in faults]
-    return [pair for pair, names in both if names not in faults]
+            child_faults = DiskFolder(folder).faults(children, names_in(folder))
+        for name, reason in child_faults.items():
+            faults[(*names, name)] = reason
+    return faults
 
 
 def _is_folder(info: Info) -> bool:

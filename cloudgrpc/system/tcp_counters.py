@@ -42,15 +42,26 @@ class TcpCounters:
         """
         if sys.platform != "linux":
             return None
+
+        # Searching all open files is costly. It is needed only if the known connections have moved nothing.
         descriptors = [descriptor for descriptor, _ in self._counts]
         if self._was_still and time.monotonic() - self._searched_at >= SEARCH_S:
             descriptors = self._search()
         peers = self._carriers() or {(address, self._port) for address in self._addresses}
-        before = self._counts
-        self._counts = dict(filter(None, (self._read(one, peers) for one in descriptors)))
-        both = [(before[key], counts) for key, counts in self._counts.items() if key in before]
-        received, acknowledged = (sum(max(0, new[way] - old[way]) for old, new in both) for way in (0, 1))
-        self._was_still = not received + acknowledged
+
+        earlier_counts = self._counts
+        readings = [self._read(descriptor, peers) for descriptor in descriptors]
+        self._counts = dict(reading for reading in readings if reading)
+
+        # A connection that is seen for the first time only begins to count.
+        received = 0
+        acknowledged = 0
+        for connection, (total_received, total_acknowledged) in self._counts.items():
+            if connection in earlier_counts:
+                earlier_received, earlier_acknowledged = earlier_counts[connection]
+                received += max(0, total_received - earlier_received)
+                acknowledged += max(0, total_acknowledged - earlier_acknowledged)
+        self._was_still = received == 0 and acknowledged == 0
         return (received, acknowledged) if self._counts else None
 
     def restart(self) -> None:

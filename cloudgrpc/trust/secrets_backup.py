@@ -65,22 +65,48 @@ def back_up(config: Config, path: Path, config_file: Path | None = None) -> list
 
     Raises: NameTaken; SettingsWrong if a secret is damaged or accessible to other users; LocalFile.
     """
-    prints = [fingerprint for one in kept(config) for fingerprint in one.fingerprints]
-    files = {
-        name: content for name in SECRETS if (content := private_files.read(config.data_folder / name)) is not None
-    }
+    fingerprints = [fingerprint for secret in kept(config) for fingerprint in secret.fingerprints]
+    files = _secret_files(config)
     if not files:
         raise LocalFile(path=folder_of(config), reason="contains no secrets; a gateway creates them at its first start")
-    files |= {name: content for name in AUTHORITY if (content := _of_authority(config, name)) is not None}
-    named = config_file or Path(os.environ.get("CLOUDGRPC_CONFIG") or SETTINGS[0])
-    for name, file in zip(SETTINGS, (named, Path(SETTINGS[1])), strict=True):
-        content = private_files.read(file, is_secret=False) if file.is_file() else None
+    for name in AUTHORITY:
+        content = _of_authority(config, name)
+        if content is not None:
+            files[name] = content
+    files |= _settings_files(config_file)
+
+    digests = {name: hashlib.sha256(content).hexdigest() for name, content in files.items()}
+    archive = _packed({README: ABOUT, MANIFEST: msgspec.json.encode(digests), **files})
+    _write_new(path, archive)
+
+    # From this record the gateway learns whether it has a secret that no backup contains.
+    _record(config, Saved(int(time.time()), str(path.absolute()), fingerprints))
+    return list(files)
+
+
+def _secret_files(config: Config) -> dict[str, bytes]:
+    """Return the contents of the secrets that exist, by their names in a backup."""
+    files = {}
+    for name in SECRETS:
+        content = private_files.read(config.data_folder / name)
+        if content is not None:
+            files[name] = content
+    return files
+
+
+def _settings_files(config_file: Path | None) -> dict[str, bytes]:
+    """Return the contents of the settings files that exist and are not empty, by their names in a backup."""
+    config_name, env_name = SETTINGS
+    paths = {
+        config_name: config_file or Path(os.environ.get("CLOUDGRPC_CONFIG") or config_name),
+        env_name: Path(env_name),
+    }
+    files = {}
+    for name, path in paths.items():
+        content = private_files.read(path, is_secret=False) if path.is_file() else None
         if content:
             files[name] = content
-    digests = {name: hashlib.sha256(content).hexdigest() for name, content in files.items()}
-    _write_new(path, _packed({README: ABOUT, MANIFEST: msgspec.json.encode(digests), **files}))
-    _record(config, Saved(int(time.time()), str(path.absolute()), prints))
-    return list(files)
+    return files
 
 
 def restore(config: Config, path: Path) -> list[str]:

@@ -9,8 +9,6 @@ from cloudgrpc import __version__
 from cloudgrpc.about.completion.script_text import is_flag, path_of, told, values_by_key
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
-
     from cloudgrpc.about.command_tree import Word
 
 # The script splits the command line itself, because bash also splits words at = and :, as in --gateway=host:50051. For
@@ -98,16 +96,24 @@ def _line(pattern: str, does: str) -> str:
 
 
 def _tables(word: Word) -> str:
-    arguments = " ".join(f"'{told(argument.values)}'" for argument in word.arguments)
-    tables = {
-        "commands": _joined(each.name for each in word.words),
-        "flags": _joined(name for option in word.options if is_flag(option) for name in option.names),
-        "valued": _joined(name for option in word.options if not is_flag(option) for name in option.names),
-        "many": "1" if any(argument.is_many for argument in word.arguments[-1:]) else "",
+    """Return the shell assignments that tell the script what may follow a subcommand. Empty variables are left out."""
+    flag_names: list[str] = []
+    valued_names: list[str] = []
+    for option in word.options:
+        if is_flag(option):
+            flag_names += option.names
+        else:
+            valued_names += option.names
+    is_last_argument_repeated = bool(word.arguments) and word.arguments[-1].is_many
+
+    variables = {
+        "commands": " ".join(subcommand.name for subcommand in word.words),
+        "flags": " ".join(flag_names),
+        "valued": " ".join(valued_names),
+        "many": "1" if is_last_argument_repeated else "",
     }
-    parts = [f"{name}='{value}'" for name, value in tables.items() if value]
-    return " ".join([*parts, *([f"arguments=({arguments})"] if arguments else [])])
-
-
-def _joined(names: Iterable[str]) -> str:
-    return " ".join(names)
+    assignments = [f"{name}='{value}'" for name, value in variables.items() if value]
+    if word.arguments:
+        array = " ".join(f"'{told(argument.values)}'" for argument in word.arguments)
+        assignments.append(f"arguments=({array})")
+    return " ".join(assignments)

@@ -81,11 +81,13 @@ def _option(option: Option) -> str:
     separator = "::" if option.may_lack else ":"
     value = f"{separator}{_plain(option.metavar)}:{_action(option.values)}" if option.metavar else ""
     meaning = f"[{_plain(in_one_line(option.meaning))}]"
-    but = "*" if option.may_repeat else f"({' '.join(option.names)})"
-    return " ".join(
-        _quoted(f"{but}{name}{'=' if option.metavar and name.startswith('--') else ''}{meaning}{value}")
-        for name in option.names
-    )
+    repetition = "*" if option.may_repeat else f"({' '.join(option.names)})"
+    parts = []
+    for name in option.names:
+        # With "=", zsh accepts the value of a long option either after an equals sign or as the next word.
+        equals = "=" if option.metavar and name.startswith("--") else ""
+        parts.append(_quoted(f"{repetition}{name}{equals}{meaning}{value}"))
+    return " ".join(parts)
 
 
 def _argument(argument: Argument, place: int) -> str:

@@ -76,15 +76,24 @@ class Opened:
         return self.file.seal is not None and self.length > DIRECT_BYTES and self.payer is None
 
     def priority(self, piece: Piece) -> Priority | None:
-        """Return the priority in the cache of a chunk that is likely to be wanted again.
+        """Return a chunk's priority in the cache if it is likely to be wanted again, and otherwise None.
 
-        Visitors of a link come in crowds, and players ask for many ranges. Keeping all would slow down large downloads.
+        Caching every chunk would slow down large downloads.
         """
-        file = self.file
-        is_ranged = self.length < file.size_bytes or (file.media is not None and file.media.kind == "video")
+        # The visitors of a link come in crowds, and all want the same chunks.
         is_public = isinstance(self.reader, Guest) or self.payer is not None
-        is_edge = piece.position - self.first_position in {self.offset // CHUNK_BYTES, chunk_count(self.end) - 1}
-        return Priority.CONTENT if is_public or (is_ranged and is_edge) else None
+        if is_public:
+            return Priority.CONTENT
+
+        # A player asks for many ranges. The next one often begins or ends in the first or last chunk of this one.
+        is_video = self.file.media is not None and self.file.media.kind == "video"
+        is_read_in_ranges = is_video or self.length < self.file.size_bytes
+        first_index = self.offset // CHUNK_BYTES
+        last_index = chunk_count(self.end) - 1
+        index = piece.position - self.first_position
+        if is_read_in_ranges and index in {first_index, last_index}:
+            return Priority.CONTENT
+        return None
 
 
 @dataclass(frozen=True)

@@ -42,14 +42,20 @@ class SmallDownloads:
         """
         found = list(_fitting(await self._db.read(small_downloads.find, person, file_ids)))
         payers = await self._gate.admit_all(person, [file for file, _ in found])
-        found = [(file, piece) for file, piece in found if file.file_id in payers]
-        contents = await self._contents([piece for _, piece in found if piece], is_kept=isinstance(person, Guest))
-        read = ((file, contents[piece.chunk_id] if piece else b"") for file, piece in found)
-        whole = [(file, content) for file, content in read if content is not None and len(content) == file.size_bytes]
-        self._count_out(sum(file.size_bytes for file, _ in whole))
-        for file, _ in whole:
-            self._gate.count(payers[file.file_id], file.size_bytes)
-        return whole
+        admitted = [(file, piece) for file, piece in found if file.file_id in payers]
+
+        # A small file has one chunk, and an empty file has none. Other visitors of a link will want the same chunks.
+        pieces = [piece for _, piece in admitted if piece]
+        contents = await self._contents(pieces, is_kept=isinstance(person, Guest))
+
+        delivered = []
+        for file, piece in admitted:
+            content = contents[piece.chunk_id] if piece else b""
+            if content is not None and len(content) == file.size_bytes:
+                delivered.append((file, content))
+                self._gate.count(payers[file.file_id], file.size_bytes)
+        self._count_out(sum(file.size_bytes for file, _ in delivered))
+        return delivered
 
     async def fetch(self, pieces: Sequence[Piece]) -> dict[str, bytes]:
         """Return the stored bytes of a batch of chunks by their IDs. Those without a good copy in reach are missing."""
@@ -69,27 +75,26 @@ class SmallDownloads:
         return contents
 
     async def _fetch(self, pieces: Collection[Piece]) -> dict[str, bytes]:
-        """Ask in each round the next holder for the chunks that are still missing."""
+        """Fetch chunks in rounds. Each round asks for every missing chunk at its best holder that was not tried yet."""
         view = await self._nodes.view()
         # One order for the whole batch keeps the number of calls low, and its randomness spreads the batches.
         online = [node_id for node_id, node in view.items() if node.is_online]
         length = sum(piece.length for piece in pieces)
         order = sorted(online, key=lambda node_id: holders.rank(self._nodes, view[node_id], length))
-        waiting = [(piece, {holder.node_id for holder in piece.holders if holder.is_good}) for piece in pieces]
+
+        untried = {}
+        for piece in pieces:
+            untried[piece.chunk_id] = {holder.node_id for holder in piece.holders if holder.is_good}
+
         contents: dict[str, bytes] = {}
-        while waiting:
-            asked = defaultdict(list)
-            for piece, untried in waiting:
-                if node_id := next((node_id for node_id in order if node_id in untried), None):
-                    untried.remove(node_id)
-                    asked[node_id].append(piece)
-            if not asked:
-                break
-            calls = (self._fetch_from(self._nodes.store(view[node_id]), wanted) for node_id, wanted in asked.items())
+        missing = list(pieces)
+        while requests := _next_requests(missing, untried, order):
+            calls = [self._fetch_from(self._nodes.store(view[node_id]), wanted) for node_id, wanted in requests.items()]
             for fetched in await asyncio.gather(*calls):
                 contents |= fetched
+            # Nodes that have just failed move to the end.
             order.sort(key=self._nodes.is_suspect)
-            waiting = [(piece, untried) for piece, untried in waiting if piece.chunk_id not in contents]
+            missing = [piece for piece in missing if piece.chunk_id not in contents]
         return contents
 
     async def _fetch_from(self, store: NodeStore, pieces: Sequence[Piece]) -> dict[str, bytes]:
@@ -107,6 +112,18 @@ class SmallDownloads:
             except CloudError as error:
                 self._nodes.report(store.name, piece.chunk_id, error)
         return contents
+
+
+def _next_requests(pieces: list[Piece], untried: dict[str, set[str]], order: list[str]) -> dict[str, list[Piece]]:
+    """Group the pieces by the first node in `order` that is an untried holder, and remove that node from `untried`."""
+    requests = defaultdict(list)
+    for piece in pieces:
+        candidates = untried[piece.chunk_id]
+        node_id = next((node_id for node_id in order if node_id in candidates), None)
+        if node_id:
+            candidates.remove(node_id)
+            requests[node_id].append(piece)
+    return requests
 
 
 def _fitting(found: Iterable[tuple[File, Piece | None]]) -> Iterator[tuple[File, Piece | None]]:

@@ -258,6 +258,7 @@ def _reconcile(client: AdminClient, args: argparse.Namespace) -> None:
 
 
 def _reconcile_lines(reply: pb.ReconcileClusterResponse) -> list[str]:
+    """Describe how far a restored drive is checked: a summary, the lost files, and the payments that nobody claims."""
     lost = f"{render.count(reply.files_lost, 'file')}, {render.count(reply.chunks_lost, 'chunk')}"
     facts = [
         ("Restored", render.local_time(reply.restored_at)),
@@ -266,13 +267,16 @@ def _reconcile_lines(reply: pb.ReconcileClusterResponse) -> list[str]:
         ("Lost", lost if reply.chunks_lost else "nothing"),
         ("Payments", _payment_words(reply)),
     ]
-    rest = reply.files_lost - len(reply.files)
-    return [
-        *(f"{label:<{LABEL_LETTERS}}{words}" for label, words in facts if words),
-        *(f"  {file}" for file in reply.files),
-        *([f"  ... and {rest:,} more"] if rest > 0 and reply.files else []),
-        *(f"  Campay has {each}. Its account or tier is unknown." for each in reply.payments_unknown),
-    ]
+    lines = [f"{label:<{LABEL_LETTERS}}{words}" for label, words in facts if words]
+
+    # The reply names only some of the lost files.
+    lines += [f"  {file}" for file in reply.files]
+    unnamed_count = reply.files_lost - len(reply.files)
+    if reply.files and unnamed_count > 0:
+        lines.append(f"  ... and {unnamed_count:,} more")
+
+    lines += [f"  Campay has {payment}. Its account or tier is unknown." for payment in reply.payments_unknown]
+    return lines
 
 
 def _payment_words(reply: pb.ReconcileClusterResponse) -> str:

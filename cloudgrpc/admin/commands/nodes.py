@@ -263,14 +263,18 @@ def _scrub(client: AdminClient, args: argparse.Namespace) -> None:
 
 
 def _scrub_words(client: AdminClient, waited: Sequence[str], before: dict[str, pb.NodeInfo]) -> str:
-    """Describe the progress of the scrubs. Return "" if all nodes have finished."""
-    going = [
-        node
-        for node in client.nodes()
-        if node.node_id in waited
-        and node.scrubbed_at == (before[node.node_id].scrubbed_at if node.node_id in before else "")
-    ]
-    return ", ".join(f"{node.node_id} {node.scrub_progress:.0%}" for node in going)
+    """Describe the progress of the scrubs on the nodes in `waited`. Return "" if all of them have finished.
+
+    A node has finished when the time of its last scrub differs from that in `before`.
+    """
+    running = []
+    for node in client.nodes():
+        if node.node_id not in waited:
+            continue
+        earlier_scrubbed_at = before[node.node_id].scrubbed_at if node.node_id in before else ""
+        if node.scrubbed_at == earlier_scrubbed_at:
+            running.append(f"{node.node_id} {node.scrub_progress:.0%}")
+    return ", ".join(running)
 
 
 def node_line(node: pb.NodeInfo) -> str:

@@ -101,14 +101,22 @@ class Table(DataTable[Text]):
         self._shape: list[tuple[str, int]] = []  # titles and widths of the current columns
 
     def show_rows(self, titles: Sequence[str], rows: Mapping[str, Sequence[str]], right: Collection[str] = ()) -> None:
-        """Show these rows. The keys of `rows` identify them. `right`: titles of the columns to align right."""
+        """Show these rows, whose keys identify them. The columns whose titles are in `right` are aligned right."""
+        # Each column is as wide as its widest text, including its title.
         widths = [max(map(cells, column)) for column in zip(titles, *rows.values(), strict=True)]
         columns = list(zip(titles, widths, strict=True))
-        shown = {key: [_cell(*pair, right) for pair in zip(titles, row, strict=True)] for key, row in rows.items()}
-        if columns != self._shape or [str(row.key.value) for row in self.ordered_rows] != list(shown):
-            self._renew(columns, shown, right)
-            return
-        for key, row in shown.items():
+        styled_rows = {}
+        for key, row in rows.items():
+            styled_rows[key] = [_cell(title, text, right) for title, text in zip(titles, row, strict=True)]
+
+        shown_keys = [str(row.key.value) for row in self.ordered_rows]
+        if columns != self._shape or shown_keys != list(styled_rows):
+            self._renew(columns, styled_rows, right)
+        else:
+            self._update_changed_cells(titles, styled_rows)
+
+    def _update_changed_cells(self, titles: Sequence[str], rows: Mapping[str, Sequence[Text]]) -> None:
+        for key, row in rows.items():
             for title, cell in zip(titles, row, strict=True):
                 if self.get_cell(key, title) != cell:
                     self.update_cell(key, title, cell)

@@ -121,15 +121,34 @@ class Search:
         return [entry.file_id if isinstance(entry, File) else entry.folder_id for entry in found[query.skipped : end]]
 
     async def _media(self, dav: DavRequest, folder_id: str | None, query: Query, count: int) -> list[File]:
-        """Return the newest pictures and videos, also shared ones. Android deletes those that it knows and misses."""
-        shares = [one.entry for one in await self._resources.shares(dav.person) if one.entry and _is_inside(one, dav)]
-        found = [one for one in shares if _has_type(one, query)]
-        for one_id in filter(None, (folder_id, *(one.folder_id for one in shares if not isinstance(one, File)))):
-            wanted = PhotoFilter(one_id, since=query.since, before=query.before, is_by_change=query.is_by_change)
-            for kind in (wanted, replace(wanted, is_undecoded=True)):
-                found += await _first(partial(self._searching.photos, dav.person, kind), query, count)
-        files = {one.file_id: one for one in found if isinstance(one, File) and query.covers(_moment(one, query))}
-        return sorted(files.values(), key=lambda one: (_moment(one, query), one.file_id), reverse=True)
+        """Return the newest pictures and videos in a folder, and in the shares that appear below it.
+
+        The shares must be included, because Android deletes the files that it knows but does not find in the answer.
+        """
+        shares = await self._resources.shares(dav.person)
+        shared_entries = [share.entry for share in shares if share.entry and _is_inside(share, dav)]
+        found = [entry for entry in shared_entries if _has_type(entry, query)]
+
+        shared_folder_ids = [entry.folder_id for entry in shared_entries if not isinstance(entry, File)]
+        for searched_id in (folder_id, *shared_folder_ids):
+            if searched_id:
+                found += await self._media_in_folder(dav.person, searched_id, query, count)
+
+        # One share may lie inside another, so a file may have been found twice.
+        files = {}
+        for entry in found:
+            if isinstance(entry, File) and query.covers(_moment(entry, query)):
+                files[entry.file_id] = entry
+        return sorted(files.values(), key=lambda file: (_moment(file, query), file.file_id), reverse=True)
+
+    async def _media_in_folder(self, person: Caller, folder_id: str, query: Query, count: int) -> list[File | Folder]:
+        """Return up to `count` pictures and videos below a folder, and as many again that have no media details."""
+        decoded = PhotoFilter(folder_id, since=query.since, before=query.before, is_by_change=query.is_by_change)
+        undecoded = replace(decoded, is_undecoded=True)
+        found = []
+        for wanted in (decoded, undecoded):
+            found += await _first(partial(self._searching.photos, person, wanted), query, count)
+        return found
 
     def _pages(self, person: Caller, folder_id: str, query: Query) -> Pages:
         if query.only_favourites:

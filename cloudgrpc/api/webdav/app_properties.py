@@ -45,16 +45,27 @@ def has_preview(entry: object) -> bool:
     return isinstance(entry, File) and entry.media is not None and entry.media.state in {"waiting", "ready"}
 
 
-def _permissions(one: Resource, dav: DavRequest) -> str:
-    """Return the letters: G read, W write, CK create, D delete, N rename, V move, R share, S shared with me."""
+def _permissions(resource: Resource, dav: DavRequest) -> str:
+    """Return Nextcloud's letters for what the caller may do with a resource.
+
+    S shared with me, G read, R share, D delete, N rename, V move, W write a file, CK create files and folders.
+    """
     key = dav.person.key
-    is_own = one.permission == "own"
+    is_own = resource.permission == "own"
     letters = "G" if is_own else "SG"
-    if one.permission in {"", "read"} or (key and key.is_read_only):
+    is_key_read_only = key is not None and key.is_read_only
+    if resource.permission in {"", "read"} or is_key_read_only:
         return letters
-    if len(one.names) > (0 if is_own else SHARE_DEPTH):
-        letters += "RDNV" if is_own and key and key.is_for_device else "DNV"
-    return letters + ("W" if isinstance(one.entry, File) else "CK")
+
+    # Neither the root of the own drive nor the top of a share can be deleted, renamed or moved.
+    top_depth = 0 if is_own else SHARE_DEPTH
+    if len(resource.names) > top_depth:
+        if is_own and key is not None and key.is_for_device:
+            letters += "R"
+        letters += "DNV"
+
+    letters += "W" if isinstance(resource.entry, File) else "CK"
+    return letters
 
 
 def _etag(one: Resource, dav: DavRequest) -> str:

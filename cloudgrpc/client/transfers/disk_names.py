@@ -60,19 +60,25 @@ class DiskFolder:
         self._path = path
 
     def faults(self, names: Collection[str], present: Iterable[str]) -> dict[str, str]:
-        """Return which of `names` cannot be written beside each other and the `present` ones, and why.
+        """Return those of `names` that cannot be written beside each other and the `present` ones, with the reasons.
 
-        Of names that the disk takes for equal, the present one wins, or else the first in the order of Unicode.
+        Of several names that the disk cannot tell apart, the present one wins, or else the first in Unicode's order.
         """
-        here = set(map(name_key, present))
-        absent = [name for name in names if name_key(name) not in here]
-        faults = {name: fault for name in absent if (fault := self.fault(name))}
-        holders = {folded(name): name for name in here}
-        for name in sorted(names):
-            if name not in faults and name_key(name) not in here:
-                holder = holders.setdefault(folded(name), name)
-                if holder != name and self.ignores_case:
-                    faults[name] = twin_words(holder)
+        present_keys = {name_key(name) for name in present}
+        new_names = [name for name in names if name_key(name) not in present_keys]
+
+        faults = {}
+        for name in new_names:
+            if fault := self.fault(name):
+                faults[name] = fault
+
+        winners_by_folded_name = {folded(name): name for name in present_keys}
+        for name in sorted(new_names):
+            if name in faults:
+                continue
+            winner = winners_by_folded_name.setdefault(folded(name), name)
+            if winner != name and self.ignores_case:
+                faults[name] = twin_words(winner)
         return faults
 
     def excuses(self, names: Collection[str], missing: Iterable[str]) -> dict[str, str]:

@@ -86,25 +86,34 @@ class WorkerPool:
         to leave the item to `one`.
         Ctrl-C ends all transfers and is raised.
         """
-        known = list(items)
-        batchable = [item for item in known if item.size <= SMALL_FILE_BYTES]
+        separate = list(items)
+        batchable = [item for item in separate if item.size <= SMALL_FILE_BYTES]
+        batches: deque[list[Item]] = deque()
         # A single small file needs no batch.
-        max_bytes = min(TOGETHER_BYTES, self._transfers.limit_bytes_s or TOGETHER_BYTES)
-        batches = deque(_batches(batchable, max_bytes) if many and len(batchable) > 1 else ())
-        separate = [item for item in known if item.size > SMALL_FILE_BYTES] if batches else known
+        if many and len(batchable) > 1:
+            max_bytes = min(TOGETHER_BYTES, self._transfers.limit_bytes_s or TOGETHER_BYTES)
+            batches.extend(_batches(batchable, max_bytes))
+            separate = [item for item in separate if item.size > SMALL_FILE_BYTES]
         # In an upload only LARGE_WORKERS threads send files that are too large for a batch. A gateway accepts no more
         # separate chunks at once, and on a slow line it refuses those that wait.
         small_bytes = SMALL_FILE_BYTES if many and not is_download else PIECE_BYTES
         small = deque(item for item in separate if item.size <= small_bytes)
         large = deque(item for item in separate if item.size > small_bytes)
-        works = [partial(self._transfer_separately, [large, small], one)] * LARGE_WORKERS
-        works += [partial(self._transfer_separately, [small], one)] * (WORKERS - LARGE_WORKERS)
-        together = [partial(self._transfer_batches, batches, many, small)] * BATCHES if many else []
+
+        # Each worker gets a thread, and takes items from its queues until these are empty.
+        file_workers = [partial(self._transfer_separately, [large, small], one)] * LARGE_WORKERS
+        file_workers += [partial(self._transfer_separately, [small], one)] * (WORKERS - LARGE_WORKERS)
+        batch_workers = [partial(self._transfer_batches, batches, many, small)] * BATCHES if many else []
         pool = ThreadPoolExecutor(WORKERS + BATCHES, initializer=self._transfers.adopt_thread)
         try:
-            while (batches or small or large) and not self.is_stopped:  # repeated, as `many` may leave items to `one`
-                for worker in [pool.submit(work) for work in (*together, *(works if small or large else ()))]:
-                    result_of(worker)
+            # A batch may leave items to `one` after the file workers have ended. Then another round is needed.
+            while (batches or small or large) and not self.is_stopped:
+                workers = list(batch_workers)
+                if small or large:
+                    workers += file_workers
+                running = [pool.submit(worker) for worker in workers]
+                for future in running:
+                    result_of(future)
         except BaseException:
             self.is_stopped = True
             self._transfers.cancel()

@@ -1,4 +1,8 @@
-"""Keep a sync away from what the drive has and the local disk cannot hold."""
+"""Keep a sync away from the names that the drive has and the local disk cannot hold.
+
+The drive tells "a" from "A" and allows nearly every character, but many disks do not. A download must skip such names.
+A later upload must then not mistake their absence for a deletion.
+"""
 
 from __future__ import annotations
 
@@ -20,67 +24,117 @@ if TYPE_CHECKING:
 def fitting(steps: Sequence[Step], local: LocalSide) -> list[Step]:
     """Return the steps of a download, in which those that the disk cannot take are left out with a reason.
 
-    If the disk takes a new name for one that is to be deleted, the deletion comes first.
+    If the disk cannot tell a new name from one that is to be deleted, the deletion comes first.
     """
-    new = _by_folder(step.item for step in steps if step.action in {Action.MAKE, Action.SEND})
-    here = _by_folder(local.items) if new else {}
-    going = {step.item.key for step in steps if step.action is Action.DELETE}
+    unfit, in_the_way = _conflicts(steps, local)
+    adjusted = [step for step in steps if not (unfit and is_within(step.item.key, unfit))]
+    # An unfit folder is reported once, and its contents are dropped silently.
+    for step in steps:
+        if step.item.key in unfit:
+            adjusted.append(Step(Action.LEAVE, step.item, reason=unfit[step.item.key]))
+    # CLEAR deletes like DELETE, but runs before the steps that create anything.
+    return in_order(replace(step, action=Action.CLEAR) if step.item.key in in_the_way else step for step in adjusted)
+
+
+def _conflicts(steps: Sequence[Step], local: LocalSide) -> tuple[dict[Key, str], set[Key]]:
+    """Return the new items that the disk cannot take, with reasons, and the deleted items that block a new name."""
+    new_by_folder = _by_folder(step.item for step in steps if step.action in {Action.MAKE, Action.SEND})
+    present_by_folder = _by_folder(local.items) if new_by_folder else {}
+    deleted = {step.item.key for step in steps if step.action is Action.DELETE}
     unfit: dict[Key, str] = {}
     in_the_way: set[Key] = set()
-    for key, items in new.items():
-        if unfit and is_within(key, unfit):
+    for folder_key, new_items in new_by_folder.items():
+        if unfit and is_within(folder_key, unfit):
             continue
-        folder = DiskFolder(local.path_of(items[0].names[:-1]))
-        present = here.get(key, [])
-        staying = [item.names[-1] for item in present if item.key not in going]
-        faults = folder.faults([item.names[-1] for item in items], staying)
-        unfit |= {item.key: faults[item.names[-1]] for item in items if item.names[-1] in faults}
-        if leaving := [item for item in present if item.key in going]:
-            wanted = {folded(item.names[-1]) for item in items if item.key not in unfit}
-            in_the_way |= {item.key for item in leaving if folded(item.names[-1]) in wanted and folder.ignores_case}
-    kept = [step for step in steps if not (unfit and is_within(step.item.key, unfit))]
-    left = [Step(Action.LEAVE, step.item, reason=unfit[step.item.key]) for step in steps if step.item.key in unfit]
-    return in_order(replace(step, action=Action.CLEAR) if step.item.key in in_the_way else step for step in kept + left)
+        folder = _folder_of(new_items[0], local)
+        present = present_by_folder.get(folder_key, [])
+        staying = [item for item in present if item.key not in deleted]
+        leaving = [item for item in present if item.key in deleted]
+
+        faults = folder.faults(_names(new_items), _names(staying))
+        for item in new_items:
+            if fault := faults.get(item.names[-1]):
+                unfit[item.key] = fault
+
+        if not leaving:
+            continue
+        arriving_names = {folded(item.names[-1]) for item in new_items if item.key not in unfit}
+        for item in leaving:
+            if folded(item.names[-1]) in arriving_names and folder.ignores_case:
+                in_the_way.add(item.key)
+    return unfit, in_the_way
 
 
 def excused(drive: Sequence[Item], local: LocalSide) -> dict[Key, Step]:
-    """Return a step for each item of the drive that no download could have brought. Nobody has deleted these."""
-    here = {item.key for item in local.items}
+    """Return a step that spares each item of the drive that is missing here only because the disk cannot hold it."""
+    local_keys = {item.key for item in local.items}
     steps: dict[Key, Step] = {}
-    for key, items in _by_folder(drive).items():
-        missing = [item for item in items if item.key not in here and item.kind is not Kind.EXCLUDED]
-        if not missing or (steps and is_within(key, steps)):
+    for folder_key, items in _by_folder(drive).items():
+        missing = [item for item in items if item.key not in local_keys and item.kind is not Kind.EXCLUDED]
+        if not missing:
             continue
-        folder = DiskFolder(local.path_of(items[0].names[:-1]))
-        excuses = folder.excuses([item.names[-1] for item in items], [item.names[-1] for item in missing])
+        # The step for an excused folder covers everything below it.
+        if steps and is_within(folder_key, steps):
+            continue
+        excuses = _folder_of(items[0], local).excuses(_names(items), _names(missing))
         for item in missing:
-            is_lost_link = item.attributes.link_target and not files.HAS_LINKS
-            if reason := NO_LINKS if is_lost_link else excuses.get(item.names[-1]):
+            is_unsupported_link = item.attributes.link_target and not files.HAS_LINKS
+            reason = NO_LINKS if is_unsupported_link else excuses.get(item.names[-1])
+            if reason:
                 steps[item.key] = Step(Action.LEAVE, item, reason=reason)
     return steps
 
 
 def sparing_twins(steps: Sequence[Step], drive: Sequence[Item], local: LocalSide) -> list[Step]:
-    """Return the steps of an upload, without deleting what has a local name in another case.
+    """Return the steps of an upload, without the deletion of items whose name exists locally in another case.
 
-    A download has skipped that, unless somebody has changed the case here. Then the steps move all of its content.
+    If the drive has "A" and the disk has its twin "a", a download may have skipped "A", so nobody has deleted it. But
+    the user may also have renamed "A" to "a". Then the steps move all of its content, and the deletion stays.
     """
-    going = [step.item for step in steps if step.action is Action.DELETE and step.item.key]
-    here = {item.key for item in local.items}
-    twins = {(key[:-1], folded(key[-1])): key[-1] for key in here if key} if going else {}
-    reasons: dict[Key, str] = {}
-    for item in going:
-        shared = next(end for end in range(len(item.key)) if item.key[: end + 1] not in here)
-        twin = twins.get((item.key[:shared], folded(item.key[shared])))
-        if twin and DiskFolder(local.path_of(item.names[:shared])).ignores_case:
-            reasons[item.key] = twin_words(twin)
+    reasons = _deletions_with_twins(steps, local)
+    if not reasons:
+        return in_order(steps)
+
     moved = {step.origin.key for step in steps if step.action is Action.MOVE and step.origin}
-    unmoved = [item.key for item in drive if item.size and item.key not in moved] if reasons else []
-    kept = {key[:end] for key in unmoved for end in range(len(key) + 1)} & reasons.keys()
-    return in_order(
-        Step(Action.LEAVE, step.item, reason=reasons[step.item.key]) if step.item.key in kept else step
-        for step in steps
-    )
+    holding_unmoved_content: set[Key] = set()
+    for item in drive:
+        if item.size and item.key not in moved:
+            holding_unmoved_content.update(item.key[:length] for length in range(len(item.key) + 1))
+
+    adjusted = []
+    for step in steps:
+        key = step.item.key
+        if key in reasons and key in holding_unmoved_content:
+            adjusted.append(Step(Action.LEAVE, step.item, reason=reasons[key]))
+        else:
+            adjusted.append(step)
+    return in_order(adjusted)
+
+
+def _deletions_with_twins(steps: Sequence[Step], local: LocalSide) -> dict[Key, str]:
+    """Return a reason for each item to delete whose path the disk cannot tell from that of a local item."""
+    deleted = [step.item for step in steps if step.action is Action.DELETE and step.item.key]
+    if not deleted:
+        return {}
+    local_keys = {item.key for item in local.items}
+    names_by_folded_path = {(key[:-1], folded(key[-1])): key[-1] for key in local_keys if key}
+
+    reasons = {}
+    for item in deleted:
+        # The twin can be that of a folder above the item, so look at the first name in its path that is missing here.
+        depth = next(depth for depth in range(len(item.key)) if item.key[: depth + 1] not in local_keys)
+        twin = names_by_folded_path.get((item.key[:depth], folded(item.key[depth])))
+        if twin and DiskFolder(local.path_of(item.names[:depth])).ignores_case:
+            reasons[item.key] = twin_words(twin)
+    return reasons
+
+
+def _folder_of(item: Item, local: LocalSide) -> DiskFolder:
+    return DiskFolder(local.path_of(item.names[:-1]))
+
+
+def _names(items: Iterable[Item]) -> list[str]:
+    return [item.names[-1] for item in items]
 
 
 def _by_folder(items: Iterable[Item]) -> dict[Key, list[Item]]:

@@ -100,13 +100,25 @@ def archive_name(album_name: str) -> str:
 def dropped_name(sender: str, name: str) -> str:
     """Return the name of a file that a visitor sends, such as "Jean - bill.pdf". Raises: InvalidField."""
     paths.check_name(name, "name")
-    who = " ".join("".join(letter if letter.isprintable() and letter != "/" else " " for letter in sender).split())
-    if not who:
+    sender_part = _fit_for_name(sender)
+    if not sender_part:
         return _plain(name)
+    sender_part = _cut(_plain(sender_part), SENDER_BYTES)
+    whole = unicodedata.normalize("NFC", f"{sender_part} - {name}")
+
+    # With the sender, the name may be too long. It is then cut before its ending, so that the file keeps its type.
     stem, dot, ending = unicodedata.normalize("NFC", name).rpartition(".")
-    tail = dot + ending if stem and len(ending) <= paths.ENDING_LETTERS else ""
-    whole = unicodedata.normalize("NFC", f"{_cut(_plain(who), SENDER_BYTES)} - {name}")
-    return paths.check_name(_cut(whole.removesuffix(tail), paths.NAME_BYTES - len(tail.encode())) + tail, "name")
+    has_ending = bool(stem) and len(ending) <= paths.ENDING_LETTERS
+    suffix = dot + ending if has_ending else ""
+    shortened = _cut(whole.removesuffix(suffix), paths.NAME_BYTES - len(suffix.encode()))
+    return paths.check_name(shortened + suffix, "name")
+
+
+def _fit_for_name(text: str) -> str:
+    """Replace slashes and unprintable characters by spaces, and leave only single spaces between words."""
+    letters = [letter if letter.isprintable() and letter != "/" else " " for letter in text]
+    words = "".join(letters).split()
+    return " ".join(words)
 
 
 def _plain(name: str) -> str:

@@ -35,13 +35,20 @@ class StoredVersion:
 def beyond_limit(newest_first: Sequence[StoredVersion], keep: int, holds: Sequence[int] = ()) -> list[StoredVersion]:
     """Return the versions that count in the quota and must stop doing so, because there are more than `keep`.
 
-    The newest version by the owner stays. Otherwise, people with write access could remove the owner's work by adding
-    many versions. So does the one that was the newest just before each moment of `holds`.
+    Two kinds of versions are protected. One is the newest version by the owner, because people with write access could
+    otherwise remove the owner's work by adding many versions. The other is the version that was the newest just before
+    each of the moments in `holds`, so that a rewind can return to it.
     """
-    counted = [one for one in newest_first if not one.is_extra]
-    own = next((one for one in counted if one.is_by_owner), None)
-    held = [next((one for one in newest_first if one.created_at < moment), None) for moment in holds]
-    return [one for one in counted[keep:] if one is not own and one not in held]
+    counted = [version for version in newest_first if not version.is_extra]
+    newest_by_owner = next((version for version in counted if version.is_by_owner), None)
+    protected = [newest_by_owner]
+    for moment in holds:
+        protected.append(_newest_before(newest_first, moment))
+    return [version for version in counted[keep:] if version not in protected]
+
+
+def _newest_before(newest_first: Sequence[StoredVersion], moment: int) -> StoredVersion | None:
+    return next((version for version in newest_first if version.created_at < moment), None)
 
 
 def thin(
@@ -50,10 +57,15 @@ def thin(
     """Return the versions that become extra versions, and those to delete. With `keep` 1 there are no extra ones."""
     history = set()
     if keep > 1:
-        history = _last_of_each(newest_first, DAY_US, KEPT_DAYS) | _last_of_each(newest_first, 7 * DAY_US, KEPT_WEEKS)
-    beyond = beyond_limit(newest_first, keep, holds)
-    extra = [one for one in newest_first if one.is_extra]
-    return [one for one in beyond if one in history], [one for one in (*beyond, *extra) if one not in history]
+        daily = _last_of_each(newest_first, DAY_US, KEPT_DAYS)
+        weekly = _last_of_each(newest_first, 7 * DAY_US, KEPT_WEEKS)
+        history = daily | weekly
+
+    no_longer_counted = beyond_limit(newest_first, keep, holds)
+    already_extra = [version for version in newest_first if version.is_extra]
+    becoming_extra = [version for version in no_longer_counted if version in history]
+    to_delete = [version for version in no_longer_counted + already_extra if version not in history]
+    return becoming_extra, to_delete
 
 
 def _last_of_each(newest_first: Sequence[StoredVersion], period_us: int, count: int) -> set[StoredVersion]:

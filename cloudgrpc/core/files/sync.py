@@ -118,20 +118,30 @@ def compare(source: Iterable[Item], target: Iterable[Item], differing: set[Key],
 
 
 def sparing_links(drive: Iterable[Item], local: Iterable[Item]) -> list[Item]:
-    """Return the local items, with the links that a sync from the drive must leave alone as OTHER.
+    """Return the local items, with those symbolic links marked as OTHER that a sync from the drive must leave alone.
 
-    A folder without a mode comes from a program that skips links. So the drive's lack of a link means nothing there.
+    A folder without a mode was uploaded by a program that skips links. So if the drive lacks a link in such a folder,
+    that does not mean that somebody has deleted it.
     """
-    there = {item.key: item.attributes for item in drive}
+    in_drive = {item.key: item.attributes for item in drive}
 
-    def is_spared(key: Key) -> bool:
-        folder = next((there[key[:end]] for end in reversed(range(len(key))) if key[:end] in there), NO_ATTRIBUTES)
-        return folder.mode is None and not there.get(key, NO_ATTRIBUTES).link_target
+    def nearest_folder_in_drive(key: Key) -> Attributes:
+        for length in reversed(range(len(key))):
+            if key[:length] in in_drive:
+                return in_drive[key[:length]]
+        return NO_ATTRIBUTES
 
-    return [
-        replace(item, kind=Kind.OTHER) if item.attributes.link_target and is_spared(item.key) else item
-        for item in local
-    ]
+    def is_spared(link: Item) -> bool:
+        is_link_in_drive = bool(in_drive.get(link.key, NO_ATTRIBUTES).link_target)
+        return not is_link_in_drive and nearest_folder_in_drive(link.key).mode is None
+
+    marked = []
+    for item in local:
+        if item.attributes.link_target and is_spared(item):
+            marked.append(replace(item, kind=Kind.OTHER))
+        else:
+            marked.append(item)
+    return marked
 
 
 def maybe_renamed(source: Iterable[Item], target: Iterable[Item]) -> list[Item]:
@@ -144,27 +154,41 @@ def maybe_renamed(source: Iterable[Item], target: Iterable[Item]) -> list[Item]:
 def reusing(
     steps: list[Step], target: Iterable[Item], checksums: Mapping[Key, str], *, min_copy_bytes: int, may_move: bool
 ) -> list[Step]:
-    """Replace transfers by moves and copies within the target. Only a file that the steps would delete is moved.
+    """Replace transfers by moves and copies of files that the target already has (rename detection).
 
-    `checksums`: the digests of the files from `maybe_renamed`. Files below `min_copy_bytes` are not copied.
+    `checksums` has the digests of the files that `maybe_renamed` returned. Only a file that the steps would delete is
+    moved. A file below `min_copy_bytes` is transferred rather than copied.
     """
-    cleared = {step.item.key for step in steps if step.action is Action.CLEAR}
-    deleted = {step.item.key for step in steps if step.action is Action.DELETE and may_move}
-    files = [item for item in target if _has_bytes(item) and item.checksum and not is_within(item.key, cleared)]
+    # CLEAR runs before all other steps, so what it deletes can be neither moved nor copied.
+    cleared = _keys_with(Action.CLEAR, steps)
+    reusable = [item for item in target if _has_bytes(item) and item.checksum and not is_within(item.key, cleared)]
+    reusable_by_checksum = {item.checksum: item for item in reusable}
+
+    deleted = _keys_with(Action.DELETE, steps) if may_move else set()
+    movable = [item for item in reusable if is_within(item.key, deleted)]
     new = [step.item for step in steps if step.action is Action.SEND and step.item.key in checksums]
-    moves = _pair(new, [item for item in files if is_within(item.key, deleted)], checksums)
-    moved = {item.key for item in moves.values()}
-    by_content = {item.checksum: item for item in files}
+    move_origins = _pair(new, movable, checksums)
+    moved_away = {origin.key for origin in move_origins.values()}
+
     result = []
     for step in steps:
-        origin = by_content.get(checksums.get(step.item.key, "")) if step.action is Action.SEND else None
-        if origin and step.item.key in moves:
-            result.append(Step(Action.MOVE, step.item, moves[step.item.key]))
-        elif origin and step.item.size >= min_copy_bytes:
-            result.append(Step(Action.COPY, step.item, origin))
-        elif step.item.key not in moved:
+        item = step.item
+        same_content = None
+        if step.action is Action.SEND and item.key in checksums:
+            same_content = reusable_by_checksum.get(checksums[item.key])
+
+        if same_content and item.key in move_origins:
+            result.append(Step(Action.MOVE, item, move_origins[item.key]))
+        elif same_content and item.size >= min_copy_bytes:
+            result.append(Step(Action.COPY, item, same_content))
+        elif item.key not in moved_away:
+            # Every other step stays, except the deletion of a file that now moves away.
             result.append(step)
     return in_order(result)
+
+
+def _keys_with(action: Action, steps: Iterable[Step]) -> set[Key]:
+    return {step.item.key for step in steps if step.action is action}
 
 
 def _pair(new: list[Item], old: list[Item], checksums: Mapping[Key, str]) -> dict[Key, Item]:

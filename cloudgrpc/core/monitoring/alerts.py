@@ -22,6 +22,7 @@ if TYPE_CHECKING:
 
 PAUSE_DELAYS = 5  # two messages are at least this many delays apart
 REPORT_US = 7 * DAY_US
+SUBJECT_LETTERS = 120
 MAX_LINES = 20  # in one part of a message
 GONE = frozenset({NodeOffline.code, NodeUnreachable.code})
 CONSEQUENCES = frozenset({CopiesMissing.code, NoWrites.code})  # of a node that is gone; they cause no further message
@@ -73,28 +74,45 @@ def observe(state: AlertState, concerns: Collection[Concern], now: int) -> Alert
 
 def due(state: AlertState, now: int, delay_us: int) -> tuple[Message, AlertState] | None:
     """Return the message to send now, and the state after it was sent. Return None if nothing is due."""
-    lasting = {key: alert for key, alert in state.alerts.items() if not alert.gone_at}
-    gone = [alert for alert in state.alerts.values() if alert.gone_at]
-    is_node_gone = any(_kind(key) in GONE and alert.is_told for key, alert in state.alerts.items())
-    has_begun = any(
-        not alert.is_told and now - alert.began_at >= delay_us and not (is_node_gone and _kind(key) in CONSEQUENCES)
-        for key, alert in lasting.items()
-    )
-    has_ended = any(now - alert.gone_at >= delay_us for alert in gone)
-    told = [alert for alert in lasting.values() if alert.is_told]
-    is_reminder = bool(told) and now - state.told_at >= DAY_US
-    if not (has_begun or has_ended or is_reminder) or now - state.told_at < PAUSE_DELAYS * delay_us:
+    if now - state.told_at < PAUSE_DELAYS * delay_us:
         return None
+
+    lasting = {key: alert for key, alert in state.alerts.items() if not alert.gone_at}
     new = [alert for alert in lasting.values() if not alert.is_told]
-    if has_begun:
-        subject = new[0].message
-    elif gone:
-        subject = f"Over: {gone[0].message}"
+    still_open = [alert for alert in lasting.values() if alert.is_told]
+    over = [alert for alert in state.alerts.values() if alert.gone_at]
+
+    has_ended = any(now - alert.gone_at >= delay_us for alert in over)
+    is_reminder_due = bool(still_open) and now - state.told_at >= DAY_US
+    if _has_new_problem(state, now, delay_us):
+        headline = new[0].message
+    elif not (has_ended or is_reminder_due):
+        return None
+    elif over:
+        headline = f"Over: {over[0].message}"
     else:
-        subject = f"Reminder: {told[0].message}"
-    parts = [_part("New", new), _part("Over", [replace(one, advice="") for one in gone]), _part("Still open", told)]
-    after = replace(state, alerts={key: replace(alert, is_told=True) for key, alert in lasting.items()}, told_at=now)
-    return Message(subject.partition(". ")[0].rstrip(".")[:120], "\n\n".join(filter(None, parts))), after
+        headline = f"Reminder: {still_open[0].message}"
+    first_sentence = headline.partition(". ")[0].rstrip(".")
+
+    over_without_advice = [replace(alert, advice="") for alert in over]
+    parts = [_part("New", new), _part("Over", over_without_advice), _part("Still open", still_open)]
+    text = "\n\n".join(part for part in parts if part)
+
+    alerts_after = {key: replace(alert, is_told=True) for key, alert in lasting.items()}
+    return Message(first_sentence[:SUBJECT_LETTERS], text), replace(state, alerts=alerts_after, told_at=now)
+
+
+def _has_new_problem(state: AlertState, now: int, delay_us: int) -> bool:
+    """Return whether an unreported problem has lasted for the delay, and deserves a message of its own."""
+    is_gone_node_reported = any(_kind(key) in GONE and alert.is_told for key, alert in state.alerts.items())
+    for key, alert in state.alerts.items():
+        if alert.is_told or alert.gone_at:
+            continue
+        if is_gone_node_reported and _kind(key) in CONSEQUENCES:
+            continue
+        if now - alert.began_at >= delay_us:
+            return True
+    return False
 
 
 def report(state: AlertState, figures: Iterable[str], now: int) -> tuple[Message, AlertState] | None:

@@ -147,16 +147,22 @@ def history_in(body: Any) -> list[dict[str, Any]] | None:
 
 
 def find_payment(entries: Iterable[dict[str, Any]], payment_id: str) -> str | None:
-    """Return the reference of the transaction that names our payment, or None.
+    """Return the reference of the transaction in Campay's history that names our payment, or None.
 
-    The payment's ID stands in `external_reference`, else as a whole word in `description`.
+    The payment's ID stands in `external_reference`, or else as a whole word in `description`.
     """
+    # An empty ID would match every entry that has no external reference.
+    if not payment_id:
+        return None
     entries = list(entries)
     whole_word = re.compile(rf"(?<![\w-]){re.escape(payment_id)}(?![\w-])")
-    named = [entry for entry in entries if _word(entry, "external_reference") == payment_id]
-    described = [entry for entry in entries if whole_word.search(str(entry.get("description")))]
-    references = (_word(entry, "reference_uuid") or _word(entry, "reference") for entry in [*named, *described])
-    return next(filter(None, references), None) if payment_id else None
+    by_external_reference = [entry for entry in entries if _word(entry, "external_reference") == payment_id]
+    by_description = [entry for entry in entries if whole_word.search(str(entry.get("description")))]
+    for entry in by_external_reference + by_description:
+        reference = _word(entry, "reference_uuid") or _word(entry, "reference")
+        if reference:
+            return reference
+    return None
 
 
 def told_in(entries: Iterable[dict[str, Any]]) -> list[Listed]:

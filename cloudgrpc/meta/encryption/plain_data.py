@@ -312,15 +312,20 @@ def note_stored(sealed: Sealed) -> int:
 
 
 def _is_named_as(plain: Plain, owners: Iterable[str]) -> bool:
-    """Return whether all versions that use a chunk have its position and key, and belong to locked drives."""
-    named = _named(plain.chunk_id)
-    return bool(named) and all(
-        position == plain.position
-        and owner_id in owners
-        # The key of a removed account is deleted, so nobody can read its data anyway.
-        and (not root_id or (wrapped != "" and sealing.data_key(owners_key, wrapped) == plain.data_key))
-        for position, wrapped, owner_id, owners_key, root_id in named
-    )
+    """Return whether the encrypted chunk would suit every version that uses the plain one, and there is such a version.
+
+    Each must have the chunk at the same position, use the same data key, and belong to one of the locked `owners`.
+    """
+    uses = _named(plain.chunk_id)
+    for position, wrapped_key, owner_id, owners_key, root_id in uses:
+        if position != plain.position or owner_id not in owners:
+            return False
+        # A removed account has no root folder. Its key is deleted, so nobody can read its data anyway.
+        if not root_id:
+            continue
+        if wrapped_key == "" or sealing.data_key(owners_key, wrapped_key) != plain.data_key:
+            return False
+    return bool(uses)
 
 
 @prepared.rows(str)

@@ -48,15 +48,16 @@ def pieces(version_id: str, after: int, limit: int, seal: Seal | None = None) ->
     `seal` is the version's Seal, or None if the version was not encrypted when the file was looked up. If it has been
     encrypted since then, its Seal is read here.
     """
-    found = _pieces(version_id, after, last=after + limit)
-    grouped = itertools.groupby(found, key=lambda row: row[:5])
-    extents = [(extent, _holders(copies)) for extent, copies in grouped]
-    if seal is None and any(is_sealed for (*_, is_sealed), _ in extents):
-        seal = sealing.seal_of(*_keys(version_id)[0])
-    return [
-        Piece(position, chunk_id, length, checksum, holders, seal if is_sealed else None)
-        for (position, chunk_id, length, checksum, is_sealed), holders in extents
-    ]
+    # The query returns one row for each copy. The first five columns describe the chunk, and repeat in these rows.
+    rows = _pieces(version_id, after, last=after + limit)
+    found = []
+    for chunk_columns, copies in itertools.groupby(rows, key=lambda row: row[:5]):
+        position, chunk_id, length, checksum, is_sealed = chunk_columns
+        if is_sealed and seal is None:
+            owners_key, wrapped_key = _keys(version_id)[0]
+            seal = sealing.seal_of(owners_key, wrapped_key)
+        found.append(Piece(position, chunk_id, length, checksum, _holders(copies), seal if is_sealed else None))
+    return found
 
 
 @prepared.rows(tuple[int, str, int, str, int, str | None, str | None])

@@ -167,14 +167,19 @@ def views(found: Sequence[Listed], person: Person | None, *, is_own: bool) -> tu
 
     `is_own` says that the person owns them. Only the owner may see whether they are shared.
     """
-    folder_ids = [row["entry_id"] for row in found if row["kind"] == "folder"]
-    counts = child_counts(folder_ids)
-    shared = _shared_ids([row["entry_id"] for row in found]) if is_own else set()
+    folder_rows = [row for row in found if row["kind"] == "folder"]
+    file_rows = [row for row in found if row["kind"] == "file"]
+
+    # These facts are looked up for all rows at once, instead of with a query for each row.
+    counts = child_counts([row["entry_id"] for row in folder_rows])
+    shared: set[str] = set()
+    if is_own:
+        shared = _shared_ids([row["entry_id"] for row in found])
     mark_favourites(found, person)
-    return (
-        [folder_of(row, counts, shared, person) for row in found if row["kind"] == "folder"],
-        [file_to_list(row, shared, person) for row in found if row["kind"] == "file"],
-    )
+
+    folders = [folder_of(row, counts, shared, person) for row in folder_rows]
+    files = [file_to_list(row, shared, person) for row in file_rows]
+    return folders, files
 
 
 def unsealed(row: Listed, person: Person, *, is_top: bool = False) -> File:

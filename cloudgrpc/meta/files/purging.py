@@ -33,13 +33,20 @@ def sweep(limit: int, owner_id: str = "") -> int:
     Extents are deleted before their version, versions before their file, and a folder's contents before the folder.
     `owner_id` confines this to one drive.
     """
-    # This query locks its rows, so that concurrent sweeps take turns.
+    # The tops are the permanently deleted entries themselves. Their query locks them, so that sweeps take turns.
     tops = _tops(limit, owner_id)
-    folders = [entry_id for entry_id, kind in tops if kind == "folder"]
-    held = _first(_held, folders, limit)
-    moved = _detach(now(), [entry_id for entry_id, kind in held if kind == "folder"])
-    files = [entry_id for entry_id, kind in [*held, *tops] if kind == "file"]
-    return moved + _delete_files(files, limit) + _delete_empty(folders)
+    top_folder_ids = _ids_of_kind("folder", tops)
+    children = _first(_held, top_folder_ids, limit)
+
+    # A subfolder becomes a top of its own, which a later sweep empties. So no step has to walk a whole tree.
+    handled = _detach(now(), _ids_of_kind("folder", children))
+    handled += _delete_files(_ids_of_kind("file", [*children, *tops]), limit)
+    handled += _delete_empty(top_folder_ids)
+    return handled
+
+
+def _ids_of_kind(wanted_kind: str, entries: Sequence[tuple[str, str]]) -> list[str]:
+    return [entry_id for entry_id, kind in entries if kind == wanted_kind]
 
 
 def sweep_for_copy(owner_id: str, rows: int) -> None:

@@ -93,23 +93,39 @@ def falling(query: Any, after: tuple[int, str] | None, count: int) -> Any:
 def newest_first(
     person: Person, folder: Reached, read: list[Dated], limit: int
 ) -> tuple[list[Found], tuple[int, str] | None]:
-    """Return those of the first `limit` files that lie below the folder. `read`: one more row of `falling`, if any.
+    """Turn rows of the query `falling` into a page, with those of the first `limit` files that lie below the folder.
 
-    The second value is the `after` of the next page, or None at the end. A page may be empty although more follow.
+    `read` has one row more than `limit` if more follow. The second result is the `after` of the next page, or None at
+    the end. A page may be empty although more follow.
     """
+    paths = _paths_below(folder, read)
+
+    # Very long paths can fill a message before the limit is reached.
+    path_lengths = (len(paths.get(entry_id, "").encode()) for _, entry_id, _, _ in read)
+    used = read[: min(limit, how_many_fit(path_lengths))]
+
+    file_ids = [entry_id for _, entry_id, _, _ in used if entry_id in paths]
+    positions = {file_id: position for position, file_id in enumerate(file_ids)}
+    # Digests are left out. They would take most of the time to read a list, and half of its bytes on the line.
+    found = _views(person, list(positions), paths, is_own=folder.is_own, with_digests=False)
+    found.sort(key=lambda one: positions[cast("File", one.entry).file_id])
+
+    if len(used) == len(read):
+        return found, None
+    last_moment, last_id, _, _ = used[-1]
+    return found, (last_moment, last_id)
+
+
+def _paths_below(folder: Reached, rows: list[Dated]) -> dict[str, str]:
+    """Return the paths of those rows that lie below the folder, by their IDs."""
     ancestry = Ancestry()
-    ancestry.learn(parent_id for _, _, parent_id, _ in read)
-    paths = {
-        entry_id: "/".join([folder.path.rstrip("/"), *names, name])
-        for _, entry_id, parent_id, name in read
-        if (names := ancestry.names_below(parent_id, folder.entry_id)) is not None
-    }
-    used = read[: min(limit, how_many_fit(len(paths.get(row[1], "").encode()) for row in read))]
-    places = {row[1]: place for place, row in enumerate(used) if row[1] in paths}
-    # Without digests, which would be most of the time to read a list and half of its bytes on the line.
-    found = _views(person, list(places), paths, is_own=folder.is_own, with_digests=False)
-    found.sort(key=lambda one: places[cast("File", one.entry).file_id])
-    return found, (used[-1][0], used[-1][1]) if len(used) < len(read) else None
+    ancestry.learn(parent_id for _, _, parent_id, _ in rows)
+    paths = {}
+    for _, entry_id, parent_id, name in rows:
+        folder_names = ancestry.names_below(parent_id, folder.entry_id)
+        if folder_names is not None:
+            paths[entry_id] = "/".join([folder.path.rstrip("/"), *folder_names, name])
+    return paths
 
 
 def files_by_id(person: Person, folder: Reached, file_ids: list[str]) -> dict[str, File]:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from peewee import Case, fn
 
@@ -19,9 +19,6 @@ from cloudgrpc.meta.clock.confirmed import confirmed_now
 from cloudgrpc.meta.db import locked, now, rows
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.payments.models import Payment, Plan, StorageGrant
-
-if TYPE_CHECKING:
-    from collections.abc import Sequence
 
 
 @prepared.rows(str)
@@ -124,32 +121,40 @@ def add_quota(account_id: str, size_bytes: int) -> None:
 
 
 def sources(account_id: str) -> list[Source]:
-    """Return what the quota consists of, and then the periods that are paid for and have not begun."""
+    """Return the parts of an account's quota, followed by the periods that are paid for and have not begun."""
     query = (
         Payment.select()
         .join(StorageGrant)
         .where(Payment.account_id == account_id, StorageGrant.taken_back_at.is_null())
     )
-    bought = {payment.payment_id: payment for payment in query.order_by(Payment.completed_at)}
-    lasting = [Source(one.storage_bytes, one.tier_name, one.payment_id) for one in bought.values() if not one.days]
+    payments = {payment.payment_id: payment for payment in query.order_by(Payment.completed_at)}
+
+    # A purchase without a duration lasts forever.
+    permanent = []
+    for payment in payments.values():
+        if not payment.days:
+            permanent.append(Source(payment.storage_bytes, payment.tier_name, payment.payment_id))
+
     plan = of(account_id)
-    timed = [
-        Source(one.storage_bytes, bought[one.purchase.payment_id].tier_name, one.purchase.payment_id, *_span(one))
-        for one in timeline(account_id)
-        if one.until_at > plan.settled_at
-    ]
-    rest = Account.get_by_id(account_id).quota_bytes - plan.storage_bytes - sum(one.storage_bytes for one in lasting)
-    return [*([Source(rest)] if rest > 0 else []), *lasting, *timed]
+    timed = []
+    for period in timeline(account_id):
+        if period.until_at > plan.settled_at:
+            payment = payments[period.purchase.payment_id]
+            timed.append(
+                Source(period.storage_bytes, payment.tier_name, payment.payment_id, period.from_at, period.until_at)
+            )
+
+    # The rest of the quota is the free storage, or what an operator has granted.
+    bought_bytes = plan.storage_bytes + sum(source.storage_bytes for source in permanent)
+    unpaid_bytes = Account.get_by_id(account_id).quota_bytes - bought_bytes
+    unpaid = [Source(unpaid_bytes)] if unpaid_bytes > 0 else []
+    return unpaid + permanent + timed
 
 
 def to_renew(account_id: str) -> Payment | None:
     """Return the purchase that a renewal repeats."""
     periods = timeline(account_id)
     return Payment.get_by_id(periods[-1].purchase.payment_id) if periods else None
-
-
-def _span(period: Period) -> Sequence[int]:
-    return period.from_at, period.until_at
 
 
 @prepared.change

@@ -149,41 +149,64 @@ def check_part(upload_id: str, part: Part) -> None:
 
 
 def end_part(person: Person, upload_id: str, part: Part, *, is_whole: bool, keep: int) -> None:
-    """Let a part replace the earlier one of its number, or drop it. Raises: UploadEnded, also after a newer try."""
+    """Finish the attempt to send a part. If it arrived whole, it replaces the earlier part with its number.
+
+    Otherwise the part itself is dropped. Raises: UploadEnded, also if a newer attempt has dropped this one.
+    """
     row = _lock(upload_id)
     parts = _parts(upload_id)
     if part not in parts:
         raise UploadEnded
-    dropped = [one for one in parts if one.number == part.number and one.is_whole] if is_whole else [part]
+    if is_whole:
+        dropped = [other for other in parts if other.number == part.number and other.is_whole]
+    else:
+        dropped = [part]
     _drop(upload_id, dropped)
+    # If the part has just been dropped, this changes no row.
     UploadPart.update(is_whole=True).where(_is_part(upload_id, part)).execute()
-    _reserve(person, row, [one for one in parts if one not in dropped], keep)
+    remaining = [other for other in parts if other not in dropped]
+    _reserve(person, row, remaining, keep)
 
 
 def lay_out(upload: Multipart, parts: Sequence[Part], quorum: int) -> Layout:
-    """Find the chunks of the file that consists of these parts. What an earlier call has put together is used again.
+    """Plan the chunks of the file that consists of these parts, and find those that are already stored.
 
-    Raises: UploadEnded, UploadBusy if one of the parts has been replaced.
+    What an earlier call has put together is used again. Raises: UploadEnded, UploadBusy if a part has been replaced.
     """
     row = _lock(upload.upload_id)
     present = _all_parts(row.upload_id)
     stored = _pieces(upload, range(unused.LAST_POSITION))
     if not set(parts) <= set(present):
         raise UploadBusy
-    pieces = {slot: piece for part in parts for slot, piece in _of_part(part, stored).items()}
+
+    # The keys are slots, as in all dictionaries below.
+    pieces: dict[int, Piece] = {}
+    for part in parts:
+        pieces |= _of_part(part, stored)
+
+    # The joined part is named after its sources, so that a repeated call finds it only if they are still the same.
     name = ids_digest(piece.chunk_id for piece in pieces.values()).hex()
-    joined = next((part for part in present if (part.number, part.name) == (JOINED, name)), None)
+    joined = next((part for part in present if part.number == JOINED and part.name == name), None)
     if joined is None:
         _drop(row.upload_id, [part for part in present if part.number == JOINED])
-        joined = Part(JOINED, name, sum(part.size_bytes for part in parts), 0, "", row.next_slot or 0)
+        size_bytes = sum(part.size_bytes for part in parts)
+        joined = Part(JOINED, name, size_bytes, start_bytes=0, lead_id="", first_slot=row.next_slot or 0)
         _add(row.upload_id, joined)
     pieces |= _of_part(joined, stored)
-    arranged = rules.arrange(parts, {slot: piece.chunk_id for slot, piece in pieces.items()})
-    safe: dict[int | None, Piece] = {slot: piece for slot, piece in pieces.items() if len(piece.holders) >= quorum}
-    if joined.size_bytes > DIRECT_BYTES:  # it was announced as shorter, and tickets need chunks of full length
+
+    usable = {slot: piece for slot, piece in pieces.items() if len(piece.holders) >= quorum}
+    # A file of this size can be downloaded with tickets, which need uncompressed chunks. It can have compressed ones
+    # only if it was announced as shorter.
+    if joined.size_bytes > DIRECT_BYTES:
         for slot in _compressed(row.upload_id):
-            safe.pop(slot, None)
-    ready = [safe.get(slot) or safe.get(chunk.ready_slot) for slot, chunk in zip(joined.slots, arranged, strict=True)]
+            usable.pop(slot, None)
+
+    # A chunk of the file is ready if an earlier call has put it together, or if a part has exactly its bytes.
+    arranged = rules.arrange(parts, {slot: piece.chunk_id for slot, piece in pieces.items()})
+    ready = []
+    for slot, chunk in zip(joined.slots, arranged, strict=True):
+        in_part = None if chunk.ready_slot is None else usable.get(chunk.ready_slot)
+        ready.append(usable.get(slot) or in_part)
     return Layout(joined, ready, [chunk.cuts for chunk in arranged], pieces)
 
 

@@ -143,10 +143,16 @@ def check(
     Without `required`, no file counts as durable.
     """
     survey = _Survey(person, files)
-    found = [survey.state_of(file) for file in files]
-    kept = [version_id for state, version_id in found if state >= State.SMALLER]
-    durable = durability.durable(kept, required) if required and kept else set()
-    return [Finding(state, version_id in durable) for state, version_id in found], survey.learned
+    states_and_versions = [survey.state_of(file) for file in files]
+
+    # Only a version that holds the file, or a smaller copy of it, can be durable.
+    holding_ids = [version_id for state, version_id in states_and_versions if state >= State.SMALLER]
+    durable_ids: set[str] = set()
+    if required and holding_ids:
+        durable_ids = durability.durable(holding_ids, required)
+
+    findings = [Finding(state, version_id in durable_ids) for state, version_id in states_and_versions]
+    return findings, survey.learned
 
 
 def record(person: Person, sent: Sequence[Sent]) -> None:

@@ -50,14 +50,17 @@ def find(person: Person, file_ids: Sequence[str]) -> list[tuple[File, Piece | No
     Raises: Missing, MasterKeyMissing, KeyDamaged.
     """
     rows = {row["entry_id"]: row for row in _entries(file_ids)}
-    parents = {row["parent"] for row in rows.values()}
-    readable = {parent_id for parent_id in parents if parent_id and _reaches(person, parent_id)}
+
+    # The files of a batch mostly share a few folders, so the access is checked once for each folder.
+    parent_ids = {row["parent"] for row in rows.values() if row["parent"]}
+    readable_ids = {parent_id for parent_id in parent_ids if _reaches(person, parent_id)}
     found = []
     for file_id in file_ids:
         row = rows.get(file_id)
-        if row and row["kind"] == "file" and row["parent"] in readable:
+        if row and row["kind"] == "file" and row["parent"] in readable_ids:
             found.append(descriptions.unsealed(row, person))
-        else:  # shared without its folder, or to be refused
+        else:
+            # The file may be shared without its folder. The full lookup finds that out, or raises the right error.
             found.append(files.find_file(person, file_id))
     pieces = _first_chunks({file.version_id: file.seal for file in found})
     return [(file, pieces.get(file.version_id)) for file in found]

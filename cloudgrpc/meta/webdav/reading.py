@@ -244,14 +244,27 @@ def _ended(person: Caller, names: Names, share: Ended) -> Resource:
 
 
 def _virtual_members(person: Caller, names: Names, shares: Members) -> list[Resource]:
+    """List a virtual folder: "shared" has a folder for each owner, and "shared/OWNER" has that owner's shares."""
     if len(names) == 1:
         fingerprint = stamps.fingerprint()
         return [_virtual((*names, owner), theirs, fingerprint) for owner, theirs in shares.by_owner().items()]
-    named = {one.share_name: one.entry_id for one in shares.live}
-    listed = {name: one for name, one in named.items() if not shared_files.is_hidden(person, one)}
-    if documents := shared_files.editable(person, named.values()):
-        for one in shared_files.temporary_files(person, names[1]):
-            if one.name_key not in named and shared_files.is_for_saving(one.name, named, documents):
-                listed[one.name] = one.entry_id
-    found = [resource_at(person, Place((*names, name), tree.reach(person, one))) for name, one in listed.items()]
-    return found + [_ended(person, names, one) for one in shares.ended]
+
+    shared_ids = {share.share_name: share.entry_id for share in shares.live}
+    listed_ids = {
+        name: entry_id for name, entry_id in shared_ids.items() if not shared_files.is_hidden(person, entry_id)
+    }
+
+    # An editor that saves a shared document puts temporary files beside it, and must find them in the list.
+    documents = shared_files.editable(person, shared_ids.values())
+    if documents:
+        owner = names[1]
+        for file in shared_files.temporary_files(person, owner):
+            if file.name_key not in shared_ids and shared_files.is_for_saving(file.name, shared_ids, documents):
+                listed_ids[file.name] = file.entry_id
+
+    members = []
+    for name, entry_id in listed_ids.items():
+        place = Place((*names, name), tree.reach(person, entry_id))
+        members.append(resource_at(person, place))
+    members += [_ended(person, names, share) for share in shares.ended]
+    return members

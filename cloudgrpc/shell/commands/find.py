@@ -202,13 +202,18 @@ def split_words(words: Sequence[str], name: str | None) -> tuple[str, str]:
 
     `name`: the value of --name. Raises: UsageWrong.
     """
-    if len(words) > 2 or (len(words) == 2 and name is not None):
-        raise UsageWrong(reason="find takes one folder and one name; put quotes around a name with spaces")
-    if len(words) == 2:
-        return words[0], words[1]
-    if words and (name is not None or _is_folder_word(words[0])):
-        return words[0], name or ""
-    return ".", words[0] if words else name or ""
+    match words:
+        case []:
+            return ".", name or ""
+        case [folder] if name is not None:
+            return folder, name
+        case [word] if _is_folder_word(word):
+            return word, ""
+        case [word]:
+            return ".", word
+        case [folder, word] if name is None:
+            return folder, word
+    raise UsageWrong(reason="find takes one folder and one name; put quotes around a name with spaces")
 
 
 def wanted(name: str, kind: str, larger_than: int, newer: str | None, now: datetime) -> pb.SearchFilesRequest:

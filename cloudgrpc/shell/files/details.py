@@ -92,10 +92,13 @@ class Details:
         """
         if self._is_key or place.permission != "own" or not place.entry_id:
             return []
-        own = [(share, "") for share in self._all_shares if share.file_id == place.entry_id]
-        above = [share for share in self._all_shares if _is_above(share, place.path)]
-        above.sort(key=lambda share: len(share.path), reverse=True)
-        return own + [(share, share.path) for share in above]
+        direct = [(share, "") for share in self._all_shares if share.file_id == place.entry_id]
+
+        # Of the folders above the item, the nearest has the longest path.
+        of_folders_above = [share for share in self._all_shares if _is_above(share, place.path)]
+        of_folders_above.sort(key=lambda share: len(share.path), reverse=True)
+        inherited = [(share, share.path) for share in of_folders_above]
+        return direct + inherited
 
     @cached_property
     def _all_shares(self) -> list[pb.ShareEntry]:

@@ -8,11 +8,11 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.client.places import UNTOLD
 from cloudgrpc.core.units import format_size, rfc3339
+from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.terminal import render
 
 if TYPE_CHECKING:
     from cloudgrpc.client.places import RemotePlace
-    from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 
 def facts(place: RemotePlace) -> dict[str, object]:
@@ -35,25 +35,30 @@ def facts(place: RemotePlace) -> dict[str, object]:
     is_deleted  whether it is in the trash
     permission  what the user may do: "own", "write" or "read"
     """
-    file = place.file
-    entry = file or place.folder
+    # A message without any field stands in for what is missing. Its texts are empty, and `or None` makes them null.
+    file = place.file or pb.FileEntry()
+    entry = place.file or place.folder or pb.FolderEntry()
+    attributes = entry.attributes
+    is_file = place.file is not None
+    is_entry = is_file or place.folder is not None
+    entry_id = place.entry_id if is_entry else ""
     return {
         "path": place.path,
         "name": place.name,
         "kind": "folder" if place.is_folder else "file",
-        "id": place.entry_id or None if entry else None,
-        "size": file.file_size if file else None,
-        "total_bytes": file.file_size if file else total_bytes(place),
+        "id": entry_id or None,
+        "size": file.file_size if is_file else None,
+        "total_bytes": file.file_size if is_file else total_bytes(place),
         "files": file_count(place),
-        "type": file.mime_type or None if file else None,
-        "version": file.version or None if file else None,
-        "checksum": file.checksum or None if file else None,
-        "created_at": entry.created_at or None if entry else None,
-        "modified_at": entry.modified_at or None if entry else None,
-        "modified_ns": entry.attributes.modified_ns if entry and entry.attributes.HasField("modified_ns") else None,
-        "mode": f"{entry.attributes.mode:04o}" if entry and entry.attributes.HasField("mode") else None,
+        "type": file.mime_type or None,
+        "version": file.version or None,
+        "checksum": file.checksum or None,
+        "created_at": entry.created_at or None,
+        "modified_at": entry.modified_at or None,
+        "modified_ns": attributes.modified_ns if attributes.HasField("modified_ns") else None,
+        "mode": f"{attributes.mode:04o}" if attributes.HasField("mode") else None,
         "link_target": link_target(place) or None,
-        "is_shared": entry.is_shared if entry else False,
+        "is_shared": entry.is_shared,
         "is_deleted": place.is_deleted,
         "permission": place.permission,
     }

@@ -103,12 +103,20 @@ def agreed_to_delete(paths: Sequence[str]) -> bool:
 
     `paths`: as the user should see them. Those of folders must end with a slash.
     """
-    folders = sum(path.endswith("/") for path in paths)
-    if not (folders or len(paths) > 1) or not terminal.can_ask():
+    folder_count = sum(path.endswith("/") for path in paths)
+    file_count = len(paths) - folder_count
+    needs_confirmation = folder_count > 0 or file_count > 1
+    if not needs_confirmation or not terminal.can_ask():
         return True
-    files = len(paths) - folders
-    counts = [render.count(number, noun) for number, noun in ((files, "file"), (folders, "folder")) if number]
+
+    counts = []
+    if file_count:
+        counts.append(render.count(file_count, "file"))
+    if folder_count:
+        counts.append(render.count(folder_count, "folder"))
     what = paths[0] if len(paths) == 1 else " and ".join(counts)
-    whose = "its" if folders == 1 else "their"
-    contents = f" and {whose} contents" if folders else ""
-    return terminal.confirm(f"Permanently delete {what}{contents}? This cannot be undone.")
+    if folder_count == 1:
+        what += " and its contents"
+    elif folder_count > 1:
+        what += " and their contents"
+    return terminal.confirm(f"Permanently delete {what}? This cannot be undone.")

@@ -123,11 +123,20 @@ class Trash:
 
     def _matching(self, word: str, entries: Sequence[pb.TrashEntry]) -> list[pb.TrashEntry]:
         """Find items by their former path, their name, their ID or the first digits of their ID."""
-        is_path = "/" in word
-        typed = str(self._places.address(word)) if is_path else word
-        for key in (name_key, loose_key):
-            if found := [entry for entry in entries if key(entry.path if is_path else entry.name) == key(typed)]:
+        if "/" in word:
+            typed = str(self._places.address(word))
+            texts = [entry.path for entry in entries]
+        else:
+            typed = word
+            texts = [entry.name for entry in entries]
+
+        # The loose comparison counts only if no item has the exact name.
+        for normalize in (name_key, loose_key):
+            wanted = normalize(typed)
+            found = [entry for entry, text in zip(entries, texts, strict=True) if normalize(text) == wanted]
+            if found:
                 return found
+
         if not SOME_OF_ID.fullmatch(word):
             return []
         return [entry for entry in entries if entry.file_id.startswith(word.lower())]

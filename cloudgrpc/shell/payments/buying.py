@@ -55,12 +55,14 @@ class PurchaseOptions:
 
         Raises: UsageWrong, which names all missing ones.
         """
-        tiers = ", ".join(tier.tier_id for tier in offer.tiers)
-        missing = [
-            *([f"--tier (one of {tiers})"] if self.tier_id is None else []),
-            *(["--phone (the mobile number that pays)"] if self.phone is None else []),
-            *([] if self.is_sure else ["--yes (to buy without confirmation)"]),
-        ]
+        missing = []
+        if self.tier_id is None:
+            tier_ids = ", ".join(tier.tier_id for tier in offer.tiers)
+            missing.append(f"--tier (one of {tier_ids})")
+        if self.phone is None:
+            missing.append("--phone (the mobile number that pays)")
+        if not self.is_sure:
+            missing.append("--yes (to buy without confirmation)")
         if missing:
             raise UsageWrong(reason=f"cannot ask questions without a terminal; add {' and '.join(missing)}")
 

@@ -54,12 +54,17 @@ def expected(parser: argparse.ArgumentParser, words: Sequence[str], word: str) -
 
 
 def _start(parser: argparse.ArgumentParser) -> _State:
+    """Return the state before the first word, in which all of the parser's documented arguments can still follow."""
+    state = _State(arguments=deque(), options={})
     # argparse has no public list of a parser's arguments.
-    actions = [action for action in parser._actions if action.help != argparse.SUPPRESS]  # noqa: SLF001
-    state = _State(
-        arguments=deque(action for action in actions if not action.option_strings),
-        options={name: action for action in actions for name in action.option_strings},
-    )
+    for action in parser._actions:  # noqa: SLF001
+        if action.help == argparse.SUPPRESS:
+            continue
+        is_positional = not action.option_strings
+        if is_positional:
+            state.arguments.append(action)
+        for name in action.option_strings:
+            state.options[name] = action
     _begin_argument(state)
     return state
 

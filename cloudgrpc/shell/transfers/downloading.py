@@ -212,17 +212,25 @@ class Downloading:
         raise_failures(outcome.failures, words, going_on_words(self._transfers))
 
     def _compare(self, tree: RemoteTree) -> tuple[list[RemoteEntry], list[RemoteEntry]]:
-        """Return the files that this computer has already, and the others."""
-        blocked = tree.behind_links()
-        unknown = (entry for entry in tree.files if not entry.is_different)
-        existing = [entry for entry in unknown if os.path.lexists(entry.path) and entry.path.parent not in blocked]
-        equal = {}
-        with metered("Comparing", sum(entry.size for entry in existing), len(existing)) as meter:
-            for entry in existing:
+        """Return the files that this computer already has with the same content, and the other files."""
+        behind_links = tree.behind_links()
+        to_compare = []
+        for entry in tree.files:
+            if not entry.is_different and os.path.lexists(entry.path) and entry.path.parent not in behind_links:
+                to_compare.append(entry)
+
+        equal_by_path = {}
+        with metered("Comparing", sum(entry.size for entry in to_compare), len(to_compare)) as meter:
+            for entry in to_compare:
                 if is_equal(entry.path, entry.file, meter.moved):
-                    equal[entry.path] = entry
+                    equal_by_path[entry.path] = entry
                 meter.file_done()
-        return list(equal.values()), [entry for entry in tree.files if not equal or entry.path not in equal]
+
+        # This shortcut saves hashing every path of a large tree that is downloaded for the first time.
+        if not equal_by_path:
+            return [], list(tree.files)
+        others = [entry for entry in tree.files if entry.path not in equal_by_path]
+        return list(equal_by_path.values()), others
 
     def _decide(self, tree: RemoteTree, files: Sequence[RemoteEntry]) -> list[RemoteEntry]:
         """Return which of the files to download, and where. All questions come before the first change."""

@@ -97,13 +97,19 @@ class UploadWords:
             raise FolderUnknown(path=word, reason=reason, folder=render.printable(shell_quoted(word))) from error
 
     def _matches(self, word: str) -> list[str]:
-        """Return the local paths that a pattern matches. In each part of the path, an exact name comes first."""
+        """Return the local paths that a pattern matches. A part of it that is an existing name matches only itself."""
         if not self._is_expanding or not is_pattern(word):
             return []
         found = [Path()]
         for part in Path(word).parts:
             found = [folder / name for folder in found for name in _names_in(folder, part)]
-        paths = [str(path) for path in found if not word.endswith(SEPARATORS) or path.is_dir()]
+
+        # As in a shell, a pattern that ends in a slash matches only folders.
+        if word.endswith(SEPARATORS):
+            found = [path for path in found if path.is_dir()]
+
+        # A file that is named "-" must not be taken for the standard input.
+        paths = [str(path) for path in found]
         return [f"./{path}" if path == STDIN else path for path in paths]
 
 

@@ -214,14 +214,16 @@ class Uploading:
 
     def _command(self, words: Sequence[str], to: str | None) -> str:
         """Return the command line that resumes this upload."""
-        expected = self._options.expected_version
-        options = [
-            RESUME,
-            *(["-r"] if self._options.is_recursive else []),
-            *(["--if-version", str(expected)] if expected is not None else []),
-            *(["--to", to] if to is not None else []),
-            *([f"--name={self._options.name}"] if self._options.name else []),
-            *(["--force"] if self._options.is_forced else []),
-            *self._common.words(),
-        ]
+        options = [RESUME]
+        if self._options.is_recursive:
+            options.append("-r")
+        if self._options.expected_version is not None:
+            options += ["--if-version", str(self._options.expected_version)]
+        if to is not None:
+            options += ["--to", to]
+        if self._options.name:
+            options.append(f"--name={self._options.name}")
+        if self._options.is_forced:
+            options.append("--force")
+        options += self._common.words()
         return line_of("upload", options, words)

@@ -13,6 +13,8 @@ from cloudgrpc.core.units import rfc3339
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
+    from collections.abc import Iterable
+
     from cloudgrpc.actions.accounts.site import SiteAdmin
     from cloudgrpc.core.accounts.operators import Operator
 
@@ -70,12 +72,23 @@ def _text(typed: str) -> str:
 
 
 def _values(settings: pb.SiteSettings) -> dict[str, Any]:
-    return {
+    """Convert the message to plain values by the names of the site's settings, and tidy what the operator has typed."""
+    values: dict[str, Any] = {
         "join": settings.join,
-        "domains": sorted({domain.strip().removeprefix("@").lower() for domain in settings.domains}),
-        **{name: _text(getattr(settings, name)) for name in ("name", "text", "terms_url", "server_countries")},
-        "tiers": [{name: getattr(tier, name) for name in Tier.__struct_fields__} for tier in settings.tiers],
+        "domains": _domains(settings.domains),
+        "blocked_domains": _domains(settings.blocked_domains),
+        "tiers": [_tier_values(tier) for tier in settings.tiers],
         "logo": settings.logo,
-        "blocked_domains": sorted({domain.strip().removeprefix("@").lower() for domain in settings.blocked_domains}),
-        **{name: _text(getattr(settings, name)) for name in (*SELLER, *CONTACT, *OWN_TERMS)},
     }
+    for name in ("name", "text", "terms_url", "server_countries", *SELLER, *CONTACT, *OWN_TERMS):
+        values[name] = _text(getattr(settings, name))
+    return values
+
+
+def _domains(typed: Iterable[str]) -> list[str]:
+    """Return the distinct domains in order. "@Example.org" becomes "example.org"."""
+    return sorted({domain.strip().removeprefix("@").lower() for domain in typed})
+
+
+def _tier_values(tier: object) -> dict[str, Any]:
+    return {name: getattr(tier, name) for name in Tier.__struct_fields__}
