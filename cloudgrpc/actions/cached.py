@@ -25,8 +25,10 @@ class Cached(Generic[T]):
         self._read = read
         self._fresh_s = fresh_s
         self._read_at = -math.inf
-        self._begun = 0  # reads are numbered as they begin
-        self._outdated = 0  # the results of the reads up to this number are dropped
+        # Reads are numbered as they begin. This is the number of the latest one.
+        self._begun = 0
+        # The results of the reads up to this number are dropped.
+        self._outdated = 0
 
     @property
     def is_fresh(self) -> bool:

@@ -26,7 +26,8 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-LONGEST_ROUND_S = 3600.0  # far below the pause after which the time needs a confirmation
+# Checks are at most this far apart, which is far less than the pause after which the time needs a confirmation.
+LONGEST_ROUND_S = 3600.0
 
 
 class ClockWatch:
@@ -36,12 +37,16 @@ class ClockWatch:
         self._moments = Moments(_spans(config))
         self._round_s = min(config.upkeep.round_s, LONGEST_ROUND_S)
         self._lock = asyncio.Lock()
-        self._checked_us: int | None = None  # when the last check began, by the monotonic clock
+        # The last check began at this time of the monotonic clock.
+        self._checked_us: int | None = None
         self._off_us = 0
         # Gateway and database may share one clock, even under two host names. Only a difference proves that they don't.
         self._has_own_clock = False
-        self._clock_ids: dict[str, str] = {}  # by node
-        self._heard: dict[str, tuple[str, int, int]] = {}  # node -> its clock's ID, its time, our monotonic time
+        # The keys are node IDs.
+        self._clock_ids: dict[str, str] = {}
+        # For each node this holds the ID of its clock, the time that it reported, and our monotonic time at that
+        # moment.
+        self._heard: dict[str, tuple[str, int, int]] = {}
 
     def shares_clock(self, node_id: str) -> bool:
         """Return whether the node was heard to run on this machine, perhaps in another container."""

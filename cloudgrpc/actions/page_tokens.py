@@ -8,7 +8,8 @@ from typing import Any
 
 from cloudgrpc.errors import InvalidField
 
-MAX_NUMBER = (1 << 63) - 1  # the largest number that a database column holds
+# This is the largest number that a database column holds.
+MAX_NUMBER = (1 << 63) - 1
 
 
 def write_token(*last: str | int) -> str:

@@ -31,7 +31,10 @@ if TYPE_CHECKING:
 log = logging.getLogger(__name__)
 
 EXPIRED_AT_ONCE = 100
-DRIVES_AT_ONCE = 100  # examined for lapsed uploads and locks in one round
+
+# One round examines so many drives for lapsed uploads and locks.
+DRIVES_AT_ONCE = 100
+
 LEASE = "upkeep"
 NODE_WATCH = "node watch"
 REPLICATION = "replication"
@@ -88,7 +91,8 @@ class Upkeep:
         self._replication = replication
         self._paused = paused
         self._settings = settings
-        self._examined_id = ""  # the drive after which the search for lapsed uploads and locks continues
+        # The search for lapsed uploads and locks continues after this drive.
+        self._examined_id = ""
         self._holder = secrets.token_hex(8)
         self._leases = {lease: LeaseState() for lease in (LEASE, *apart)}
         # While this gateway was down or suspended, it may have missed heartbeats. So it gives every node time to send a
@@ -187,7 +191,8 @@ class Upkeep:
                 try:
                     state.leads = await self._db.run(nodes.take_lease, lease, self._holder, lease_us(round_s))
                 except DatabaseUnavailable:
-                    self._awake_since = clock.monotonic()  # heartbeats could not be recorded either
+                    # Heartbeats could not be recorded either, so this time must not count as the nodes' silence.
+                    self._awake_since = clock.monotonic()
                     raise
                 state.until_s = moment + round_s
             return state.leads

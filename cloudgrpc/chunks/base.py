@@ -25,7 +25,9 @@ if TYPE_CHECKING:
 
     Answer = TypeVar("Answer")
 
-LAST_ID = "f" * 32  # to list what follows it, a node hardly reads its disk
+# No ID follows this one, so a node hardly reads its disk to list what comes after it.
+LAST_ID = "f" * 32
+
 CHUNK_ID = re.compile(r"[0-9a-f]{32}\Z")
 CHECKSUM = re.compile(r"[0-9a-f]{32}\Z")
 
@@ -119,7 +121,8 @@ class NodeStore(ChunkStore, Protocol):
     capacity_bytes: int
     used_bytes: int
     chunk_count: int
-    reads_at_once: int  # how many chunks a scrub reads concurrently
+    # A scrub reads so many chunks concurrently.
+    reads_at_once: int
 
     @property
     def identity(self) -> Identity:

@@ -30,7 +30,9 @@ CAUSES = {
     "dns error": "its host name cannot be resolved",
     "error sending request": "the connection failed",
 }
-LIST_PAGE = 1000  # the most that S3 lists in one reply
+
+# S3 lists at most so many objects in one reply.
+LIST_PAGE = 1000
 
 
 class BucketError(Exception):
@@ -50,7 +52,8 @@ class Bucket:
 
     def __init__(self, url: str, settings: Store) -> None:
         """Check the settings, without a request. Raises: UsageWrong, StoreUnusable, LocalFile."""
-        if not URL.match(url):  # the message omits the URL, which may contain a password
+        # The message omits the URL, which may contain a password.
+        if not URL.match(url):
             raise UsageWrong(
                 reason="--store must be s3://BUCKET/PREFIX, gs://BUCKET/PREFIX or az://CONTAINER/PREFIX,"
                 " with names of letters, digits and . _ -"
@@ -82,7 +85,8 @@ class Bucket:
             with _failures(), contextlib.suppress(AlreadyExistsError):
                 await self._client.put_async(key, data, mode="create")
         except BucketError as error:
-            if error.status != 501:  # Not Implemented
+            # The status 501 (Not Implemented) means that the server has no conditional writes.
+            if error.status != 501:
                 raise
             await self.write(key, data)
 
@@ -95,7 +99,8 @@ class Bucket:
         with _failures():
             async for page in self._client.list(folder or None, offset=after or None, chunk_size=LIST_PAGE):
                 for entry in page:
-                    if entry["path"] > after:  # some servers, such as Azurite, ignore the offset
+                    # Some servers, such as Azurite, ignore the offset.
+                    if entry["path"] > after:
                         yield entry["path"], entry["size"]
 
 

@@ -45,7 +45,8 @@ class BucketOwner:
         if record is None and not instance_id:
             await _refuse_used(bucket)
             await bucket.create(KEY, msgspec.json.encode(Record(node_id, secrets.token_hex(16))))
-            record = await _read_existing(bucket)  # another node may have been faster
+            # The record is read back, because another node may have created it first.
+            record = await _read_existing(bucket)
         if record is not None and record.node_id != node_id:
             raise StoreForeign(url=bucket.url, owner=f"node {record.node_id}")
         if record is None or instance_id not in {"", record.instance_id}:
@@ -65,7 +66,8 @@ class BucketOwner:
 
     async def check(self) -> Record:
         """Confirm that the prefix can be read and is still ours."""
-        had_taken_over = self._has_taken_over  # a read that overlaps `adopt` may return the older record
+        # This is noted before the read, because a read that overlaps `adopt` may return the older record.
+        had_taken_over = self._has_taken_over
         record = await _read_existing(self._bucket)
         if record.instance_id != self.identity.instance_id:
             raise StoreForeign(url=self._bucket.url, owner=f"another node named {record.node_id}")

@@ -44,8 +44,11 @@ Answer = TypeVar("Answer")
 
 log = logging.getLogger(__name__)
 
-AT_ONCE = 32  # concurrent requests for one batch, because each takes tens of milliseconds in a cloud
-UNREADABLE = frozenset({403, 500})  # the statuses of an object that was archived, or that the server has lost
+# One batch makes so many requests concurrently, because each takes tens of milliseconds in a cloud.
+AT_ONCE = 32
+
+# These are the statuses for an object that was archived, or that the server has lost.
+UNREADABLE = frozenset({403, 500})
 
 
 class BucketStore:
@@ -108,7 +111,8 @@ class BucketStore:
                 stored = await self._read(chunk_id)
                 if chunk := _unpack(chunk_id, stored):
                     return chunk
-                with contextlib.suppress(BucketError):  # the gateway must learn of the damage in any case
+                # The gateway must learn of the damage even if the quarantine fails.
+                with contextlib.suppress(BucketError):
                     await self._quarantine(chunk_id, stored)
         raise ChunkCorrupt(chunk_id=chunk_id)
 
@@ -143,12 +147,14 @@ class BucketStore:
                 async for key, _ in listing:
                     if not _is_chunk(key):
                         continue
-                    if key[-32:] <= (ids[-1] if ids else after):  # the gateway would take skipped chunks for lost
+                    # A list that is out of order would skip chunks, and the gateway would take those for lost.
+                    if key[-32:] <= (ids[-1] if ids else after):
                         raise BucketError("it does not list objects in order")
                     ids.append(key[-32:])
                     if len(ids) >= limit:
                         return ids[:limit]
-            await self._owner.check()  # a prefix that has vanished lists as empty
+            # A prefix that has vanished lists as empty, so the store checks that it still exists.
+            await self._owner.check()
         return ids
 
     async def adopt(self, cluster_id: str) -> None:
@@ -235,7 +241,8 @@ class BucketStore:
         length = len(chunk.data)
         if self.used_bytes + length > self.capacity_bytes:
             raise DiskFull(node_id=self.name)
-        self._count(1, length)  # before the write, so that concurrent writers cannot overfill the node
+        # The chunk is counted before the write, so that concurrent writers cannot overfill the node.
+        self._count(1, length)
         self._unconfirmed[chunk.chunk_id] = length
         await self._write(chunk)
         del self._unconfirmed[chunk.chunk_id]

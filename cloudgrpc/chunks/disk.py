@@ -53,8 +53,12 @@ HEADER = struct.Struct(">6sBBQ16s")
 MAGIC = b"CGCHNK"
 VERSION = 1
 FLAGS = 0
-THREADS = 8  # even on a machine with fewer cores, because most threads wait for a flush
-FLUSHES = 8  # concurrent flushes of chunks that arrived together
+
+# Even a machine with fewer cores gets so many threads, because most of them wait for a flush.
+THREADS = 8
+
+# Of the chunks that arrived together, so many are flushed concurrently.
+FLUSHES = 8
 
 
 class DiskStore:
@@ -219,7 +223,8 @@ class DiskStore:
         outcomes: dict[int, CloudError | None] = {}
         files: dict[int, NewFile] = {}
         with contextlib.ExitStack() as locks:
-            for prefix in sorted({chunk.chunk_id[:2] for chunk in chunks}):  # sorted: a fixed order prevents deadlocks
+            # Taking the locks in a fixed order prevents deadlocks.
+            for prefix in sorted({chunk.chunk_id[:2] for chunk in chunks}):
                 locks.enter_context(self._changing(prefix))
             for number, chunk in enumerate(chunks):
                 try:
@@ -320,7 +325,9 @@ class DiskStore:
             head, data = self._disk.read(path, HEADER.size)
         except FileNotFoundError:
             if not path.parent.is_dir():
-                raise  # the whole subfolder is missing, as when the disk is not mounted
+                # The whole subfolder is missing, as when the disk is not mounted. That does not mean that the chunk is
+                # lost.
+                raise
             raise ChunkMissing(chunk_id=path.name) from None
         checksum = checksum_of(data)
         if head != HEADER.pack(MAGIC, VERSION, FLAGS, len(data), bytes.fromhex(checksum)):
@@ -357,7 +364,8 @@ class DiskStore:
     def _page(self, after: str, limit: int) -> list[str]:
         ids: list[str] = []
         with self._failures():
-            if after == LAST_ID:  # a probe, which only asks whether the disk can be read
+            # This call is a probe, which only asks whether the disk can be read.
+            if after == LAST_ID:
                 next(self._chunks_in(after[:2]), None)
                 return []
             for prefix in PREFIXES:
@@ -391,7 +399,8 @@ class DiskStore:
 
     def _usage(self) -> DiskUsage:
         if trial := self._read_only.trial():
-            self._threads.submit(trial)  # not awaited, so that heartbeats continue while the disk hangs
+            # The trial is not awaited, so that heartbeats continue while the disk hangs.
+            self._threads.submit(trial)
         problem = self._read_only.problem(self.used_bytes, self.capacity_bytes)
         return DiskUsage(self.used_bytes, self.chunk_count, problem)
 

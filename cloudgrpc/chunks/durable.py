@@ -34,7 +34,9 @@ FULL_ERRNOS = frozenset({errno.ENOSPC, errno.EDQUOT})
 DIRECT_FROM = 256 << 10
 MAX_DIRECT_BYTES = 5 << 20
 BLOCK = 4096
-MAX_UNWRITTEN_KIB = 4 << 10  # a shared flush also waits for the writes of others, and the gateway waits for it
+
+# This limit is low, because a shared flush also waits for the writes of other programs while the gateway waits for it.
+MAX_UNWRITTEN_KIB = 4 << 10
 
 
 class FileImage(LargeBuffer):
@@ -67,7 +69,8 @@ class Os:
             with _or_buffered(descriptor):
                 _write_directly(descriptor, pieces, length)
                 return
-            os.ftruncate(descriptor, 0)  # a part may have been written
+            # The failed attempt may have written a part of the file.
+            os.ftruncate(descriptor, 0)
         _write_all(descriptor, [memoryview(piece) for piece in pieces if piece])
 
     def fdatasync(self, descriptor: int) -> None:

@@ -147,7 +147,8 @@ def _refuse_foreign(path: Path, node_id: str) -> Identity | None:
 
 def _make_root(path: Path, disk: Os) -> None:
     if not path.is_dir():
-        path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)  # 0700, as the gateway may later keep its data here
+        # The parent folder is private, too, because a gateway may later keep its data there.
+        path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
         path.mkdir(mode=0o700, exist_ok=True)
         disk.fsync_folder(path.parent)
 

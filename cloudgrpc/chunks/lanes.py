@@ -18,12 +18,23 @@ if TYPE_CHECKING:
 
 Answer = TypeVar("Answer")
 
-MEASURED_BYTES = 256 << 10  # the time of a smaller transfer shows the round trip, not the speed
-QUEUED_BYTES = (2 << 20) + (64 << 10)  # smaller transfers, such as batches of small files, do not wait for a turn
-SHARED_S = 4.0  # chunks travel together as long as they need no more than this
+# Only transfers of at least this size are measured. The time of a smaller one shows the round trip, not the speed.
+MEASURED_BYTES = 256 << 10
+
+# Smaller transfers than this, such as batches of small files, do not wait for a turn.
+QUEUED_BYTES = (2 << 20) + (64 << 10)
+
+# Chunks use the lane at the same time as long as they need no more than this together.
+SHARED_S = 4.0
+
 SLOW_BYTES_S = 2 << 20
-ASSUMED_BYTES_S = 4 << 20  # of a lane that is not measured yet
-TRUSTED_S = 600.0  # after this time without a transfer, the speed is measured anew
+
+# A lane that is not measured yet is assumed to have this speed.
+ASSUMED_BYTES_S = 4 << 20
+
+# After this time without a transfer, the speed is measured again.
+TRUSTED_S = 600.0
+
 SHORTEST_WINDOW_S = 0.7
 LONGEST_WINDOW_S = 5.0
 LAGGED_S = 30.0
@@ -36,11 +47,15 @@ class Lane:
         self.bytes_s = 0.0
         self._measured_at = -math.inf
         self._lagged_at = -math.inf
-        self._queued_bytes = 0  # of all transfers, running or waiting
-        self._running: list[int] = []  # their lengths
+        # This counts the bytes of all transfers, whether they run or wait.
+        self._queued_bytes = 0
+        # These are the lengths of the running transfers.
+        self._running: list[int] = []
         self._waiting: collections.deque[tuple[int, asyncio.Future[None]]] = collections.deque()
-        self._window: collections.deque[tuple[float, int]] = collections.deque()  # when bytes moved, and how many
-        self._watched_at = -math.inf  # when the window last gave the speed
+        # Each entry says when bytes moved, and how many.
+        self._window: collections.deque[tuple[float, int]] = collections.deque()
+        # The speed was last computed from the window at this time.
+        self._watched_at = -math.inf
 
     @property
     def is_slow(self) -> bool:

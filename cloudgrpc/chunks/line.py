@@ -16,8 +16,12 @@ if TYPE_CHECKING:
 
     from cloudgrpc.system.tcp_counters import Peers
 
-TICK_S = 0.25  # shorter calls are not watched
-PROGRESS_BYTES = 8 << 10  # more than probes move within a timeout
+# Calls that are shorter than this are not watched.
+TICK_S = 0.25
+
+# So many bytes count as progress. Probes alone move fewer within a timeout.
+PROGRESS_BYTES = 8 << 10
+
 # A call waits behind others on its line. If this much has passed it, in its own direction or the other, it is stuck.
 PASSING_BYTES = 64 << 20
 CROSSING_BYTES = 16 << 20
@@ -27,9 +31,11 @@ LONGEST_WORK_S = 900.0
 class Load(IntEnum):
     """Where the bytes of a call travel."""
 
-    INWARD = 0  # from the node
+    # The bytes come from the node.
+    INWARD = 0
     OUTWARD = 1
-    ELSEWHERE = 2  # between the node and another one
+    # The bytes travel between the node and another node.
+    ELSEWHERE = 2
 
 
 @dataclass(eq=False)
@@ -38,8 +44,10 @@ class _Call:
     silence_s: float
     limit: asyncio.Timeout
     began_at: float
-    moved_bytes: list[int] = field(default_factory=lambda: [0, 0])  # on the line since it began, by direction
-    fresh_bytes: int = 0  # since its limit was last extended
+    # This counts the bytes on the line since the call began, for each direction.
+    moved_bytes: list[int] = field(default_factory=lambda: [0, 0])
+    # This counts the bytes since the call's time limit was last extended.
+    fresh_bytes: int = 0
 
     def extend(self, moment: float) -> None:
         self.fresh_bytes = 0
@@ -68,7 +76,8 @@ class Line:
         self.outward = Lane()
         self._counters = TcpCounters(host, port, carriers)
         self._ping = ping
-        self._calls: dict[_Call, None] = {}  # the oldest first
+        # This dictionary serves as an ordered set, with the oldest call first.
+        self._calls: dict[_Call, None] = {}
         self._watching: asyncio.Task[None] | None = None
         self._pinging: asyncio.Task[None] | None = None
 

@@ -10,7 +10,8 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-KEPT = 3  # an inventory and a check may run at the same time
+# Several listings are kept, because an inventory and a check may run at the same time.
+KEPT = 3
 
 
 class Listings:

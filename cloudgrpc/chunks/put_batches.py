@@ -15,7 +15,7 @@ from cloudgrpc.errors import CloudError
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Iterable, Sequence
 
-# the limits of one message: chunks, and bytes (half of what gRPC allows)
+# One message carries at most so many chunks and bytes. The bytes are half of what gRPC allows.
 AT_ONCE = 64
 MAX_BYTES = 2 << 20
 MAX_CALLS = 1
@@ -31,7 +31,8 @@ class PutBatcher:
         self._send = send
         self._waiting: list[tuple[bytes, asyncio.Future[None]]] = []
         self._calls = 0
-        self._senders: set[asyncio.Task[None]] = set()  # keeps the tasks alive, as the event loop does not
+        # This set keeps the tasks alive, because the event loop holds only weak references to them.
+        self._senders: set[asyncio.Task[None]] = set()
 
     async def put(self, message: bytes) -> None:
         """Send one message, perhaps together with others. Raises: the error for this message."""

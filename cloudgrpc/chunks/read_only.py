@@ -17,7 +17,8 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-TROUBLE_S = 30.0  # a failed write makes the node read-only for at least this long
+# A failed write makes the node read-only for at least this long.
+TROUBLE_S = 30.0
 
 
 @dataclass(frozen=True)

@@ -35,13 +35,20 @@ if TYPE_CHECKING:
 
 IDS_PER_DELETE = 10_000
 IDS_PER_PAGE = 50_000
-SMALL_BYTES = 257 << 10  # smaller puts to the same node are batched; a small file with its header fits
-SLOWEST_READ = 4 << 20  # bytes per second; a node whose disk reads chunks more slowly than this counts as failing
+
+# Puts up to this size to the same node are batched. A small file fits together with its header.
+SMALL_BYTES = 257 << 10
+
+# A node whose disk reads fewer bytes per second than this counts as failing.
+SLOWEST_READ = 4 << 20
+
 # gRPC's error texts for calls on a connection that the node closed because of its age: the call arrived just then, or
 # chunks delayed the answer to the node's last ping by 20 s. Every call to a node can safely be repeated.
 AGED = "max_age"
 PING_LATE = "ping timeout"
-TRIES = 5  # tries of such a call; limited, because the node controls the error text
+
+# Such a call is tried only so many times, because the node controls the text of the error.
+TRIES = 5
 
 
 class _Calls:
@@ -135,7 +142,8 @@ class RemoteStore:
         except CloudError as error:
             cause = error.__cause__
             if isinstance(cause, grpc.aio.AioRpcError) and cause.code() is grpc.StatusCode.UNIMPLEMENTED:
-                return await asyncio.gather(*map(self._fetch_outcome, chunk_ids))  # an older node, and no failure
+                # An older node lacks this RPC. That is no failure, so the chunks are fetched one by one.
+                return await asyncio.gather(*map(self._fetch_outcome, chunk_ids))
             if not self._closed:
                 self._watch(error)
             raise

@@ -25,9 +25,11 @@ if TYPE_CHECKING:
 
     Answer = TypeVar("Answer")
     Store = TypeVar("Store", bound=ChunkStore)
-    OnTrouble = Callable[[str, str, CloudError], None]  # store name, chunk id, error
+    # The arguments are the store's name, the chunk's ID and the error.
+    OnTrouble = Callable[[str, str, CloudError], None]
 
-LOOK_S = 0.5  # between two checks whether a read lags
+# The checks whether a read lags are this far apart.
+LOOK_S = 0.5
 
 
 class ReplicatedStore:
@@ -75,7 +77,8 @@ class ReplicatedStore:
             try:
                 return await store.put(chunk)
             except (ChunkRefused, InvalidField):
-                raise  # our own bytes are wrong, no other store can help
+                # Our own bytes are wrong, so no other store would accept them.
+                raise
             except CloudError as error:
                 self._on_trouble(store.name, chunk.chunk_id, error)
         return ()

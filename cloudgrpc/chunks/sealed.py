@@ -18,7 +18,8 @@ if TYPE_CHECKING:
 
     from cloudgrpc.core.encryption.sealing import Seal
 
-INLINE_BYTES = 64 << 10  # below this, encrypting or hashing takes no longer than the switch to another thread
+# Below this size, encrypting or hashing takes no longer than the switch to another thread.
+INLINE_BYTES = 64 << 10
 
 
 def closed(

@@ -65,12 +65,20 @@ FAMILIAR = {
     "CLOUDGRPC_CA": ("tls", "ca_file"),
 }
 PREFIX = "CLOUDGRPC_"
-OUTSIDE_SECTIONS = frozenset({"CLOUDGRPC_CONFIG"})  # variables with this prefix that are no settings; cli.py reads them
-KEY_VARIABLES = frozenset({"CLOUDGRPC_KEY", "CLOUDGRPC_KEY_FILE"})  # client/access_key.py reads them
-CLIENT_VARIABLES = frozenset({"CLOUDGRPC_DEDUPLICATE", "CLOUDGRPC_DIRECT", "CLOUDGRPC_RETRY_S"})  # read in client/
+
+# These variables have the prefix of settings, but are none. cli.py reads them.
+OUTSIDE_SECTIONS = frozenset({"CLOUDGRPC_CONFIG"})
+
+# client/access_key.py reads these variables.
+KEY_VARIABLES = frozenset({"CLOUDGRPC_KEY", "CLOUDGRPC_KEY_FILE"})
+
+# The modules in client/ read these variables.
+CLIENT_VARIABLES = frozenset({"CLOUDGRPC_DEDUPLICATE", "CLOUDGRPC_DIRECT", "CLOUDGRPC_RETRY_S"})
 
 Key = tuple[str, str]
-Raw = dict[Key, tuple[str, object]]  # (section, key) -> (source, value)
+
+# This maps the section and the key of a setting to its source and its value.
+Raw = dict[Key, tuple[str, object]]
 
 
 def load(
@@ -170,7 +178,8 @@ def _parse_toml(text: str) -> dict[str, Any]:
 def _from_dotenv(path: Path, faults: list[str]) -> Raw:
     try:
         text = text_files.read(path)
-    except (FileNotFoundError, IsADirectoryError):  # some people call their virtual environment .env
+    except (FileNotFoundError, IsADirectoryError):
+        # The path can be a folder, because some people call their virtual environment .env.
         return {}
     except (OSError, ValueError) as error:
         faults.append(f"{path}: {error}")
@@ -183,12 +192,14 @@ def _from_dotenv(path: Path, faults: list[str]) -> Raw:
 def _from_environment(variables: Mapping[str, str | None], source: str, faults: list[str]) -> Raw:
     raw: Raw = {}
     for name, value in variables.items():
-        if value is None:  # a line of .env without "="
+        # A line of .env without "=" has no value.
+        if value is None:
             continue
         if name in FAMILIAR:
             raw[FAMILIAR[name]] = (f"{source}: {name}", value)
         elif name in KEY_VARIABLES:
-            if source == ".env":  # ignoring it would run a command with the rights of a session
+            # Silently ignoring the key would run the command with the wider rights of a session.
+            if source == ".env":
                 faults.append(f"{source}: {name}: is read only from the environment; export it, or use --key-file")
         elif name in CLIENT_VARIABLES:
             if source == ".env":
@@ -234,7 +245,8 @@ def _build(raw: Raw, faults: list[str]) -> Config:
     built: dict[str, Any] = {}
     given = {section for section, _ in raw}
     for section, kind in sections().items():
-        if section not in given:  # evaluating the types of all sections would add 10 ms to every start
+        # Evaluating the types of all sections would add 10 ms to every start.
+        if section not in given:
             continue
         values = {}
         for key, hint in _keys(section).items():
@@ -242,7 +254,8 @@ def _build(raw: Raw, faults: list[str]) -> Config:
                 source, value = raw[section, key]
                 try:
                     values[key] = _convert(value, hint)
-                except msgspec.DecodeError as error:  # wrong type or value, or a list that is not valid JSON
+                except msgspec.DecodeError as error:
+                    # The type or the value is wrong, or a list is not valid JSON.
                     faults.append(f"{source}: {error}")
         built[section] = kind(**values)
     return Config(**built)

@@ -205,7 +205,8 @@ class Tier(Struct, frozen=True, forbid_unknown_fields=True):
     storage_mb: Annotated[int, Meta(ge=1, le=1_000_000_000)]
     price_xaf: Annotated[int, Meta(ge=1, le=100_000_000)]
     description: Annotated[str, Meta(max_length=200)] = ""
-    days: Annotated[int, Meta(ge=0, le=3660)] = 0  # how long it lasts; 0 for ever
+    # The purchase lasts so many days. With 0 it lasts forever.
+    days: Annotated[int, Meta(ge=0, le=3660)] = 0
 
 
 class Payments(Struct, frozen=True, forbid_unknown_fields=True):

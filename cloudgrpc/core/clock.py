@@ -17,8 +17,13 @@ if TYPE_CHECKING:
 SECOND_US = 1_000_000
 MINUTE_US = 60_000_000
 DAY_US = 1440 * MINUTE_US
-TOLERANCE_US = MINUTE_US  # clocks that differ by no more than this agree
-PAUSE_US = DAY_US  # a cluster may be off for this long, as over night, without a confirmation
+
+# Clocks agree if they differ by no more than this.
+TOLERANCE_US = MINUTE_US
+
+# A cluster may be switched off for this long, such as overnight, before its time needs a confirmation.
+PAUSE_US = DAY_US
+
 CONFIRM = "cloudgrpc admin clock --confirm"
 
 
@@ -26,12 +31,17 @@ CONFIRM = "cloudgrpc admin clock --confirm"
 class ClockState:
     """What the gateways know about the clock."""
 
-    seen_at: int  # the time at the last check by any gateway
-    ahead_us: int = 0  # the sum of the unconfirmed jumps; negative if the clock went back
-    lowest_at: int = 0  # where the clock began to run behind, while `ahead_us` is negative
-    highest_at: int = 0  # no moment was stored later than this, apart from those that were corrected since
+    # This was the time at the last check by any gateway.
+    seen_at: int
+    # This is the sum of the unconfirmed jumps. It is negative if the clock went back.
+    ahead_us: int = 0
+    # While `ahead_us` is negative, this is the time at which the clock began to run behind.
+    lowest_at: int = 0
+    # No stored moment is later than this, apart from those that were corrected since.
+    highest_at: int = 0
     is_confirmed: bool = True
-    finding: str = ""  # the last jump in words; "" if there never was one
+    # This describes the last jump in words. It is "" if there never was one.
+    finding: str = ""
 
     def checked(self, now: int) -> int:
         """Return `now`, or the time of the last check if the clock may have jumped since."""
@@ -45,19 +55,26 @@ class ClockState:
 class Reading:
     """What one gateway reads from all clocks."""
 
-    now: int  # by the database
-    elapsed_us: int | None  # since this gateway's last check, by its monotonic clock; None at its start
-    gateway_off_us: int  # how far the gateway's own clock is ahead of the database's; 0 if they agree
-    was_gateway_off: bool  # at its last check
-    witnesses: Mapping[str, int]  # the times of independent clocks, by their names
+    # This is the database's time.
+    now: int
+    # So much time has passed since this gateway's last check, by its monotonic clock. It is None at its start.
+    elapsed_us: int | None
+    # The gateway's own clock is so far ahead of the database's. It is 0 if they agree.
+    gateway_off_us: int
+    # The gateway's own clock disagreed at its last check.
+    was_gateway_off: bool
+    # These are the times of independent clocks, by their names.
+    witnesses: Mapping[str, int]
 
 
 @dataclass(frozen=True)
 class Verdict:
     state: ClockState
     jump_us: int
-    finding: str  # what this check noticed, or ""
-    confirmed_by: str  # what ended a doubt at this check, or ""
+    # This says what the check noticed, or is "".
+    finding: str
+    # This says what ended a doubt at this check, or is "".
+    confirmed_by: str
 
 
 def judge(before: ClockState, reading: Reading) -> Verdict:
@@ -111,7 +128,8 @@ def _confirmation(ahead_us: int, jump_us: int, reading: Reading) -> str:
         return ", ".join(sorted(agreeing))
     if reading.gateway_off_us:
         return ""
-    if not ahead_us and not jump_us:  # the doubt came from a gateway's own clock
+    # Without any jump, the doubt came from a gateway's own clock.
+    if not ahead_us and not jump_us:
         return "a gateway's clock"
     # A jump and its correction cancel out, except for the time in which no gateway ran.
     has_returned = abs(ahead_us) <= max(TOLERANCE_US, min(PAUSE_US, abs(jump_us) // 10))

@@ -10,7 +10,8 @@ from cloudgrpc.errors import InvalidField
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-PAGE_BYTES = 2 << 20  # limit for the long texts in a list, such as paths; half of the largest message
+# The long texts in a list, such as paths, may take so many bytes. That is half of the largest message.
+PAGE_BYTES = 2 << 20
 
 
 def check_page_size(requested: int, maximum: int, default: int) -> int:

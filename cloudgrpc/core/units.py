@@ -43,13 +43,16 @@ def rfc3339(micros: int | None) -> str:
     if micros is None:
         return ""
     minutes, millis = divmod(int(micros) // 1000, 60_000)
-    digits = str(100_000 + millis)  # three times as fast as a format with leading zeros
+    # Adding 100,000 yields the leading zeros, three times as fast as a format does.
+    digits = str(100_000 + millis)
     return f"{_minute_text(minutes)}:{digits[1:3]}.{digits[3:]}Z"
 
 
-@functools.lru_cache(1024)  # the files of a large folder were mostly stored together
+# The cache helps, because the files of a large folder were mostly stored within the same few minutes.
+@functools.lru_cache(1024)
 def _minute_text(minutes: int) -> str:
-    return (EPOCH + timedelta(minutes=minutes)).isoformat()[:16]  # Windows has no timestamps before 1970
+    # The date is computed from the epoch, because Windows cannot convert timestamps before 1970.
+    return (EPOCH + timedelta(minutes=minutes)).isoformat()[:16]
 
 
 def unix_ms(text: str) -> int:
@@ -80,7 +83,8 @@ def day(micros: int) -> str:
     return datetime.fromtimestamp(micros / 1_000_000, UTC).date().isoformat()
 
 
-FORMATS = {"size": format_size, "day": day, "minute": minute}  # for the words of catalogues
+# The templates of catalogues can name these formats.
+FORMATS = {"size": format_size, "day": day, "minute": minute}
 
 
 class Size(Entry):

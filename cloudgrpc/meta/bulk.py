@@ -13,7 +13,9 @@ from cloudgrpc.meta.models import DATABASE
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
 
-NULL = r"\N"  # no value can look like this, because `ESCAPED` doubles every backslash
+# No value can look like this, because `ESCAPED` doubles every backslash.
+NULL = r"\N"
+
 ESCAPED = str.maketrans({"\\": r"\\", "\n": r"\n", "\r": r"\r", "\t": r"\t"})
 
 

@@ -32,7 +32,10 @@ SERVER_KEEPALIVES = (
 # A failed connection has no error code. libpq in psycopg2's wheel and PgBouncer are not translated, so their words tell
 # of faults that waiting does not mend.
 WRONG_SETTINGS = re.compile("no password|certificate|SSL was required|authentication failed|no such (database|user)")
-SERVER_TEXT = re.compile(r"\S ?:  (.*)")  # libpq puts two spaces behind the severity of a server's error
+
+# libpq puts two spaces between the severity of a server's error and its text.
+SERVER_TEXT = re.compile(r"\S ?:  (.*)")
+
 # These quote a name, too, but pass. In other languages they end a start, with the words of the server.
 PASSING = re.compile("too many connections|not currently accepting")
 

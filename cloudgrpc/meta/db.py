@@ -46,13 +46,24 @@ T = TypeVar("T")
 
 READERS = 4
 WRITES_PER_COMMIT = 256
-LARGE_UPLOADS_PER_COMMIT = 8  # others wait for the end of a commit that has begun
-STATEMENTS = 512  # that each connection to SQLite keeps compiled
+
+# One commit takes only so many large uploads, because all other calls wait for the end of a commit that has begun.
+LARGE_UPLOADS_PER_COMMIT = 8
+
+# Each connection to SQLite keeps so many statements compiled.
+STATEMENTS = 512
+
 CONNECTIONS = 20
-READS_OF_ONE = 2  # at once, for one account
-SQLITE_READS = 128  # running or queued; with fewer, the readers would wait for each round of a busy event loop
+
+# One account may run so many reads at once.
+READS_OF_ONE = 2
+
+# So many reads may run or be queued. With fewer, the reading threads would wait for each round of a busy event loop.
+SQLITE_READS = 128
+
 LOCK_WAIT_S = 10
-# of a postponed call
+
+# A postponed call pauses for a time between these two.
 SHORTEST_PAUSE_S = 0.05
 LONGEST_PAUSE_S = 1.0
 
@@ -60,7 +71,10 @@ LONGEST_PAUSE_S = 1.0
 PRECONDITION: ContextVar[Callable[[], None] | None] = ContextVar("precondition", default=None)
 
 SQLITE_FILE = "metadata.sqlite3"
-OLDEST_SQLITE = (3, 34, 0)  # the version of RHEL 9 is 3.34.1; UPDATE … FROM needs at least 3.33
+
+# UPDATE … FROM needs at least SQLite 3.33, and RHEL 9 has 3.34.1.
+OLDEST_SQLITE = (3, 34, 0)
+
 # Without "fullfsync", macOS leaves commits in the drive's cache. SQLite uses fsync where a volume refuses it.
 DURABLE = {"synchronous": "full", "fullfsync": 1}
 PRAGMAS = {**DURABLE, "journal_mode": "wal", "foreign_keys": 1, "cache_size": -64_000}
@@ -75,8 +89,10 @@ class Call:
         self.patience = PATIENCE.get()
         self.due_s = time.monotonic() + self.patience
         self.future: Future[Any] = Future()
-        self.future.set_running_or_notify_cancel()  # a queued call runs even if its caller is cancelled
-        self.postponed_s = 0.0  # when that first happened, by the monotonic clock
+        # Marking the future as running means that a queued call runs even if its caller is cancelled.
+        self.future.set_running_or_notify_cancel()
+        # The call was first postponed at this time of the monotonic clock.
+        self.postponed_s = 0.0
 
     @property
     def waited_s(self) -> float:
@@ -93,7 +109,8 @@ class Lane:
         self._serve = serve
         self.is_closed = False
         self._closing = threading.Lock()
-        self._busy: set[int] = set()  # IDs of the threads that are running calls
+        # These are the IDs of the threads that are running calls.
+        self._busy: set[int] = set()
         self._threads = [threading.Thread(target=self._loop, name=f"{name}-{n}", daemon=True) for n in range(threads)]
         for thread in self._threads:
             thread.start()
@@ -111,7 +128,8 @@ class Lane:
 
     def _put(self, call: Call) -> None:
         with self._closing:
-            if self.is_closed:  # no thread would take the call from the queue, and its caller would wait forever
+            # No thread would take the call from the queue, and its caller would wait forever.
+            if self.is_closed:
                 call.future.set_exception(DatabaseUnavailable(reason="it is closed"))
             else:
                 self._calls.put((call.due_s, next(self._numbers), call))
@@ -222,7 +240,8 @@ class Database:
         self._writers.close()
         if self._readers is not self._writers:
             self._readers.close()
-            self.engine.close()  # the connection of `look`
+            # This closes the connection that `look` uses.
+            self.engine.close()
         self.notifier.close()
         if isinstance(self.engine, PostgresPool):
             self.engine.leave_server()
@@ -303,7 +322,8 @@ async def _wait_until_done(future: Future[T]) -> T:
     done = asyncio.Event()
 
     def wake(_: object) -> None:
-        with contextlib.suppress(RuntimeError):  # the event loop has ended
+        # The event loop may have ended.
+        with contextlib.suppress(RuntimeError):
             loop.call_soon_threadsafe(done.set)
 
     future.add_done_callback(wake)
@@ -337,15 +357,18 @@ def _commit_together(engine: peewee.SqliteDatabase, notifier: EventNotifier, cal
     event_notifier.forget()
     try:
         if engine.connect(reuse_if_open=True):
-            DATABASE.execute_sql("PRAGMA temp_store = MEMORY")  # or each savepoint would write its pages to a file
+            # Otherwise each savepoint would write its pages to a file.
+            DATABASE.execute_sql("PRAGMA temp_store = MEMORY")
         with engine.atomic():
             for call in calls:
                 try:
-                    with engine.atomic():  # a savepoint, so that one call's failure does not undo the others
+                    # Each call gets a savepoint, so that its failure does not undo the other calls.
+                    with engine.atomic():
                         answers.append((call, call.work(), None))
                 except Exception as error:
                     if not engine.connection().in_transaction:  # type: ignore[no-untyped-call]
-                        raise  # full or failing disk: SQLite has already rolled back the whole batch
+                        # The disk is full or failing, and SQLite has already rolled back the whole batch.
+                        raise
                     answers.append((call, None, _translate_error(error)))
             _apply_entry_changes(engine.connection())  # type: ignore[no-untyped-call]
     except Exception as error:  # noqa: BLE001 - the batch was rolled back: all its callers get the error
@@ -364,7 +387,8 @@ def _apply_entry_changes(opened: sqlite3.Connection) -> None:
         if opened.execute("SELECT 1 FROM entry_change LIMIT 1").fetchall():
             opened.execute("INSERT INTO entry_change (entry_id, added_bytes) VALUES ('', 0)")
     except sqlite3.OperationalError as error:
-        if "no such table" not in str(error):  # before the migration
+        # The table is missing until its migration has run.
+        if "no such table" not in str(error):
             raise
 
 
@@ -381,7 +405,8 @@ def _read_snapshot(engine: peewee.SqliteDatabase, calls: list[Call]) -> None:
 def _on_snapshot(engine: peewee.SqliteDatabase, work: Callable[[], T]) -> T:
     try:
         opened: sqlite3.Connection = engine.connection()  # type: ignore[no-untyped-call]
-        opened.execute("BEGIN")  # peewee's `atomic` would cost as much as a query
+        # The transaction is begun directly, because peewee's `atomic` would cost as much as a query.
+        opened.execute("BEGIN")
         try:
             return work()
         finally:
@@ -417,7 +442,8 @@ def _translate_error(error: Exception) -> Exception:
     is_foreign = isinstance(
         error, peewee.OperationalError | peewee.InterfaceError | sqlite3.OperationalError | psycopg2.OperationalError
     )
-    if is_foreign or type(error) is peewee.DatabaseError:  # a damaged file; subclasses are our own bugs
+    # A plain DatabaseError means a damaged file. Its other subclasses mean bugs of our own.
+    if is_foreign or type(error) is peewee.DatabaseError:
         reason = _first_reason(error)
         log.warning("database: %s", reason)
         unavailable = DatabaseUnavailable(reason=reason)

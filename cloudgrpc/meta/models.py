@@ -40,7 +40,8 @@ def new_id() -> str:
 class Table(Model):
     class Meta:
         database = DATABASE
-        legacy_table_names = False  # the table of UploadChunk is upload_chunk
+        # With this, the table of UploadChunk is named upload_chunk.
+        legacy_table_names = False
 
 
 def fields_of(table: type[Table]) -> list[Any]:
@@ -53,24 +54,40 @@ class Cluster(Table):
 
     cluster_id = TextField(primary_key=True)
     created_at = BigIntegerField()
-    last_event_number = BigIntegerField(default=0)  # the highest Event.number given so far
-    repair_asked_at = BigIntegerField(default=0)  # repair does not wait for nodes that went offline before this
+    # This is the highest `Event.number` that was assigned so far.
+    last_event_number = BigIntegerField(default=0)
+    # Repair does not wait for nodes that went offline before this time.
+    repair_asked_at = BigIntegerField(default=0)
     # An upload with fewer copies leaves an AuditNote. The audit sets this; it is 0 in a small drive, which needs none.
     copies_expected = IntegerField(default=0)
-    restored_at = BigIntegerField(null=True)  # when it was restored, or found lost; set while it is read-only
-    backup_made_at = BigIntegerField(null=True)  # when the restored backup was made; null if there was no restore
-    generation = BigIntegerField(default=0)  # grows whenever a restored drive is opened; the nodes keep a mark of it
-    replaced_by = BigIntegerField(default=0)  # a later generation that was found on the nodes
-    is_stopped = BooleanField(default=False)  # read-only, because the drive moves or was replaced
-    last_backup = TextField(default="")  # the name of the backup that was made after it stopped
-    fingerprint = TextField(default=new_id)  # each restore changes it, so that sync apps keep their newer files
-    decoders = TextField(default="")  # the latest of `decoder.programs.fingerprint`, with spaces between them
-    utc_offset_s = IntegerField(default=0)  # of [web], for the photos of accounts without a time zone
-    last_entry_number = BigIntegerField(default=1)  # on PostgreSQL only a lower bound, because a sequence counts there
-    skipped_receipt_number = BigIntegerField(default=0)  # new receipts count on from here after a restore
-    sealing_since_at = BigIntegerField(null=True)  # set while old unencrypted data is being encrypted
-    master_key_id = TextField(default="")  # every gateway must have this master key; "" before the first use of one
-    digest_key_id = TextField(default="")  # the key with which the last started gateway digests codes and tokens
+    # The drive was restored, or found lost, at this time. The column is set only while the drive is read-only.
+    restored_at = BigIntegerField(null=True)
+    # The restored backup was made at this time. It is null if there was no restore.
+    backup_made_at = BigIntegerField(null=True)
+    # The generation grows whenever a restored drive is opened. The nodes keep a mark of it.
+    generation = BigIntegerField(default=0)
+    # This is a later generation that was found on the nodes, or 0.
+    replaced_by = BigIntegerField(default=0)
+    # The drive is read-only, because it moves or was replaced.
+    is_stopped = BooleanField(default=False)
+    # This names the backup that was made after the drive stopped.
+    last_backup = TextField(default="")
+    # Each restore changes the fingerprint, so that sync apps keep their newer files.
+    fingerprint = TextField(default=new_id)
+    # These are the latest results of `decoder.programs.fingerprint`, with spaces between them.
+    decoders = TextField(default="")
+    # This is the offset of the time zone in [web]. It dates the photos of accounts that have no time zone.
+    utc_offset_s = IntegerField(default=0)
+    # On PostgreSQL this is only a lower bound, because a sequence numbers the entries there.
+    last_entry_number = BigIntegerField(default=1)
+    # After a restore, new receipts count on from this number.
+    skipped_receipt_number = BigIntegerField(default=0)
+    # This is set while old unencrypted data is being encrypted.
+    sealing_since_at = BigIntegerField(null=True)
+    # Every gateway must have this master key. It is "" before the first use of a master key.
+    master_key_id = TextField(default="")
+    # The gateway that started last digests codes and tokens with this key.
+    digest_key_id = TextField(default="")
 
 
 class Lease(Table):
@@ -79,9 +96,11 @@ class Lease(Table):
     A lease is a hint, not a lock. The jobs must do no harm if two gateways run them at once.
     """
 
-    name = TextField(primary_key=True)  # name of the job
+    # This is the name of the job.
+    name = TextField(primary_key=True)
     holder = TextField()
-    until_at = BigIntegerField()  # afterwards any gateway may take the lease
+    # After this time, any gateway may take the lease.
+    until_at = BigIntegerField()
 
 
 class NamedLock(Table):

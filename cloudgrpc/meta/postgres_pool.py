@@ -22,7 +22,9 @@ if TYPE_CHECKING:
     from cloudgrpc import config
 
 STANDBY = "the server is a read-only standby"
-LIFETIME_S = 300  # of a connection, so that a host name is resolved again
+
+# A connection is replaced after this time, so that the host's name is resolved again.
+LIFETIME_S = 300
 
 
 @dataclass(frozen=True)
@@ -42,7 +44,8 @@ class Timeouts:
 
 class _Connection(connection.Connection):
     server: tuple[str, int]
-    ends_s: float  # by the monotonic clock
+    # The connection's lifetime ends at this time of the monotonic clock.
+    ends_s: float
 
 
 class PostgresPool(peewee.PostgresqlDatabase):
@@ -53,7 +56,8 @@ class PostgresPool(peewee.PostgresqlDatabase):
             settings.name, **connection.parameters(settings, "gateway") | {"connection_factory": _Connection}
         )
         self._settings = settings
-        self._lock = contextlib.nullcontext()  # threads share only the deque, which needs no lock
+        # The threads share only the deque, which needs no lock.
+        self._lock = contextlib.nullcontext()
         self._idle: collections.deque[_Connection] = collections.deque()
         self._servers = settings.servers
 

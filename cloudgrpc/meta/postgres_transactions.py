@@ -21,12 +21,18 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.postgres_pool import PostgresPool
 
 TRIES = 4
-SNAPSHOT = "REPEATABLE READ READ ONLY"  # all statements see the same state
+
+# In such a transaction, all statements see the same state.
+SNAPSHOT = "REPEATABLE READ READ ONLY"
+
 # How many transactions may wait for locks on a connection. Those that were postponed before have more places, so that
 # new ones cannot starve them.
 WAITERS = 10
 WAITERS_WITH_POSTPONED = 14
-BRIEF_WAIT_S = 0.02  # for a lock, by all other transactions
+
+# All other transactions wait only this long for a lock.
+BRIEF_WAIT_S = 0.02
+
 # No transaction stays longer in the server's queue for a lock; its gateway runs it again. Otherwise each waiting one of
 # a vanished gateway would get the lock in turn, and keep it for `idle_timeout_s`. A row's lock can take two such waits.
 LONGEST_WAIT_S = 1.5
@@ -121,7 +127,8 @@ class Transactions:
 
     def _is_server_lost(self, error: Exception, *, is_read: bool) -> bool:
         if isinstance(error, psycopg2.errors.ReadOnlySqlTransaction):
-            return not is_read  # a write in a snapshot is our own bug
+            # A write within a read-only snapshot is a bug of our own, and says nothing about the server.
+            return not is_read
         is_broken = isinstance(error, BROKEN) or bool(self._pool.lent.closed)
         return is_broken and not isinstance(error, LOST_RACE + TIMED_OUT)
 

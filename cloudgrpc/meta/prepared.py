@@ -40,14 +40,21 @@ if TYPE_CHECKING:
 P = ParamSpec("P")
 Row = TypeVar("Row")
 Result = TypeVar("Result")
-Sum = int | Decimal | None  # what SUM returns on SQLite, on PostgreSQL, and for no rows
+
+# SUM returns an integer on SQLite, a decimal on PostgreSQL, and None for no rows.
+Sum = int | Decimal | None
+
 # The SQL, its constants, and for each parameter its position among the arguments followed by the constants.
 _Statement = tuple[str, tuple[object, ...], list[int]]
 
-SOME = 128  # how many IDs, or rows to insert, one statement takes
+# One statement takes up to so many IDs, or rows to insert.
+SOME = 128
 
 _WORD = re.compile(r"[a-z]*")
-_MARK = "\0"  # stands for a list of placeholders until its length is known
+
+# This mark stands for a list of placeholders until the length of the list is known.
+_MARK = "\0"
+
 _INSERT = re.compile(r"(INSERT .* VALUES )(\([^()]*\))(?: RETURNING .*)?")
 
 
@@ -135,7 +142,8 @@ class Query(Generic[P, Result]):
         self._names = tuple(inspect.signature(build).parameters)
         types = [build.__annotations__.get(name) for name in self._names]
         self._ids_at = types.index("Sequence[str]") if "Sequence[str]" in types else None
-        self._compiled: dict[tuple[str, int], _Statement] = {}  # by the engine's placeholder and number of arguments
+        # The keys are the engine's placeholder and the number of arguments.
+        self._compiled: dict[tuple[str, int], _Statement] = {}
 
     def __call__(self, *args: P.args, **kwargs: P.kwargs) -> Result:
         values: Any = args
@@ -258,7 +266,8 @@ def _by_name(kind: Any) -> Callable[[Any, list[Any]], list[Any]]:
         made = []
         for one in found:
             named = dict(zip(names, one))  # noqa: B905 - the lengths agree, and the keyword takes time
-            for flag in flags:  # SQLite returns numbers
+            # SQLite returns booleans as numbers.
+            for flag in flags:
                 if flag in named:
                     named[flag] = bool(named[flag])
             made.append(named if is_dict else kind(**named))

@@ -22,7 +22,10 @@ if TYPE_CHECKING:
     import peewee
 
 STEPS = Path(__file__).with_name("migrations")
-LOCK = 0x636C6F7564  # arbitrary number of a PostgreSQL advisory lock, the same in all gateways
+
+# This is the arbitrary number of a PostgreSQL advisory lock. It is the same in all gateways.
+LOCK = 0x636C6F7564
+
 # While a database is being copied from SQLite to PostgreSQL, the new one has this table, see meta.database.copy_target.
 COPYING = "database_copy"
 
@@ -35,9 +38,11 @@ def migrate(last: str | None = None) -> list[str]:
     Raises: SchemaNewer if the database has migrations that this version does not know. CopyUnfinished if the copy from
     SQLite to this database is not complete. In both cases the database is not changed.
     """
-    _check_copy_finished()  # before waiting for the lock, which a running copy holds to its end
+    # The first check comes before the wait for the lock, because a running copy holds the lock until its end.
+    _check_copy_finished()
     _lock_schema()
-    _check_copy_finished()  # again, because a copy may have begun and failed during the wait
+    # The second check is needed, because a copy may have begun and failed during the wait.
+    _check_copy_finished()
     runner = Runner(DATABASE.obj, directory=str(STEPS), table_name="schema_step")
     unknown = sorted(step.name for step in runner.status() if step.path is None)
     if unknown:

@@ -24,7 +24,9 @@ if TYPE_CHECKING:
 
 PATH = "/chunks/"
 HEAD_BYTES = 2048
-PIECE_BYTES = 256 << 10  # larger ones no longer fit into the processor's cache
+
+# Larger pieces would no longer fit into the processor's cache.
+PIECE_BYTES = 256 << 10
 
 
 def tune(connected: socket.socket, *, is_loopback: bool) -> None:
@@ -64,7 +66,8 @@ class ChunkConnection:
 
     def __init__(self, connected: socket.socket) -> None:
         self.socket = connected
-        self._ahead = b""  # arrived together with a head
+        # These bytes arrived together with the head of a message, and are not read yet.
+        self._ahead = b""
         self._silence_s = 0.0
         self._ends_at = 0.0
         self._tls: ssl.SSLObject | None = None
@@ -80,7 +83,8 @@ class ChunkConnection:
             except ssl.SSLWantReadError:
                 pass
             finally:
-                self._send_raw(self._outgoing.read())  # also the alert that explains a failure
+                # After a failure, this sends the TLS alert that explains it.
+                self._send_raw(self._outgoing.read())
             self._receive_records()
 
     def allow(self, total_s: float, silence_s: float) -> None:
@@ -147,7 +151,8 @@ class ChunkConnection:
 
     def _send_raw(self, data: bytes | memoryview, on_sent: Callable[[int], None] = lambda _: None) -> None:
         left = memoryview(data)
-        while left:  # the timeout of `sendall` would limit the whole piece instead of a pause
+        # The loop replaces `sendall`, whose timeout would limit the whole piece instead of a pause.
+        while left:
             self._set_timeout()
             sent = self.socket.send(left)
             left = left[sent:]
@@ -171,7 +176,8 @@ class ChunkConnection:
         read = self._tls.read
         while not at:
             try:
-                while at < length:  # each call brings at most 16 KiB
+                # Each call returns at most 16 KiB.
+                while at < length:
                     at += _unless_ended(read(length - at, buffer[at:]))  # type: ignore[arg-type]  # it returns a count
             except ssl.SSLWantReadError:
                 if not at:

@@ -26,9 +26,14 @@ if TYPE_CHECKING:
 Calls = TypeVar("Calls")
 log = logging.getLogger(__name__)
 
-LOOK_S = 0.5  # between checks whether this machine's certificate has changed
-LONGEST_CALL_S = 900.0  # how long a replaced channel stays open, so that its calls can finish
-REMEMBERED_S = 10.0  # how long the result of a TLS diagnosis is used again
+# The checks whether this machine's certificate has changed are this far apart.
+LOOK_S = 0.5
+
+# A replaced channel stays open for this long, so that its calls can finish.
+LONGEST_CALL_S = 900.0
+
+# The result of a TLS diagnosis is used again for this long.
+REMEMBERED_S = 10.0
 
 
 class ClusterChannel(Generic[Calls]):
@@ -60,7 +65,8 @@ class ClusterChannel(Generic[Calls]):
         self._expected = expected
         self._options = options
         self._closing: set[asyncio.Task[None]] = set()
-        self._diagnosis: asyncio.Future[CloudError | None] | None = None  # result of the newest TLS diagnosis
+        # This is the result of the newest TLS diagnosis.
+        self._diagnosis: asyncio.Future[CloudError | None] | None = None
         self._diagnosed_at = -REMEMBERED_S
         self._next_check_at = time.monotonic() + LOOK_S
         self._tls = current_tls() if current_tls else None

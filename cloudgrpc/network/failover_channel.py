@@ -17,9 +17,16 @@ if TYPE_CHECKING:
     from collections.abc import Mapping
 
 PROBE_S = 3.0
-RECONNECT_S = 3.0  # a gateway that has just returned seems absent until gRPC connects again
-QUIET_S = 5.0  # after such a pause the gateway is probed again, so that no change is sent to a vanished one
-PROBED = "cloudstorage.AuthService"  # serves while the gateway reaches its database
+
+# A gateway that has just returned seems absent until gRPC connects again, so it gets this much time.
+RECONNECT_S = 3.0
+
+# After a pause of this length the gateway is probed again, so that no change is sent to one that has vanished.
+QUIET_S = 5.0
+
+# This service reports that it is serving while the gateway reaches its database.
+PROBED = "cloudstorage.AuthService"
+
 AWAY = (grpc.StatusCode.UNAVAILABLE, grpc.StatusCode.DEADLINE_EXCEEDED)
 
 
@@ -37,7 +44,8 @@ class FailoverChannel:
 
     def __init__(self, channels: Mapping[str, grpc.Channel]) -> None:
         self.channels = channels
-        self.address = next(iter(channels))  # of the gateway in use
+        # This is the address of the gateway in use.
+        self.address = next(iter(channels))
         self._trusted_until_s = 0.0
         self._has_failed = False
         self._state = State.ABSENT
@@ -50,7 +58,8 @@ class FailoverChannel:
         """Return the address for the next call. After a failure or a pause, this probes the gateways."""
         with self._lock:
             if self._has_failed or time.monotonic() >= self._trusted_until_s:
-                self._has_failed = False  # first, so that a failure during the probes counts
+                # The flag is cleared first, so that a failure during the probes counts.
+                self._has_failed = False
                 self._choose_again()
             self._trusted_until_s = time.monotonic() + QUIET_S
             return self.address

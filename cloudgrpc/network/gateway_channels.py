@@ -60,7 +60,8 @@ class GatewayChannels:
                 if errors:
                     log.warning("changed to the gateway at %s: %s", channel.address, errors[0])
                 return reply
-        raise min(errors, key=lambda error: isinstance(error, GatewayUnreachable))  # an answer says more than silence
+        # An error from a gateway that answered is preferred, because it says more than silence does.
+        raise min(errors, key=lambda error: isinstance(error, GatewayUnreachable))
 
     async def reconnect(self) -> None:
         for channel in self._channels:

@@ -41,25 +41,40 @@ if TYPE_CHECKING:
 
 ERROR_KEY = "cloudgrpc-error"
 CLIENT_KEY = "cloudgrpc-client"
-FACTS_KEY = "cloudgrpc-facts"  # the error's facts as JSON
-FACT_BYTES = 260  # longer facts are shortened, because the trailing metadata may have only 8 KiB
-WAIT_KEY = "cloudgrpc-retry-after"  # seconds until the client may retry
-EVENT_KEY = "cloudgrpc-event-id"  # in the first metadata of an event stream, which sends all events after this one
+
+# This key of the metadata holds the error's facts as JSON.
+FACTS_KEY = "cloudgrpc-facts"
+
+# Longer facts are shortened, because the trailing metadata may have only 8 KiB.
+FACT_BYTES = 260
+
+# This key of the metadata holds the seconds until the client may retry.
+WAIT_KEY = "cloudgrpc-retry-after"
+
+# This key stands in the first metadata of an event stream. The stream sends all events after the one that it names.
+EVENT_KEY = "cloudgrpc-event-id"
+
 SECRET_KEY = "cloudgrpc-cluster-secret"  # noqa: S105 - the name of a metadata key, not a secret
 # The node that a call is meant for, since another node may use its port now. In a tunnel, the node that opens it.
 NODE_KEY = "cloudgrpc-node"
 
 # File data in one message to a client; with 64 KiB, a download would cost three times the CPU time.
 PIECE_BYTES = 1 << 20
-MESSAGE_BYTES = 4 << 20  # the largest message in the API's documentation
-MESSAGE_SLACK = 64 << 10  # added to the limit, because a chunk of 4 MiB is sent with its ID and checksum
+
+# This is the largest message that the API's documentation allows.
+MESSAGE_BYTES = 4 << 20
+
+# This is added to the limit, because a chunk of 4 MiB is sent together with its ID and checksum.
+MESSAGE_SLACK = 64 << 10
 
 # Limits of UploadFiles and DownloadFiles: the number of files, their total size, and the size of each. With its
 # encrypted copies, such a call needs no more memory than one chunk.
 BATCH_FILES = 64
 BATCH_BYTES = 2 << 20
 SMALL_FILE_BYTES = 256 << 10
-WORDS_BYTES = 2_000  # longest error message; on the wire it can triple, because each byte may be escaped
+
+# This is the longest error message. On the wire it can triple, because each byte may be escaped.
+WORDS_BYTES = 2_000
 
 # The last two options save memory. Without them, eight parallel uploads grew the gateway by 400-600 MiB.
 OPTIONS: list[tuple[str, int]] = [
@@ -68,7 +83,9 @@ OPTIONS: list[tuple[str, int]] = [
     ("grpc.http2.bdp_probe", 0),
     ("grpc.http2.lookahead_bytes", 1 << 20),
 ]
-PING_S = 30.0  # between a client's pings during a quiet call
+
+# During a quiet call, a client's pings are this far apart.
+PING_S = 30.0
 
 
 def client_keepalive(ping_s: float = PING_S) -> list[tuple[str, int]]:
@@ -76,7 +93,8 @@ def client_keepalive(ping_s: float = PING_S) -> list[tuple[str, int]]:
     return [
         ("grpc.keepalive_time_ms", int(ping_s * 1000)),
         ("grpc.keepalive_timeout_ms", 15_000),
-        ("grpc.http2.max_pings_without_data", 0),  # no limit, however long the call is quiet
+        # With 0 there is no limit on pings, however long the call is quiet.
+        ("grpc.http2.max_pings_without_data", 0),
     ]
 
 
@@ -201,7 +219,8 @@ def listen(
         if credentials is None:
             return server.add_insecure_port(address(host, port))
         return server.add_secure_port(address(host, port), credentials)
-    except RuntimeError as error:  # another program took the port after `check_port`
+    except RuntimeError as error:
+        # Another program has taken the port since `check_port`.
         raise PortInUse(port=port, host=host, flag=flag) from error
 
 
@@ -302,7 +321,8 @@ def facts_of(error: CloudError) -> str:
     facts = error.facts
     for name in [name for name, fact in facts.items() if len(json.dumps(fact)) > FACT_BYTES]:
         if isinstance(fact := facts.pop(name), str):
-            facts[name] = fact[:20] + "…"  # an escaped character takes up to 12 bytes
+            # Only so few characters certainly fit, because an escaped character takes up to 12 bytes.
+            facts[name] = fact[:20] + "…"
     return json.dumps(facts)
 
 
@@ -320,7 +340,8 @@ def status_seen(failure: grpc.Call | grpc.aio.AioRpcError) -> grpc.StatusCode:
     """Return the status of a failed call: UNAVAILABLE also if a stopping server or a damaged TLS record ended it."""
     status = failure.code()
     details = failure.details() or ""
-    is_dropped = status is grpc.StatusCode.CANCELLED and details == "CANCELLED"  # our own has other details
+    # A call that we cancelled ourselves has other details.
+    is_dropped = status is grpc.StatusCode.CANCELLED and details == "CANCELLED"
     is_damaged = status is grpc.StatusCode.UNKNOWN and details.startswith("Stream removed")
     return grpc.StatusCode.UNAVAILABLE if is_dropped or is_damaged else status
 

@@ -39,7 +39,8 @@ def server_context(source: Callable[[], Tls]) -> ssl.SSLContext:
         connection.context = context
 
     entrance = _context_of(current)
-    entrance.sni_callback = choose  # called at every handshake, even if the client names no host
+    # Python calls this at every handshake, even if the client names no host.
+    entrance.sni_callback = choose
     return entrance
 
 

@@ -26,7 +26,9 @@ if TYPE_CHECKING:
     from cloudgrpc.errors import CloudError
     from cloudgrpc.network.rpc import Tls
 
-PATIENCE_S = 5.0  # timeout for a server that has just answered gRPC, but may be busy
+# The timeout is long, because the server has just answered gRPC but may be busy.
+PATIENCE_S = 5.0
+
 # In gRPC's message if the connection was never established; otherwise the TLS handshake had succeeded.
 NEVER_CONNECTED = "failed to connect"
 # Parts of gRPC's messages if the server answered, but the TLS handshake failed. If no server answers, there is nothing
@@ -62,7 +64,8 @@ def diagnose(host: str, port: int, tls: Tls | None, expected: str = "", way_out:
         if tls is None:
             return TlsExpected(address=address) if _speaks_tls(host, port) else None
         return _diagnose_tls(host, port, tls, expected or host.strip("[]"), way_out)
-    except OSError:  # includes the errors of the ssl module
+    except OSError:
+        # OSError includes the errors of the module `ssl`.
         return None
 
 
@@ -76,7 +79,9 @@ def _diagnose_tls(host: str, port: int, tls: Tls, wanted: str, way_out: str) -> 
         if error.verify_code in {OTHER_NAME, OTHER_ADDRESS}:
             return CertificateElsewhere(address=address, names=_names_at(host, port), wanted=wanted)
         return CertificateUntrusted(address=address, reason=error.verify_message)
-    except HUNG_UP:  # during the handshake; TLS 1.3 refuses a client's certificate only after it
+    except HUNG_UP:
+        # The server hung up during the handshake. That is not about our certificate, which TLS 1.3 refuses only
+        # afterwards.
         raise
     except ssl.SSLError as error:
         if error.reason in PLAINTEXT:

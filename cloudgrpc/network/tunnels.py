@@ -18,9 +18,12 @@ from cloudgrpc.network import rpc
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
 
-    Receive = Callable[[], Awaitable[bytes | None]]  # None at the end of the stream
+    # This function returns None at the end of the stream.
+    Receive = Callable[[], Awaitable[bytes | None]]
     Send = Callable[[bytes], Awaitable[None]]
-    Folder = tuple[str, str]  # node ID and instance ID, so that a second process with a node's ID gets no calls
+    # A node's folder is named by the node's ID and its instance ID, so that a second process with that node's ID gets
+    # no calls.
+    Folder = tuple[str, str]
 
 LOOPBACK = "127.0.0.1"
 PIECE_BYTES = 64 << 10
@@ -28,10 +31,17 @@ PIECE_BYTES = 64 << 10
 # other side's buffer by the segments.
 BUFFER_BYTES = 64 << 10
 SEGMENT_BYTES = 8 << 10
-WAIT_S = 4.0  # for an unused tunnel
-BUSY_WAIT_S = 12.0  # if others may fill the node's line; less than gRPC's limit for an attempt to connect
+
+# A connection waits this long for an unused tunnel.
+WAIT_S = 4.0
+
+# The wait is longer if other traffic may fill the node's line. It stays below gRPC's limit for an attempt to connect.
+BUSY_WAIT_S = 12.0
+
 RETRY_S = 0.1
-MAX_UNUSED = 8  # of one node, which needs one for each name of this gateway that it knows
+
+# One node may have so many unused tunnels. It needs one for each name of this gateway that it knows.
+MAX_UNUSED = 8
 
 
 def local_socket(family: int = socket.AF_INET) -> socket.socket:
@@ -39,7 +49,8 @@ def local_socket(family: int = socket.AF_INET) -> socket.socket:
     local = socket.socket(family)
     local.setblocking(False)
     local.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, BUFFER_BYTES)
-    with contextlib.suppress(OSError, AttributeError):  # not every system can
+    # Not every system can limit the size of segments.
+    with contextlib.suppress(OSError, AttributeError):
         local.setsockopt(socket.IPPROTO_TCP, socket.TCP_MAXSEG, SEGMENT_BYTES)
     return local
 
@@ -83,7 +94,8 @@ class Origin:
     folder: Folder
     dialed: str = ""
     line_id: str = ""
-    peer: tuple[str, int] = ("", 0)  # the address and port of its connection
+    # These are the address and the port of the tunnel's connection.
+    peer: tuple[str, int] = ("", 0)
 
 
 @dataclass(eq=False)
@@ -190,7 +202,8 @@ class Tunnels:
             while True:
                 try:
                     local, _ = await asyncio.get_running_loop().sock_accept(listener)
-                except OSError:  # as when descriptors have run out
+                except OSError:
+                    # Accepting fails, for example, when the process has run out of descriptors.
                     await asyncio.sleep(RETRY_S)
                 else:
                     joining.create_task(self._join(folder, local))

@@ -13,11 +13,13 @@ if TYPE_CHECKING:
 
     Buffer = bytes | bytearray | memoryview
 
-# protobuf's wire types
+# These are two of protobuf's wire types.
 _VARINT = 0
 _WITH_LENGTH = 2
 _DATA = 2 << 3 | _WITH_LENGTH
-_SUCCESS = b"\x08\x01"  # field 1, `success`: true
+
+# These bytes encode field 1, `success`, with the value true.
+_SUCCESS = b"\x08\x01"
 
 
 def pack_store_request(chunk_id: str, parts: Sequence[Buffer], checksum: str) -> tuple[bytes, memoryview]:

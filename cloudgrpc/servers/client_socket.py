@@ -15,15 +15,29 @@ from cloudgrpc.system import clock
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-AHEAD_BYTES = 256 << 10  # received and not read yet; then the client has to wait
+# At most so many received bytes may be unread. Then the client has to wait.
+AHEAD_BYTES = 256 << 10
+
 # Each wake-up costs as much as encrypting 100 KiB. So the kernel gathers a slow body.
 GATHERED_BYTES = 256 << 10
-TLS_RECORD_BYTES = 17 << 10  # so much may have left the kernel already, and wait for the end of its record
-STALLED_S = 120.0  # how long a client may read nothing of a response; transfers of files have their own limit
-MIN_BYTES_PER_S = 1000  # a slower transfer falls behind
-SENDING_S = 30.0  # how long a large write may take to reach a phone, during which nothing shows progress
-WORKING_WEIGHT = 0.05  # of the time in which the client waits for the server
-BYTES_ACKED = struct.Struct("120xQ")  # in Linux's tcp_info
+
+# So many bytes may have left the kernel already, and still wait for the end of their TLS record.
+TLS_RECORD_BYTES = 17 << 10
+
+# A client may read nothing of a response for this long. Transfers of files have their own limit.
+STALLED_S = 120.0
+
+# A transfer that is slower than this falls behind.
+MIN_BYTES_PER_S = 1000
+
+# A large write may take this long to reach a phone, and nothing shows progress meanwhile.
+SENDING_S = 30.0
+
+# Time in which the client waits for the server counts only with this weight.
+WORKING_WEIGHT = 0.05
+
+# This reads the count of acknowledged bytes from Linux's `tcp_info`.
+BYTES_ACKED = struct.Struct("120xQ")
 
 
 class ClientSocket(asyncio.Protocol):
@@ -32,11 +46,13 @@ class ClientSocket(asyncio.Protocol):
     def __init__(self, endpoints: dict[str, Any], gather_s: float) -> None:
         self.endpoints = endpoints
         self._gather_s = gather_s
-        self.is_idle = True  # no request is being answered
+        # A connection is idle while no request is being answered.
+        self.is_idle = True
         self._transport: Any = None
         self._socket: Any = None
         self._received = deque[bytes]()
-        self._offset = 0  # in the first of them
+        # Reading continues at this offset in the first of the received pieces.
+        self._offset = 0
         self._ahead_bytes = 0
         self._readable = asyncio.Event()
         self._writable = asyncio.Event()
@@ -109,7 +125,8 @@ class ClientSocket(asyncio.Protocol):
         The buffers of TLS and the kernel hold megabytes, so a slow client makes progress long before a write returns.
         """
         if sys.platform == "linux" and not self._lost.is_set():
-            with suppress(OSError, ValueError, struct.error):  # the socket may have been closed a moment ago
+            # The socket may have been closed a moment ago.
+            with suppress(OSError, ValueError, struct.error):
                 info = self._socket.getsockopt(socket.IPPROTO_TCP, socket.TCP_INFO, BYTES_ACKED.size)
                 return int(BYTES_ACKED.unpack(info)[0])
         return 0
@@ -169,7 +186,8 @@ class ClientSocket(asyncio.Protocol):
 
     def _wake_at(self, min_bytes: int) -> None:
         if not self._transport.is_closing():
-            with suppress(OSError, ValueError):  # the socket may have been closed a moment ago
+            # The socket may have been closed a moment ago.
+            with suppress(OSError, ValueError):
                 self._socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVLOWAT, min_bytes)
 
     async def _wait_while_delivering(self, event: asyncio.Event) -> None:

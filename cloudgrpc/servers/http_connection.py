@@ -22,20 +22,31 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-# also for trailers
+# These limits apply to the head of a request, and also to its trailers.
 HEAD_BYTES = 32 << 10
 HEAD_LINES = 200
-HEADERS_S = 15.0  # for the head of the next request to arrive
-LINGER_S = 1.0  # before a connection ends with unread bytes, which would reset it and lose the response
+
+# The head of the next request must arrive within this time.
+HEADERS_S = 15.0
+
+# A connection with unread bytes waits this long before it ends. Closing it resets it, which could lose the response.
+LINGER_S = 1.0
+
 # h11 parses all headers or trailers in one go. So it gets small steps wherever it could find too many of them.
 SMALL_STEP_BYTES = 2 << 10
 LARGE_STEP_BYTES = 128 << 10
 STEP_LINES = 5000
-EVENTS_PER_TURN = 64  # then other connections run, because a body may consist of chunks of one byte
+
+# After so many events other connections may run, because a body may consist of chunks of one byte.
+EVENTS_PER_TURN = 64
+
 # Tiny chunks cost much time for little traffic. So an unwanted body is skipped only while its pieces are larger.
 SKIPPED_PIECES = 256
 PIECE_COST_BYTES = 256
-PHONE_SKIPPED_BYTES = 64 << 10  # of a refused body; Android would send all of it at each try, and retries after a reset
+
+# At most so much of a refused body is read. Android would send all of it at each attempt, and it retries after a reset.
+PHONE_SKIPPED_BYTES = 64 << 10
+
 PHRASES = {status.value: status.phrase.encode() for status in HTTPStatus}
 
 
@@ -57,15 +68,18 @@ class _Exchange:
         self._client = client
         self._http = h11.Connection(h11.SERVER, max_incomplete_event_size=HEAD_BYTES - 1)
         self._step_bytes = SMALL_STEP_BYTES
-        self._has_length = False  # all that follows is content
-        self._coming_bytes = 0  # of that content
+        # If the request states its length, all the bytes that follow its head are content.
+        self._has_length = False
+        # So many bytes of that content are still to come.
+        self._coming_bytes = 0
         self._events = 0
         self._method = ""
         self._path = ""
         self._agent = ""
         self._has_condition = False
         self._is_cut = False
-        self._unsent = b""  # the head of the response, which shares a packet with a body that follows at once
+        # The head of the response waits here, so that it shares a packet with a body that follows at once.
+        self._unsent = b""
 
     async def run(self, app: ASGIApp) -> bool:
         """Return whether another request may follow."""
@@ -80,7 +94,8 @@ class _Exchange:
             self._refuse(HTTPStatus.BAD_REQUEST)
             return False
         except TimeoutError:
-            return False  # the end of the last response may still wait to be sent
+            # The connection is not aborted, because the end of the last response may still wait to be sent.
+            return False
         self._client.unread(self._http.trailing_data[0])
         return self._http.our_state is self._http.their_state is h11.DONE
 
@@ -132,7 +147,8 @@ class _Exchange:
             "raw_path": path,
             "query_string": query,
             "headers": headers,
-            "cloudgrpc.abort": self._client.abort,  # the payment sandbox simulates lost answers with it
+            # The payment sandbox simulates lost answers with this function.
+            "cloudgrpc.abort": self._client.abort,
             "cloudgrpc.delivered_bytes": self._client.delivered_bytes,
             **self._client.endpoints,
         }
@@ -195,7 +211,8 @@ class _Exchange:
     async def _send(self, message: Message) -> None:
         """Send a part of the response, and wait until the client can take a further one."""
         if self._http.their_state is h11.ERROR:
-            raise asyncio.CancelledError  # `_receive` has answered
+            # `_receive` has already answered this broken request.
+            raise asyncio.CancelledError
         if message["type"] == "http.response.start":
             self._begin(message["status"], list(message.get("headers", ())))
             asyncio.get_running_loop().call_soon(self._write)
@@ -215,7 +232,8 @@ class _Exchange:
         if status >= HTTPStatus.BAD_REQUEST:
             status = phones.status_for(self._agent, self._method, self._path, status, has_condition=self._has_condition)
             self._is_cut = self._coming_bytes > PHONE_SKIPPED_BYTES and phones.phone_of(self._agent) == phones.ANDROID
-        if self._is_cut or self._http.they_are_waiting_for_100_continue:  # that body may never come: RFC 9110, 10.1.1
+        # The rest of the request's body may never come, so the connection cannot be reused (RFC 9110, 10.1.1).
+        if self._is_cut or self._http.they_are_waiting_for_100_continue:
             headers.append((b"connection", b"close"))
         headers.append((b"date", formatdate(usegmt=True).encode()))
         self._unsent = self._http.send(h11.Response(status_code=status, headers=headers, reason=PHRASES[status]))

@@ -32,18 +32,33 @@ log = logging.getLogger(__name__)
 
 MAX_CONNECTIONS = 2000
 BACKLOG = 1024
-RETRY_S = 0.1  # after a failure to accept, as when descriptors have run out
+
+# After a failure to accept, as when descriptors have run out, the listener pauses for this long.
+RETRY_S = 0.1
+
 STOP_S = 1.0
-GATHER_S = 2.0  # less than the silence after which a sender of tus makes way
-ACCEPTS_AT_ONCE = 64  # one for each round of a busy event loop would leave the others waiting in the backlog
-TLS_CLOSING_S = 3600.0  # includes sending the end of a response; `ClientSocket.finish` ends a stalled one sooner
-MIN_WASTED_S = 0.01  # among connections that are all busy, the number of each address decides
+
+# This is shorter than the silence after which a sender of tus must make way for another.
+GATHER_S = 2.0
+
+# So many connections are accepted in a row. Accepting one in each round of a busy event loop would leave the others
+# waiting in the backlog.
+ACCEPTS_AT_ONCE = 64
+
+# This timeout is long, because it includes sending the end of a response. `ClientSocket.finish` ends a stalled one
+# sooner.
+TLS_CLOSING_S = 3600.0
+
+# Each connection counts as wasting at least this time. So if all are busy, the number of connections of each address
+# decides.
+MIN_WASTED_S = 0.01
 
 
 @dataclass(frozen=True)
 class _Connection:
     client: ClientSocket
-    address: str  # as limits count it, which for IPv6 is a network
+    # This is the address as limits count it, which for IPv6 is a network.
+    address: str
 
 
 class HttpListener:
@@ -76,7 +91,8 @@ class HttpListener:
         self._max_connections = min(MAX_CONNECTIONS, max_files // 2) if max_files > 0 else MAX_CONNECTIONS
         self._connections: dict[asyncio.Task[None], _Connection] = {}
         self._by_address = Counter[str]()
-        self._tasks: set[asyncio.Task[None]] = set()  # also of ended connections whose request still runs
+        # This includes the tasks of ended connections whose requests still run.
+        self._tasks: set[asyncio.Task[None]] = set()
         self._accepting: asyncio.Task[None] | None = None
 
     async def start(self) -> int:
@@ -112,7 +128,8 @@ class HttpListener:
         try:
             return socket.create_server((host, self._port), family=family, backlog=BACKLOG)
         except OSError as error:
-            if error.errno == errno.EADDRINUSE:  # another program took the port after `check_port`
+            # Another program has taken the port since `check_port`.
+            if error.errno == errno.EADDRINUSE:
                 raise PortInUse(port=self._port, host=self._host, flag=self._flag) from error
             raise
 
@@ -140,7 +157,8 @@ class HttpListener:
             task.add_done_callback(self._tasks.discard)
             task.add_done_callback(self._forget)
             if len(self._connections) >= self._max_connections or not count % ACCEPTS_AT_ONCE:
-                await asyncio.sleep(0)  # the tasks take their sockets over, before one of them can be evicted
+                # This lets the new tasks take their sockets over, before one of them can be evicted.
+                await asyncio.sleep(0)
 
     def _evict(self) -> None:
         now = clock.monotonic()
@@ -153,7 +171,8 @@ class HttpListener:
         client = self._connections[task].client
         self._forget(task)
         client.abort()
-        if client.is_idle:  # a running request ends as if its client had left
+        # A running request is not cancelled. It ends as if its client had left.
+        if client.is_idle:
             task.cancel()
 
     def _forget(self, task: asyncio.Task[None]) -> None:
@@ -166,7 +185,8 @@ class HttpListener:
         timeouts = {"ssl_handshake_timeout": http_connection.HEADERS_S, "ssl_shutdown_timeout": TLS_CLOSING_S}
         tls: Any = {"ssl": self._context, **timeouts} if self._context else {}
         try:
-            with suppress(OSError):  # the client has left, is late, or failed its handshake
+            # An error means that the client has left, is too late, or has failed its handshake.
+            with suppress(OSError):
                 accepted.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
                 await asyncio.get_running_loop().connect_accepted_socket(lambda: client, accepted, **tls)
                 await http_connection.serve(self._app, client)

@@ -54,7 +54,8 @@ def allow_many_files() -> None:
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     wanted = OPEN_FILES if hard == resource.RLIM_INFINITY else min(OPEN_FILES, hard)
     if 0 <= soft < wanted:
-        with contextlib.suppress(ValueError, OSError):  # macOS has a further limit
+        # macOS has a further limit, and may refuse this one.
+        with contextlib.suppress(ValueError, OSError):
             resource.setrlimit(resource.RLIMIT_NOFILE, (wanted, hard))
 
 
@@ -78,7 +79,8 @@ async def parent_gone(stop: asyncio.Event) -> None:
         with contextlib.suppress(OSError):
             while os.read(sys.stdin.fileno(), 4096):
                 pass
-        with contextlib.suppress(RuntimeError):  # the event loop has ended already
+        # The event loop may have ended already.
+        with contextlib.suppress(RuntimeError):
             loop.call_soon_threadsafe(stop.set)
 
     # A daemon thread, because nothing can interrupt its read. At exit, asyncio would wait for a thread of its own pool.

@@ -24,7 +24,9 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-LOOK_S = 2.0  # between checks; short, because a change of authority makes renewal due at once
+# The checks are frequent, because a change of authority makes renewal due at once.
+LOOK_S = 2.0
+
 LONGEST_WAIT_S = 60.0
 CALL_S = 20.0
 
@@ -39,7 +41,8 @@ async def keep_renewed(credentials: Credentials, renew: Renew, clock: Callable[[
             continue
         try:
             await renew()
-        except Exception as error:  # any cause, such as a full disk, may be gone at the next attempt
+        except Exception as error:
+            # Any cause, such as a full disk, may be gone at the next attempt.
             if str(error) != logged:
                 until = time.strftime("%Y-%m-%d %H:%M", time.localtime(credentials.expires_at))
                 log.warning(

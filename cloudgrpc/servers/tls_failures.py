@@ -31,7 +31,10 @@ log = logging.getLogger(__name__)
 TRACE = "handshaker"
 # Stands for the method name in events about refused calls, because a failed handshake has none.
 METHOD = "TLS handshake"
-QUIET_S = 60.0  # the shortest time between two reports of the same failure
+
+# Two reports of the same failure are at least this far apart.
+QUIET_S = 60.0
+
 MAX_REPORTED = 10_000
 BEGINNING = re.compile(rb"[IWEF]\d{4} \d\d:\d\d:\d\d\.\d+ +\d+ (?P<file>[\w.]+):\d+\] ")
 # Matches a message, of several lines, about a client that failed the handshake with this server. It does not match
@@ -95,7 +98,8 @@ def heard(report: Callable[[FailedHandshake], None]) -> Iterator[None]:
     loop = asyncio.get_running_loop()
 
     def pass_on(failed: FailedHandshake) -> None:
-        with contextlib.suppress(RuntimeError):  # the event loop has ended already
+        # The event loop may have ended already.
+        with contextlib.suppress(RuntimeError):
             loop.call_soon_threadsafe(report, failed)
 
     failure_log = TlsFailureLog(pass_on)
@@ -129,7 +133,8 @@ class TlsFailureLog:
 
     def close(self) -> None:
         """Report the handshakes that failed until now, and restore standard error."""
-        os.dup2(self._direct, 2)  # this closes the last write end of the pipe, so the reading thread ends
+        # This closes the last write end of the pipe, so that the reading thread ends.
+        os.dup2(self._direct, 2)
         self._reader.join(1)
         _move_log(sys.stderr, self._stderr)
         sys.stderr.close()

@@ -19,13 +19,16 @@ if sys.platform == "win32":
 
     ENDING_SIGNALS = (signal.SIGTERM, signal.SIGBREAK)
     READER_ENDED = frozenset({errno.EPIPE, errno.EINVAL})
-    ESCAPE = ""  # a backslash belongs to paths
+    # Windows has no escape character, because the backslash belongs to paths.
+    ESCAPE = ""
 else:
     ENDING_SIGNALS = (signal.SIGTERM, signal.SIGHUP)
     READER_ENDED = frozenset({errno.EPIPE, errno.ESHUTDOWN})
     ESCAPE = "\\"
 
-EXPANDS_WILDCARDS = sys.platform != "win32"  # whether the system's shell does, before a program gets its arguments
+# This says whether the system's shell expands wildcards before a program gets its arguments.
+EXPANDS_WILDCARDS = sys.platform != "win32"
+
 SIGNAL_S = 0.1
 
 
@@ -38,7 +41,8 @@ def adapt_streams() -> bool:
                 stream.reconfigure(encoding="utf-8", errors=stream.errors)
         for descriptor in (1, 2):
             windows.allow_escape_sequences(descriptor)
-        if os.isatty(0) and not windows.is_console(0):  # NUL, at which nobody answers a question
+        # The device NUL claims to be a terminal, but nobody answers a question there.
+        if os.isatty(0) and not windows.is_console(0):
             source, sink = os.pipe()
             os.dup2(source, 0)
             os.close(source)
@@ -61,7 +65,8 @@ def shell_command(command: str, *, is_interactive: bool) -> str | list[str]:
     """Return what `subprocess` must start to run a line in the system's shell, or for "" to open that shell."""
     if sys.platform == "win32":
         program = os.environ.get("COMSPEC", "cmd.exe")
-        return f'"{program}" /s /c "{command}"' if command else [program]  # a list would be quoted in another way
+        # The command is one string, because `subprocess` would quote a list in a way that cmd.exe does not understand.
+        return f'"{program}" /s /c "{command}"' if command else [program]
     # A script must mean the same for every user.
     program = (is_interactive and os.environ.get("SHELL")) or "/bin/sh"
     return [program, "-c", command] if command else [program]

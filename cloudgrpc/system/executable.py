@@ -29,14 +29,25 @@ if TYPE_CHECKING:
     import subprocess
     from collections.abc import Callable, Mapping, Sequence
 
-MARK = "cloudgrpc-unpacked"  # build.spec uses the same file name
+# build.spec uses the same file name.
+MARK = "cloudgrpc-unpacked"
+
 LOCK = "cloudgrpc-running"
 NAME = re.compile(r"_MEI([0-9A-Fa-f]{8})\w{6}")
 LIBRARIES = "LD_LIBRARY_PATH"
-UNPACKED_AT = "_CLOUDGRPC_UNPACKED_AT"  # tells child processes of this program that they run from the same folder
-DEATH_SIGNAL = 1  # PR_SET_PDEATHSIG, from linux/prctl.h
-UNPACKING_S = 60.0  # a folder that changed within this time may still be being unpacked by its loader
-SAME_S = 0.5  # the same signal within this time is not a new one, but was forwarded by the loader
+
+# This variable tells child processes of this program that they run from the same folder.
+UNPACKED_AT = "_CLOUDGRPC_UNPACKED_AT"
+
+# This is PR_SET_PDEATHSIG, from linux/prctl.h.
+DEATH_SIGNAL = 1
+
+# If a folder changed within this time, its loader may still be unpacking it.
+UNPACKING_S = 60.0
+
+# The same signal within this time is not a new one, but was forwarded by the loader.
+SAME_S = 0.5
+
 LOOK_S = 0.5
 
 
@@ -45,14 +56,16 @@ def settle_in() -> None:
 
     Every process calls this once, before anything else.
     """
-    if signal.getsignal(signal.SIGINT) is signal.SIG_DFL:  # __main__ has removed Python's handler
+    # `__main__` has removed Python's handler for the start, so it is restored here.
+    if signal.getsignal(signal.SIGINT) is signal.SIG_DFL:
         signal.signal(signal.SIGINT, signal.default_int_handler)
     if not getattr(sys, "frozen", False):
         return
     _restore_library_path()
     folder = Path(getattr(sys, "_MEIPASS", ""))
     loader = loader_of(folder)
-    if loader is None:  # the executable was built as a folder, which needs no unpacking
+    # There is no loader if the executable was built as a folder, which needs no unpacking.
+    if loader is None:
         return
     if os.environ.get(UNPACKED_AT) == str(folder):
         _lock_shared_folder(folder)
@@ -190,7 +203,8 @@ def _is_gone(loader: int, unpacked_at: float) -> bool:
         return False
     try:
         state, *fields = Path(f"/proc/{loader}/stat").read_text().rpartition(")")[2].split()
-    except OSError:  # macOS has no /proc
+    except OSError:
+        # macOS has no /proc.
         return False
     began_at = time.time() - time.clock_gettime(time.CLOCK_BOOTTIME) + int(fields[18]) / os.sysconf("SC_CLK_TCK")
     return state in "ZX" or began_at > unpacked_at + 1
@@ -205,8 +219,10 @@ def _lock_own_folder(folder: Path) -> None:
     with contextlib.suppress(OSError):
         new.touch(mode=0o600)
         _lock(new)
-        new.rename(folder / LOCK)  # rename it after locking, so that the file never exists without a lock
-        _lock(folder)  # keeps systemd-tmpfiles from deleting old files in this folder
+        # The file is renamed after it is locked, so that it never exists under its name without a lock.
+        new.rename(folder / LOCK)
+        # This lock keeps systemd-tmpfiles from deleting old files in the folder.
+        _lock(folder)
 
 
 def _lock_shared_folder(folder: Path) -> None:
@@ -232,7 +248,8 @@ def _end_with_loader(loader: int) -> None:
         ctypes.CDLL(None).prctl(DEATH_SIGNAL, signal.SIGKILL, 0, 0, 0)
     else:
         threading.Thread(target=_watch, args=(loader,), name="loader", daemon=True).start()
-    if os.getppid() != loader:  # the loader had ended before the lines above took effect
+    # The loader may have ended before the lines above took effect.
+    if os.getppid() != loader:
         os.kill(os.getpid(), signal.SIGKILL)
 
 

@@ -26,7 +26,9 @@ HAS_LINKS = HAS_MODES
 TIME_STEP_NS = 100 if sys.platform == "win32" else 1
 SEPARATORS = ("/", os.sep)
 SHORT_NAME = "is the short name of something else on this disk"
-NAME_SURROGATE = 0x2000_0000  # the bit of a reparse tag of Windows that marks links and junctions
+
+# In a reparse tag of Windows, this bit marks links and junctions.
+NAME_SURROGATE = 0x2000_0000
 
 
 def config_folder() -> Path:
@@ -73,7 +75,8 @@ def open_locked(path: str, mode: int) -> int | None:
         if stat.S_ISREG(state.st_mode) and not is_link(state):
             if sys.platform != "win32":
                 fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
-                is_gone = not is_at(path, descriptor)  # another process finished and removed it a moment ago
+                # Another process may have finished the file and removed it a moment ago.
+                is_gone = not is_at(path, descriptor)
             if not is_gone:
                 return descriptor
     os.close(descriptor)
@@ -94,7 +97,8 @@ def locked(path: Path) -> Iterator[None]:
     descriptor = os.open(path, os.O_RDWR | os.O_CREAT, 0o600)
     try:
         if sys.platform == "win32":
-            from filelock import lock_descriptor  # slow to import, and elsewhere the lock is one call
+            # Only Windows uses this library, because it is slow to import, and elsewhere the lock is a single call.
+            from filelock import lock_descriptor
 
             lock_descriptor(descriptor)
         else:
@@ -172,13 +176,15 @@ def spare_length(path: Path) -> int:
 
 def _user_folder(variable: str, usual: str, on_windows: str) -> Path:
     configured = Path(os.environ.get(variable, ""))
-    if configured.is_absolute():  # the XDG specification says that a relative path must be ignored
+    # The XDG specification says that a relative path must be ignored.
+    if configured.is_absolute():
         return configured / "cloudgrpc"
     if sys.platform == "win32":
         import platformdirs
 
         return platformdirs.user_config_path("cloudgrpc", appauthor=False) / on_windows
-    return Path(usual).expanduser() / "cloudgrpc"  # also on macOS, where platformdirs would choose another place
+    # This path also applies to macOS, where platformdirs would choose another place.
+    return Path(usual).expanduser() / "cloudgrpc"
 
 
 if sys.platform == "win32":

@@ -16,7 +16,8 @@ UNUSED = ("asyncio", "grpc.aio", "google.protobuf.internal.python_message")
 
 class _StandIn(ModuleType):
     def __getattr__(self, name: str) -> object:
-        if name.startswith("__"):  # the import system asks for such names
+        # The import system asks for such names, which must not trigger the real import.
+        if name.startswith("__"):
             raise AttributeError(name)
         return getattr(self._real(), name)
 

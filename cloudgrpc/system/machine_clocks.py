@@ -11,8 +11,12 @@ import sys
 import time
 from pathlib import Path
 
-TIME_ERROR = 5  # adjtimex(2): the clock is not synchronized
-PR_SET_DUMPABLE = 4  # prctl(2)
+# adjtimex(2) returns this state if the clock is not synchronized.
+TIME_ERROR = 5
+
+# prctl(2) defines this option.
+PR_SET_DUMPABLE = 4
+
 TRIAL_S = 10
 
 
@@ -72,7 +76,8 @@ def may_ask_kernel() -> bool:
 
 
 def _adjtimex() -> tuple[int | None, int]:
-    timex = _Timex()  # a structure of zeros only reads
+    # With a structure of zeros, the call only reads.
+    timex = _Timex()
     state = int(ctypes.CDLL(None).adjtimex(ctypes.byref(timex)))
     return (state if state >= 0 else None), timex.seconds * 1_000_000
 

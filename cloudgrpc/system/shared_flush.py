@@ -16,9 +16,17 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
 MIN_FILES = 4
-MAX_UNWRITTEN_KIB = 16 << 10  # `syncfs` also waits for large downloads, and for what other programs have written
-OLDEST_LINUX = (5, 17)  # before, `syncfs` did not report every failure
-FILE_SYSTEMS = {b"ext4", b"xfs"}  # others may ignore `syncfs`, as FUSE does
+
+# `syncfs` is used only below this backlog, because it also waits for large downloads and for the writes of other
+# programs.
+MAX_UNWRITTEN_KIB = 16 << 10
+
+# Before this version, `syncfs` did not report every failure.
+OLDEST_LINUX = (5, 17)
+
+# Other file systems may ignore `syncfs`, as FUSE does.
+FILE_SYSTEMS = {b"ext4", b"xfs"}
+
 MEMORY = Path("/proc/meminfo")
 MOUNTS = Path("/proc/self/mountinfo")
 
@@ -29,7 +37,8 @@ def flush_all(handles: Sequence[int]) -> None:
         return
     if sys.platform == "linux":
         with suppress(OSError):
-            for handle in handles:  # this begins the writing, so that the files share one commit of the journal
+            # This advice starts the writing of all files, so that they share one commit of the file system's journal.
+            for handle in handles:
                 os.posix_fadvise(handle, 0, 0, os.POSIX_FADV_DONTNEED)
     flush_each(handles)
 
@@ -38,8 +47,10 @@ def flush_at_once(handles: Sequence[int], max_unwritten_kib: int = MAX_UNWRITTEN
     """Do as `flush_all` with one flush. Where that would be unsafe or slow, do nothing and return False."""
     if len(handles) < MIN_FILES or not _suits_syncfs(handles, max_unwritten_kib):
         return False
-    _syncfs(handles[0])  # reports the failures of all files since this one was opened
-    os.fsync(handles[0])  # without a journal, ext4 leaves the last blocks in the disk's cache
+    # This call reports the failures of all files since the first one was opened.
+    _syncfs(handles[0])
+    # Without a journal, ext4 would leave the last blocks in the disk's cache.
+    os.fsync(handles[0])
     return True
 
 
@@ -62,7 +73,8 @@ def _libc() -> Any:
         return None
     try:
         import ctypes
-    except ImportError:  # Python can be built without it
+    except ImportError:
+        # Python can be built without ctypes.
         return None
     version = tuple(map(int, re.findall(r"\d+", os.uname().release)[:2]))
     libc = ctypes.CDLL(None, use_errno=True)

@@ -13,12 +13,17 @@ import sys
 import time
 from collections.abc import Callable, Collection
 
-Place = tuple[str, int]  # IP address and port
+# A place is an IP address and a port.
+Place = tuple[str, int]
+
 Peers = Callable[[], Collection[Place]]
 
 # tcpi_bytes_acked and tcpi_bytes_received in `struct tcp_info`, since Linux 4.1. See tcp(7).
 TCP_INFO = struct.Struct("=120xQQ")
-SEARCH_S = 1.0  # between two searches among all open files
+
+# Two searches among all open files are at least this far apart.
+SEARCH_S = 1.0
+
 RESOLVE_S = 60.0
 
 
@@ -30,7 +35,8 @@ class TcpCounters:
         self._port = port
         self._carriers = carriers
         self._addresses: set[str] = set()
-        self._counts: dict[tuple[int, int], tuple[int, int]] = {}  # by file descriptor and both ports
+        # The keys are a connection's file descriptor and its two ports.
+        self._counts: dict[tuple[int, int], tuple[int, int]] = {}
         self._searched_at = -RESOLVE_S
         self._resolved_at = -RESOLVE_S
         self._was_still = True

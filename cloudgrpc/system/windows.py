@@ -38,10 +38,17 @@ NO_FOLLOW = 0x20_0000
 SHARING_VIOLATION = 32
 LOCK_VIOLATION = 33
 END_OF_FILE = 38
-ESCAPE_SEQUENCES = 4  # ENABLE_VIRTUAL_TERMINAL_PROCESSING
+
+# This is ENABLE_VIRTUAL_TERMINAL_PROCESSING.
+ESCAPE_SEQUENCES = 4
+
 TICK_NS = 100
-EPOCH_TICKS = 116_444_736_000_000_000  # from 1601 to 1970
-RENAME_PAUSES_S = (0.01, 0.03, 0.1, 0.3)  # virus scanners and the search index open a new file for a moment
+
+# Windows counts so many ticks from 1601 to 1970.
+EPOCH_TICKS = 116_444_736_000_000_000
+
+# A rename is retried after these pauses, because virus scanners and the search index open a new file for a moment.
+RENAME_PAUSES_S = (0.01, 0.03, 0.1, 0.3)
 
 _kernel = ctypes.WinDLL("kernel32", use_last_error=True)
 _kernel.CreateFileW.restype = wintypes.HANDLE
@@ -117,7 +124,8 @@ def is_short_name(path: Path) -> bool:
 
 @functools.cache
 def has_long_paths() -> bool:
-    ask = getattr(ctypes.WinDLL("ntdll"), "RtlAreLongPathsEnabled", None)  # since Windows 10, version 1607
+    # This function exists since version 1607 of Windows 10.
+    ask = getattr(ctypes.WinDLL("ntdll"), "RtlAreLongPathsEnabled", None)
     return ask is not None and bool(ask() & 0xFF)
 
 
@@ -147,4 +155,5 @@ def _handle(descriptor: int) -> wintypes.HANDLE:
 
 def _last_error(name: str | None = None) -> OSError:
     code = ctypes.get_last_error()
-    return OSError(errno.EIO, ctypes.FormatError(code).rstrip("."), name, code)  # the code replaces the errno
+    # Python replaces the errno by the one that fits the code of Windows.
+    return OSError(errno.EIO, ctypes.FormatError(code).rstrip("."), name, code)

@@ -32,9 +32,15 @@ if TYPE_CHECKING:
 log = logging.getLogger(__name__)
 
 KEY_FILE = "ca.key"
-CA_DAYS = 3652  # ten years
+
+# An authority is valid for ten years.
+CA_DAYS = 3652
+
 DAY_S = 86400.0
-SKEW_S = 300.0  # how far two machines' clocks may differ: a certificate is valid from this long before it is issued
+
+# Two machines' clocks may differ by this much, so a certificate is valid from this long before it is issued.
+SKEW_S = 300.0
+
 LABEL = r"[A-Za-z0-9_]([A-Za-z0-9_-]{0,61}[A-Za-z0-9_])?"
 NAME = re.compile(rf"(\*\.)?{LABEL}(\.{LABEL})*\.?")
 NAME_LETTERS = 253
@@ -293,7 +299,8 @@ def read_request(csr_pem: bytes) -> CertificateSigningRequest:
         request = x509.load_pem_x509_csr(csr_pem)
         key = request.public_key()
         is_signed = request.is_signature_valid
-    except Exception as error:  # the parser raises several kinds of errors for invalid bytes
+    except Exception as error:
+        # The parser raises several kinds of errors for invalid bytes.
         raise InvalidField(field="csr", reason="is not a certificate signing request") from error
     if not is_signed or not isinstance(key, EllipticCurvePublicKey) or not isinstance(key.curve, SECP256R1):
         raise InvalidField(field="csr", reason="must be signed with its own P-256 key")
@@ -346,7 +353,8 @@ def _common_name(name: str) -> Any:
     from cryptography import x509
     from cryptography.x509.oid import NameOID
 
-    return x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, name[:64])])  # X.509's limit
+    # X.509 limits a common name to 64 characters.
+    return x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, name[:64])])
 
 
 def _new_key() -> EllipticCurvePrivateKey:

@@ -13,7 +13,9 @@ if TYPE_CHECKING:
 
 CA_FILE = "ca.crt"
 ID_LETTERS = 8
-SUBJECT = "CloudGrpc authority "  # the authority's ID follows, so that every certificate names its issuer
+
+# The authority's ID follows these words, so that every certificate names its issuer.
+SUBJECT = "CloudGrpc authority "
 
 
 def authorities(bundle: bytes) -> list[Certificate]:

@@ -31,7 +31,9 @@ if TYPE_CHECKING:
 log = logging.getLogger(__name__)
 
 FOLDER = "certs"
-LEFT = 3  # a certificate is renewed when this fraction of its lifetime is left: one third
+
+# A certificate is renewed when one third of its lifetime is left.
+LEFT = 3
 
 
 @dataclass(frozen=True)

@@ -13,7 +13,10 @@ if TYPE_CHECKING:
 
 GATEWAY = "gateway"
 NODE = "node"
-DOMAIN = ".cloudgrpc"  # reserved: the names that people give a gateway must not end like this
+
+# This domain is reserved. The names that people give a gateway must not end with it.
+DOMAIN = ".cloudgrpc"
+
 _HOST = re.compile(rf"(?P<name>[a-z0-9-]+)\.(?P<role>{GATEWAY}|{NODE})\.cloudgrpc")
 
 
@@ -41,7 +44,9 @@ class PresentedCertificate:
     expires_at: int
 
 
-RESERVED = frozenset({"ca", GATEWAY})  # not allowed as node IDs: such a node would replace files of these names
+# These are not allowed as node IDs, because such a node would replace the files of these names.
+RESERVED = frozenset({"ca", GATEWAY})
+
 # All gateways have the same identity, because they share the database and can replace each other.
 THE_GATEWAY = Identity(GATEWAY, "gateway")
 

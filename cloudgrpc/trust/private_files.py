@@ -156,9 +156,11 @@ def changing(folder: Path) -> Iterator[None]:
 
 
 def _check(path: Path, facts: os.stat_result, open_words: str) -> None:
-    if sys.platform == "win32":  # it has no modes; a file is as private as its folder
+    # Windows has no modes. There, a file is as private as its folder.
+    if sys.platform == "win32":
         return
-    if facts.st_uid not in {os.geteuid(), 0}:  # root can read and write everything anyway
+    # Root may own the file, because root can read and write everything anyway.
+    if facts.st_uid not in {os.geteuid(), 0}:
         raise SettingsWrong(
             faults=f"{path}: belongs to another user; run this as that user, or run: chown {os.geteuid()} {path}"
         )

@@ -28,7 +28,9 @@ if TYPE_CHECKING:
     from cloudgrpc.core.encryption.rotation import Lines
 
 ROTATED: dict[str, Key] = {NAMES[key]: key for key in (CLUSTER, MASTER)}
-SETTLED_S = 2.0  # seconds after a change until every process has read it and all calls with the old secret are over
+
+# This long after a change, every process has read it, and all calls with the old secret are over.
+SETTLED_S = 2.0
 
 
 @dataclass(frozen=True)
@@ -74,7 +76,8 @@ class SecretFile:
         if path is None:
             section, key = self._key
             raise SecretsConfigured(name=name, section=f"[{section}]", key=key)
-        self.path: Path = path.resolve()  # changes replace what a link points to, not the link
+        # The path is resolved, so that a change replaces the file that a link points to, and not the link.
+        self.path: Path = path.resolve()
         self._folder = folder_of(config)
 
     def fingerprints(self) -> list[str]:

@@ -153,7 +153,8 @@ def _text(config: Config, section_key: Key, make: Callable[[], str] | None) -> s
     try:
         return text_files.decode_digest_key(content) if section_key == DIGEST else text_files.decode(content)
     except ValueError:
-        return ""  # the caller reports this as damaged
+        # The caller reports an empty text as a damaged secret.
+        return ""
 
 
 def _create(path: Path, make: Callable[[], str]) -> None:

@@ -39,8 +39,13 @@ README = "README"
 SECRETS = [f"secrets/{name}.key" for name in NAMES.values()]
 AUTHORITY = ["certs/ca.crt", "certs/ca.key"]
 SETTINGS = ["config.toml", ".env"]
-KIT = "recovery.kit"  # `setup` leaves it beside the data folder, for the operator to take away
-MAX_BYTES = 1 << 20  # the limit for each file in a backup
+
+# `setup` leaves this file beside the data folder, for the operator to take away.
+KIT = "recovery.kit"
+
+# Each file in a backup may have at most this size.
+MAX_BYTES = 1 << 20
+
 ABOUT = b"""The secrets of a CloudGrpc gateway. Whoever has them can act as its operator and its nodes, and
 read what its database and its nodes' disks hold; without secrets/master.key nobody can read that.
 

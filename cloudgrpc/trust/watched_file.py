@@ -16,7 +16,8 @@ log = logging.getLogger(__name__)
 
 Value = TypeVar("Value")
 
-LOOK_S = 0.5  # shortest time between two checks of the file; secret_files.SETTLED_S relies on it
+# Two checks of the file are at least this far apart. `secret_files.SETTLED_S` relies on this value.
+LOOK_S = 0.5
 
 
 class WatchedFile(Generic[Value]):
@@ -32,7 +33,8 @@ class WatchedFile(Generic[Value]):
         self._path = path
         self._read = read
         self._clock = clock
-        self._seen = self._file_state()  # before reading, so that a change in between is noticed
+        # The state is noted before the read, so that a change in between is noticed.
+        self._seen = self._file_state()
         self._value = read()
         self._check_at = clock() + LOOK_S
 

@@ -38,9 +38,16 @@ if TYPE_CHECKING:
 log = logging.getLogger(__name__)
 
 ROUND_S = 30.0
-REST_S = 60.0  # pause after a round in which nothing could be done, unless other nodes come online
-KEYS_AT_ONCE = 8  # versions that get a data key at the same time
-PAGE = 64  # chunks that one query finds
+
+# After a round in which nothing could be done, the work pauses for this long, unless other nodes come online.
+REST_S = 60.0
+
+# So many versions get a data key at the same time.
+KEYS_AT_ONCE = 8
+
+# One query finds up to so many chunks.
+PAGE = 64
+
 # The rate limit counts each new key and each small chunk as this many bytes, because their transactions take time too.
 MIN_COST = 256 << 10
 
@@ -61,7 +68,8 @@ class Sealer:
         self._rest_until = 0.0
         self._online: frozenset[str] = frozenset()
         self._has_storage = True
-        self._failures: list[CloudError] = []  # errors of this round
+        # These are the errors of the current round.
+        self._failures: list[CloudError] = []
 
     async def round(self) -> None:
         """Encrypt data for up to ROUND_S, if unencrypted data is left."""
@@ -103,7 +111,8 @@ class Sealer:
         while self._may_continue(until):
             page = await self._db.read(plain_data.chunks, self._last_chunk, PAGE)
             sealed += await self._seal_all(page.chunks, until)
-            if not self._has_storage:  # begin again, to retry the chunks that found too little storage
+            # The pass begins again, to retry the chunks that found too little storage.
+            if not self._has_storage:
                 self._last_chunk = ""
             if not self._may_continue(until):
                 break

@@ -13,7 +13,9 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-BATCH = 1000  # accounts in one transaction, which takes 0.1 s and records one event
+# One transaction handles so many accounts. It takes 0.1 s and records one event.
+BATCH = 1000
+
 # Pause between two checks of all accounts while the master key stays the same. They are needed because a restored
 # backup may contain keys that are wrapped with an older master key.
 REST_S = 60.0
@@ -22,7 +24,8 @@ REST_S = 60.0
 class KeyRewrapping:
     def __init__(self, database: Database) -> None:
         self._db = database
-        self._last_key = ""  # ID of the master key that was current at the last check
+        # This is the ID of the master key that was current at the last check.
+        self._last_key = ""
         self._rest_until = 0.0
 
     async def round(self) -> None:

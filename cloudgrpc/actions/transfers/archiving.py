@@ -25,9 +25,12 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.db import Database
     from cloudgrpc.meta.files.tree import Person
 
-    Content = bytes | Opened | None  # None: the link hides positions, and that of this file cannot be removed
+    # None means that the link hides where photos were taken, and that the position cannot be removed from this file.
+    Content = bytes | Opened | None
 
-MAX_ENTRIES = 100_000  # an archive's list of contents stays in memory to its end, compressed
+# The number of entries is limited, because an archive's compressed list of contents stays in memory until its end.
+MAX_ENTRIES = 100_000
+
 SELECTED_AT_ONCE = 100
 PAGE = 250
 
@@ -36,7 +39,8 @@ PAGE = 250
 class Member:
     """A file or folder in an archive. `folder_id`: the folder that was listed to find it, "" for the selection."""
 
-    path: str  # a folder's ends with a slash
+    # The path of a folder ends with a slash.
+    path: str
     entry: File | Folder
     folder_id: str
 
@@ -153,7 +157,8 @@ class Archiving:
         if isinstance(entry, File):
             yield Member(path + names.add(entry.name), entry, folder_id)
             return
-        if entry.name:  # the root folder has none, and its contents are at the top of the archive
+        # The root folder has no name, and its contents stand at the top of the archive.
+        if entry.name:
             path = f"{path}{names.add(entry.name)}/"
             names = FolderNames()
             yield Member(path, entry, folder_id)

@@ -18,7 +18,8 @@ if TYPE_CHECKING:
     from cloudgrpc.actions.transfers.budget import Budget
     from cloudgrpc.actions.transfers.spool import Spool
 
-UNSPOOLED_BYTES = 256 << 10  # as much as the buffer of any connection may hold
+# So many bytes need no spool, because the buffer of any connection may hold as many.
+UNSPOOLED_BYTES = 256 << 10
 
 
 @dataclass
@@ -27,9 +28,11 @@ class ArrivingChunk:
 
     budget: Budget
     length: int
-    account: str  # that takes the turns
+    # The chunk's memory is charged to this account.
+    account: str
     device: str | None
-    is_lagging: Callable[[], bool]  # whether it would have to wait for a slow node
+    # This function returns whether the chunk would have to wait for a slow node.
+    is_lagging: Callable[[], bool]
     folder: Path
     spool_wait_s: float
     _parts: list[memoryview] = field(default_factory=list)
@@ -50,7 +53,8 @@ class ArrivingChunk:
                 except BaseException:
                     share.release()
                     raise
-        except (BodyTooLarge, OSError) as error:  # the disk is full, or no turn at it came
+        except (BodyTooLarge, OSError) as error:
+            # The disk is full, or the wait for a place in the spool has timed out.
             raise TooManySlow from error
         return self._parts, share
 

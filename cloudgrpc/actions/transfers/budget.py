@@ -18,17 +18,30 @@ if TYPE_CHECKING:
 
     from cloudgrpc.system.turns import Share
 
-SMALL_BYTES = 512 << 10  # saves, thumbnails and previews
+# Transfers up to this size use the pool for small ones. They are saves, thumbnails and previews.
+SMALL_BYTES = 512 << 10
+
 # A counted byte takes up to three in all: gRPC copies a chunk for each node, and the allocator keeps freed memory.
 MEMORY_PER_BYTE = 10
 MIN_BYTES = 64 << 20
 MAX_BYTES = 1 << 30
-CHUNKS_OF_ONE = 5  # more make one account's transfers no faster
-LAGGING_S = 2.0  # a chunk that waits longer for a node changes to the pool for slow ones
+
+# One account may hold so many chunks of a pool. More would make its transfers no faster.
+CHUNKS_OF_ONE = 5
+
+# A chunk that waits longer than this for a node moves to the pool for slow nodes.
+LAGGING_S = 2.0
+
 BUSY_BYTES = 8 * CHUNK_BYTES
-SPOOLED_CHUNKS = 2000  # each takes an open file, and on average 2 MiB of the disk
-SPOOLED_OF_GUESTS = 1000  # for the visitors of all links of one account
-SPOOLED_OF_ONE = 12  # for all uploads of one account, or of one visitor's browser
+
+# So many chunks may wait on the disk. Each takes an open file, and on average 2 MiB.
+SPOOLED_CHUNKS = 2000
+
+# The visitors of all links of one account may have so many of those chunks together.
+SPOOLED_OF_GUESTS = 1000
+
+# All uploads of one account, or of one visitor's browser, may have so many of those chunks.
+SPOOLED_OF_ONE = 12
 
 
 def let_small_pass(size_bytes: int) -> None:
@@ -47,7 +60,8 @@ class Budget:
             capacity = total_bytes * sixteenths // 16
             return Turns(capacity, min(chunks_of_one * CHUNK_BYTES, capacity * 5 // 6))
 
-        self.arriving = pool(5, 8)  # nobody waits for it: what does not fit is spooled
+        # Nobody waits for this pool, because bytes that do not fit into it are spooled to the disk.
+        self.arriving = pool(5, 8)
         self.small = pool(1, 1)
         self.to_nodes = pool(3, CHUNKS_OF_ONE)
         self.to_slow_nodes = pool(2, 3)

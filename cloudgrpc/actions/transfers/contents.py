@@ -21,7 +21,8 @@ MARKS = IDS_AHEAD + 1
 
 class Contents:
     def __init__(self) -> None:
-        self._marks: OrderedDict[str, dict[int, Content]] = OrderedDict()  # by upload and position
+        # The outer keys are upload IDs, and the inner keys are positions of chunks.
+        self._marks: OrderedDict[str, dict[int, Content]] = OrderedDict()
 
     def take_up(self, upload_id: str, position: int) -> Content | None:
         """Return the digest of all chunks before `position`, so that the caller can continue it, or None if unknown.

@@ -17,7 +17,8 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.nodes.nodes import NodeState
     from cloudgrpc.meta.transfers.uploads import Answer, UploadRequest
 
-MIN_COPIES = 2  # nobody is told to delete an original while one disk holds the only other copy
+# A device is never told to delete an original while a single disk holds the only other copy.
+MIN_COPIES = 2
 
 
 class Deduplication:

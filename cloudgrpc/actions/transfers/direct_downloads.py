@@ -67,7 +67,8 @@ class DirectDownloads:
             return TicketPage()
         count = min(PAGE_CHUNKS, chunk_count(opened.end) - first)
         pieces = await self._db.look(chunk_lists.pieces, file.version_id, first - 1, count, file.seal)
-        if len(pieces) != count:  # the file is being purged
+        # Missing chunks mean that the file is being purged.
+        if len(pieces) != count:
             return TicketPage()
         direct = await self._direct_nodes.current()
         chunks = []
@@ -77,7 +78,8 @@ class DirectDownloads:
             terms = READ, piece.chunk_id, sealed_bytes(file.size_bytes, piece.position), opened.reader.account_id
             tickets = [NodeTicket(one, direct[one], direct[one].ticket(*terms)) for one in holders]
             chunks.append(ChunkTickets(piece.position, piece.chunk_id, tickets))
-            if tickets:  # the gateway does not learn whether they are used
+            # The bytes count as soon as tickets are issued, because the gateway does not learn whether they are used.
+            if tickets:
                 start = piece.position * CHUNK_BYTES
                 self._count(min(start + CHUNK_BYTES, opened.end) - max(start, opened.offset))
         return TicketPage(file.seal.data_key, chunks)

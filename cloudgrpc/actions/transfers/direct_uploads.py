@@ -35,8 +35,11 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-COPIES_AT_ONCE = 4  # of one call
-MAX_HOPS = 3  # more might not fit into the headers of a request
+# One call makes at most so many copies at the same time.
+COPIES_AT_ONCE = 4
+
+# A chunk is passed on at most so many times. More hops might not fit into the headers of a request.
+MAX_HOPS = 3
 
 
 @dataclass(frozen=True)

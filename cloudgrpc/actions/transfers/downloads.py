@@ -44,28 +44,37 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.files.tree import Person
     from cloudgrpc.meta.links.traffic import Payer
 
-    Write = Callable[[memoryview], Awaitable[None]]  # returns when the client can take more
+    # This function returns when the client can take more bytes.
+    Write = Callable[[memoryview], Awaitable[None]]
 
-PIECES_PER_QUERY = 256  # chunks that one query finds: 1 GiB of a file
-# chunks that one download holds: more while it has to wait for them
+# One query finds so many chunks, which are 1 GiB of a file.
+PIECES_PER_QUERY = 256
+
+# One download holds between so many chunks. The number grows while the download has to wait for them.
 MIN_AT_ONCE = 2
 MAX_AT_ONCE = 5
-SLOW_S = 1.0  # a client that needs longer for a piece gets smaller ones
-SLOW_PIECE_BYTES = 64 << 10  # if only whole pieces show progress; even a very slow client takes one in time
+
+# A client that needs longer than this for one piece gets smaller pieces.
+SLOW_S = 1.0
+
+# Pieces have this size where only whole pieces show progress. Even a very slow client takes one in time.
+SLOW_PIECE_BYTES = 64 << 10
 
 
 @dataclass(frozen=True)
 class Opened:
     """A part of a file that is ready to be sent."""
 
-    reader: Person  # the caller's account
+    reader: Person
     file: File
     offset: int
     length: int
     # `Gate.admit` returns this. It has no default, so that nothing is opened past the gate.
     payer: Payer | None
-    first: Piece | None = None  # the first chunk, if it was looked up together with the file
-    first_position: int = 0  # of its chunks; another for a video's small copy
+    # The first chunk is set if it was looked up together with the file.
+    first: Piece | None = None
+    # The content's chunks begin at this position. The small copy of a video begins at another one than 0.
+    first_position: int = 0
 
     @property
     def end(self) -> int:
@@ -103,7 +112,8 @@ class Chunks:
     `priority`: as in `Fetches.hold`. Without it every chunk comes from a node, which proves that it is stored.
     """
 
-    name: str  # the file's name
+    # This is the file's name.
+    name: str
     count: int
     page: Callable[[int, int], list[Piece]]
     priority: Callable[[Piece], Priority | None] | None = None
@@ -257,7 +267,8 @@ class Downloads:
             else:
                 silence.reschedule(loop.time())
 
-        timer = loop.call_later(MEMORY_S, check, -1)  # by then the buffers on the way are full
+        # The first check waits until the buffers on the way to the client are full.
+        timer = loop.call_later(MEMORY_S, check, -1)
         try:
             async with asyncio.timeout(None) as silence:
                 await write(piece)
@@ -282,7 +293,8 @@ class Downloads:
                         break
                     ahead.append(reading)
                     if upcoming := await anext(pieces, None):
-                        await asyncio.sleep(0)  # the fetch chooses its node, so that the next one finds it busy
+                        # This lets the fetch choose its node, so that the next fetch finds that node busy.
+                        await asyncio.sleep(0)
                 held = ahead[0].held
                 if held and not held.settled.is_set():
                     at_once = min(at_once + 1, MAX_AT_ONCE)
@@ -292,7 +304,8 @@ class Downloads:
                     if not held.settled.is_set():
                         continue
                 yield ahead[0]
-                if not (held and held.is_in_memory):  # the client is slower than the nodes
+                # If the chunk has left the memory, the client is slower than the nodes, and needs no more read-ahead.
+                if not (held and held.is_in_memory):
                     at_once = MIN_AT_ONCE
                 ahead.popleft().close()
         finally:
@@ -306,7 +319,8 @@ class Downloads:
             if not page:
                 raise Missing(what=chunks.name)
             for piece in page:
-                if piece.position != position:  # the file was purged meanwhile, and its rows are being deleted
+                # A gap means that the file was purged meanwhile, and that its rows are being deleted.
+                if piece.position != position:
                     raise Missing(what=chunks.name)
                 yield piece
                 position += 1

@@ -12,7 +12,9 @@ if TYPE_CHECKING:
     from cloudgrpc.chunks.lanes import Lane
     from cloudgrpc.meta.nodes.nodes import NodeState
 
-ALIKE_S = 0.25  # nodes that deliver within this time share the reads evenly
+# Nodes that deliver within this time count as equally fast, and share the reads evenly.
+ALIKE_S = 0.25
+
 LAG_S = 1.0
 
 

@@ -44,7 +44,8 @@ if TYPE_CHECKING:
     from cloudgrpc.system.meters import Meters
     from cloudgrpc.system.turns import Share
 
-    Read = Callable[[], Awaitable[memoryview]]  # returns the next bytes, none at the end
+    # This function returns the next bytes, and no bytes at the end.
+    Read = Callable[[], Awaitable[memoryview]]
 
 # How many chunk IDs an upload records in advance. This is more than the memory budget allows in flight, and more than
 # arrive between two writes of receipts.
@@ -67,8 +68,10 @@ class Parts:
     cache: ChunkCache
     silence_s: float
     meters: Meters
-    spool_folder: Path  # where arriving chunks wait if memory is short
-    spool_wait_s: float = SPOOL_WAIT_S  # for a turn at that folder
+    # Arriving chunks wait in this folder if memory is short.
+    spool_folder: Path
+    # A chunk waits at most this long for a place in that folder.
+    spool_wait_s: float = SPOOL_WAIT_S
     may_compress: Callable[[], bool] = lambda: True
     gate: Gate = field(kw_only=True)
 
@@ -78,18 +81,27 @@ class ChunkRange:
     """The chunks of an upload that arrive in one stream."""
 
     upload_id: str
-    account_id: str  # the sender's account
-    size_bytes: int  # size of the whole file
+    # This is the sender's account.
+    account_id: str
+    # This is the size of the whole file.
+    size_bytes: int
     positions: range
     lease_us: int
-    is_kept: bool  # whether chunks that arrived are kept after a lost connection
+    # The chunks that have arrived are kept after a lost connection.
+    is_kept: bool
     wrong_size: type[BadInput]
-    is_guest: bool = False  # a visitor of a link of that account sends it
-    start_bytes: int = 0  # the bytes of the file before this one are left out, also of the first chunk
-    shift: int = 0  # a chunk is recorded under its position plus this, see `core.transfers.multipart`
-    may_grow: bool = False  # the file may be far longer than `size_bytes`
-    media_kind: str = ""  # see `media.kind_of`
-    unsent: set[str] = field(default_factory=set)  # IDs from `plan` whose chunks were not admitted yet
+    # The sender is a visitor of one of the account's links.
+    is_guest: bool = False
+    # The bytes of the file before this offset are left out, even within the first chunk.
+    start_bytes: int = 0
+    # A chunk is recorded under its position plus this number. `core.transfers.multipart` explains why.
+    shift: int = 0
+    # The file may be far longer than `size_bytes`.
+    may_grow: bool = False
+    # `media.kind_of` defines the kinds.
+    media_kind: str = ""
+    # These are the IDs from `plan` whose chunks were not admitted yet.
+    unsent: set[str] = field(default_factory=set)
 
     @property
     def length(self) -> int:
@@ -138,7 +150,8 @@ class ByteReader:
         self._wrong_size = wrong_size
         self._received = 0
         self._left = EMPTY
-        self.is_waiting = False  # for the client
+        # This is true while the reader waits for the client.
+        self.is_waiting = False
 
     async def take(self, length: int) -> list[memoryview]:
         """Return exactly `length` bytes, in the parts in which they arrived. Raises: `wrong_size`, PeerSilent."""
@@ -215,15 +228,19 @@ class Intake:
         self._planned: asyncio.Queue[Planned] = asyncio.Queue()
         for one in planned:
             self._planned.put_nowait(one)
-        self.unwritten: list[Stored] = []  # chunks whose receipts are not recorded yet
+        # The receipts of these chunks are not recorded yet.
+        self.unwritten: list[Stored] = []
         # When receipts may be written next, by the event loop's clock. If the range has only one chunk, the caller
         # writes its receipt.
         self._write_after = 0.0 if len(chunk_range.positions) > 1 else math.inf
-        self._at_nodes = 0  # chunks that are being stored
+        # So many chunks are being stored on nodes.
+        self._at_nodes = 0
         self._is_write_waiting = False
-        self._has_all = False  # once all chunks have arrived, the caller writes the remaining receipts
+        # Once all chunks have arrived, the caller writes the remaining receipts.
+        self._has_all = False
         self._write_now = asyncio.Event()
-        self.quorum = parts.nodes.settings.write_quorum  # the smallest quorum that any chunk had
+        # This is the smallest quorum that any chunk had.
+        self.quorum = parts.nodes.settings.write_quorum
 
     async def run(self) -> None:
         """Receive all chunks of the range and store them on nodes.
@@ -251,7 +268,8 @@ class Intake:
         while True:
             await asyncio.sleep(self._range.lease_us / 3_000_000)
             if self._at_nodes or not self._reader.is_waiting:
-                with suppress(CloudError):  # the next receipt meets it, too
+                # A failure needs no report here, because recording the next receipt meets it, too.
+                with suppress(CloudError):
                     await self._db.run(uploads.receive, self._range.upload_id, [], [], self._range.lease_us)
 
     async def run_alone(self) -> None:
@@ -263,7 +281,8 @@ class Intake:
             with suppress(CloudError):
                 try:
                     await self._write_down([])
-                finally:  # also if the call was cancelled meanwhile
+                finally:
+                    # The unsent IDs are forgotten even if the call was cancelled meanwhile.
                     await self._db.run(unused.forget_unsent, sorted(self._range.unsent))
             raise
         await self._write_down([])
@@ -281,7 +300,8 @@ class Intake:
                 share.release()
                 raise
             sending.create_task(self._send(chunk, length, share)).add_done_callback(share.release)
-            del parts, chunk  # otherwise they would stay in memory, uncounted, until the next chunk arrives
+            # Without this, the bytes would stay in memory outside the budget until the next chunk arrives.
+            del parts, chunk
         await self._reader.expect_end()
         self._has_all = True
         self._write_now.set()
@@ -329,7 +349,8 @@ class Intake:
         storing = self._store(chunk, length)
         with share, self._parts.budget.making_way(share):
             await (_run_to_end(storing) if self._range.is_kept else storing)
-            del chunk, storing  # free the memory before another chunk gets it
+            # The bytes must be freed before another chunk gets their share of the budget.
+            del chunk, storing
         if not self._is_write_waiting and await self._is_time_to_write():
             self._write_after = asyncio.get_running_loop().time() + RECEIPTS_EVERY_S
             self._write_now.clear()

@@ -19,7 +19,8 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.transfers.upload_sessions import Session
     from cloudgrpc.meta.transfers.upload_tails import Progress
 
-BATCH_BYTES = 256 << 10  # of a tail in one transaction, and in memory outside the budget
+# One transaction stores so many bytes of a tail. They are in memory outside the budget.
+BATCH_BYTES = 256 << 10
 
 
 class OrderedUploads:
@@ -42,7 +43,8 @@ class OrderedUploads:
         Raises: UploadMoved, TooManySlow, and what `UploadSessions.put` raises.
         """
         part = _Part(read, offset, self._silence_s)
-        if length is None:  # a short part should not cost a read of the whole tail
+        # Peeking finds the length of a short part, which should not cost a read of the whole tail.
+        if length is None:
             first = await part.peek(BATCH_BYTES)
             length = first if first < BATCH_BYTES else None
         end = session.size_bytes if length is None else offset + length
@@ -57,7 +59,8 @@ class OrderedUploads:
         try:
             await self._put_tail(person, session, part)
         except (UploadMoved, TooManySlow):
-            if (await self.find(person, session.upload_id)).offset <= offset:  # otherwise the client goes on there
+            # If the upload has advanced, the error is dropped, and the client continues at the new offset.
+            if (await self.find(person, session.upload_id)).offset <= offset:
                 raise
         return await self.find(person, session.upload_id)
 
@@ -66,7 +69,8 @@ class OrderedUploads:
 
         async def read() -> memoryview:
             nonlocal tail_bytes
-            if tail_bytes:  # only now, when the chunk has its share of the memory budget
+            # The tail is read only now, when the chunk has its share of the memory budget.
+            if tail_bytes:
                 tail_bytes = 0
                 return memoryview(await self._db.read(upload_tails.read, session, first * CHUNK_BYTES, part.offset))
             return await part.read(end - part.offset) if part.offset < end else EMPTY
@@ -97,7 +101,8 @@ class _Part:
         self._read = read
         self._silence_s = silence_s
         self._ahead = deque[memoryview]()
-        self._of_chunk: list[memoryview] = []  # what was read since the last whole chunk
+        # These bytes were read since the last whole chunk.
+        self._of_chunk: list[memoryview] = []
 
     async def peek(self, length: int) -> int:
         """Wait until `length` bytes are there, and return how many are. Fewer mean the end. Raises: PeerSilent."""

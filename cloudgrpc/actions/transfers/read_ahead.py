@@ -22,19 +22,26 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.files.descriptions import File
 
 FILE_BYTES = BATCH_BYTES // BATCH_FILES
-# so 40 MiB at most
+
+# With these two limits, the chunks that are read ahead take at most 40 MiB.
 FOLDERS = 16
 CHUNKS_OF_FOLDER = BATCH_FILES + 16
 KEPT_S = 2.0
-PATIENCE_S = 0.3  # a frozen node must not hold up the files that are on other nodes
-CREDIT_PER_READ = 3  # chunks; this limits what is fetched in vain for a client that reads in another order
+
+# The wait is short, because a frozen node must not hold up the files that are on other nodes.
+PATIENCE_S = 0.3
+
+# Each read allows so many chunks to be fetched ahead. That limits the waste for a client that reads in another order.
+CREDIT_PER_READ = 3
+
 MIN_CREDIT = 4 * CREDIT_PER_READ
 
 
 @dataclass
 class _Folder:
     credit: int = 0
-    chunks: dict[str, bytes] = field(default_factory=dict)  # by ID, the oldest first
+    # The keys are chunk IDs, the oldest first.
+    chunks: dict[str, bytes] = field(default_factory=dict)
     fetching: asyncio.Lock = field(default_factory=asyncio.Lock)
 
 

@@ -68,7 +68,8 @@ class SmallDownloads:
         missing = [piece for piece in pieces if contents.get(piece.chunk_id) is None]
         chunks = await self.fetch(missing) if missing else {}
         for piece in missing:
-            self._cache.discard(piece.chunk_id)  # it may be damaged there
+            # If the cache has the chunk, it is damaged there.
+            self._cache.discard(piece.chunk_id)
             contents[piece.chunk_id] = content_of(piece, chunks.get(piece.chunk_id))
             if is_kept and piece.seal and contents[piece.chunk_id]:
                 self._cache.put(Chunk(piece.chunk_id, chunks[piece.chunk_id], piece.checksum), Priority.CONTENT)

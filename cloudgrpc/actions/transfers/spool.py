@@ -23,10 +23,18 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 PIECE_BYTES = 1 << 20
-RESERVE_BYTES = 1 << 30  # stays free on the disk, which may also hold the database
-MIN_RESERVE_BYTES = 128 << 20  # the same for the first piece, of which thousands may wait at once
-MEMORY_BYTES = 32 << 10  # less gets no file
-BLOCK_BYTES = 16  # of AES
+
+# So many bytes stay free on the disk, which may also hold the database.
+RESERVE_BYTES = 1 << 30
+
+# This smaller reserve applies to the first piece of a spool. Thousands of such pieces may wait at once.
+MIN_RESERVE_BYTES = 128 << 20
+
+# Fewer bytes than this stay in memory, and get no file.
+MEMORY_BYTES = 32 << 10
+
+# This is the size of a block of AES.
+BLOCK_BYTES = 16
 
 
 class Spool:

@@ -42,7 +42,9 @@ class Storing:
         self._db = database
         self._nodes = nodes
         self._reclaiming = reclaiming
-        self._admitted: Counter[str] = Counter()  # bytes by owner, since their unused chunks were within the limit
+        # This counts the bytes that were admitted for each owner since the owner's unused chunks were last within the
+        # limit.
+        self._admitted: Counter[str] = Counter()
         self._checks: WeakValueDictionary[str, asyncio.Lock] = WeakValueDictionary()
 
     async def admit(self, lengths: Mapping[str, int]) -> set[str]:
@@ -57,7 +59,8 @@ class Storing:
             due = next(filter(self._is_check_due, owners.values()), None)
             if due is None:
                 break
-            is_last = clock.monotonic() >= until  # asked first, because a slow check reports the past
+            # The time is read before the check, because a slow check reports a state of the past.
+            is_last = clock.monotonic() >= until
             if not await self._check(due):
                 if is_last:
                     raise TooMuchDeleted

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
     Storing = asyncio.Task[list[Answer | CloudError]]
 
-# a group is no larger than a batch
+# With these limits, a group is no larger than a batch.
 FILE_BYTES = 64 << 10
 MAX_FILES = 32
 LONGEST_WAIT_S = 0.02
@@ -33,9 +33,12 @@ class _Sender:
     """The groups of one person or access key, which are stored one after another."""
 
     turn: asyncio.Lock = field(default_factory=asyncio.Lock)
-    files: list[SmallFile] = field(default_factory=list)  # of the newest group
-    storing: Storing | None = None  # of the newest group; None once that takes no more files
-    expected: int = 0  # files of the newest group
+    # These are the files of the newest group.
+    files: list[SmallFile] = field(default_factory=list)
+    # This stores the newest group. It is None once that group accepts no more files.
+    storing: Storing | None = None
+    # The newest group expects so many files.
+    expected: int = 0
     is_whole: asyncio.Event = field(default_factory=asyncio.Event)
 
 

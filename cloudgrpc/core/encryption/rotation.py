@@ -18,7 +18,9 @@ from cloudgrpc.errors import SecretInUse, SecretUnknown, SettingsWrong
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-SHORTEST = 16  # characters, as for secrets in the settings
+# A secret needs so many characters, here as in the settings.
+SHORTEST = 16
+
 MASTER_BYTES = 32
 FINGERPRINT_DIGITS = 8
 

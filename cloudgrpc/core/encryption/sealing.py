@@ -32,18 +32,32 @@ if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
 KEY_BYTES = 32
-TAG_BYTES = 16  # length of the AES-GCM tag, which each encrypted chunk has at its end
-ZSTD = b"zstd"  # the codec of a compressed chunk
+
+# Each encrypted chunk ends with an AES-GCM tag of this length.
+TAG_BYTES = 16
+
+# This names the codec of a compressed chunk.
+ZSTD = b"zstd"
+
 SEALED = "sealed:"
-SEALS = 128  # of recent contents, which clients often ask for again at once
-ACCOUNT_KEYS = 4096  # how many unwrapped account keys are kept in memory
+
+# The seals of so many recent contents are cached, because clients often ask for the same content again at once.
+SEALS = 128
+
+# So many unwrapped account keys are kept in memory.
+ACCOUNT_KEYS = 4096
 
 _NONCE_BYTES = 12
-_POSITION = struct.Struct(">q")  # previews have negative positions
+
+# The position is signed, because previews have negative positions.
+_POSITION = struct.Struct(">q")
+
 _DIGESTS = b"cloudgrpc digest"
 _TEXTS = b"cloudgrpc text"
 _TAIL = b"tail"
-_THUMBNAIL = b"thumbnail"  # authenticated with a thumbnail, so that it cannot pass for a digest
+
+# This label is authenticated with a thumbnail, so that a thumbnail cannot pass for a digest.
+_THUMBNAIL = b"thumbnail"
 
 
 class Seal:

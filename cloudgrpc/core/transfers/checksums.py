@@ -17,7 +17,10 @@ if TYPE_CHECKING:
     Stated = tuple[tuple[str, str], ...]
 
 SHOWN = ("SHA1", "MD5")
-HEX_DIGITS = {"SHA1": 40, "MD5": 32, "SHA256": 64, "SHA3-256": 64, "ADLER32": 8}  # all that ownCloud's clients send
+
+# These are all the algorithms that ownCloud's clients send.
+HEX_DIGITS = {"SHA1": 40, "MD5": 32, "SHA256": 64, "SHA3-256": 64, "ADLER32": 8}
+
 # Checksums cost ten times as much as the digest. Up to this size that is less than fetching the content again later.
 CHEAP_BYTES = 32 << 10
 

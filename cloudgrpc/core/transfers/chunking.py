@@ -5,7 +5,9 @@ from __future__ import annotations
 # Each chunk takes one call to a node. Measured: with 4 MiB chunks, a node needs half as much CPU time per GiB as with
 # 1 MiB chunks.
 CHUNK_BYTES = 4 << 20
-DIRECT_BYTES = 8 << 20  # files up to this size pass the gateway, because tickets would cost more than they save
+
+# Files up to this size pass through the gateway, because tickets would cost more than they save.
+DIRECT_BYTES = 8 << 20
 
 
 def chunk_count(size: int, chunk_bytes: int = CHUNK_BYTES) -> int:

@@ -13,13 +13,21 @@ else:
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-LEVEL = 1  # level 3 saved at most 1.5 points more
-MIN_BYTES = 4 << 10  # a shorter chunk takes one block of a disk anyway
-MAX_SHARE = 0.9  # of its length, that a compressed chunk may have
-# several places, because photos begin with text and documents hold photos
+# Level 3 saved at most 1.5 percentage points more than this level.
+LEVEL = 1
+
+# A shorter chunk is not compressed, because it takes one block of a disk anyway.
+MIN_BYTES = 4 << 10
+
+# Compression is worthwhile if it shrinks a chunk to at most this fraction of its length.
+MAX_SHARE = 0.9
+
+# A chunk is sampled in several places, because photos begin with text, and documents contain photos.
 SAMPLES = 4
 SAMPLE_BYTES = 16 << 10
-WINDOW_LOG = 22  # 4 MiB, so that no frame asks for more memory than a chunk has
+
+# The window is 4 MiB, so that no frame asks for more memory than a chunk has.
+WINDOW_LOG = 22
 
 
 def compressed(parts: Sequence[bytes | memoryview]) -> bytes | None:

@@ -22,7 +22,8 @@ class Content:
 
     def __init__(self, checksums: Checksums | None = None) -> None:
         self._checksums = checksums
-        self.position = 0  # of the next chunk
+        # This is the position of the next chunk.
+        self.position = 0
         self._bytes = blake3()
         self._ids = blake3()
 

@@ -17,19 +17,25 @@ from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, chunk_count
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
 
-MAX_GAP = 1000  # numbers that are further apart do not count parts, but bytes or the like
+# If the numbers of parts are further apart than this, they count something else than parts, such as bytes.
+MAX_GAP = 1000
 
 
 @dataclass(frozen=True)
 class Part:
     """One try to send a part."""
 
-    number: int  # parts are joined in this order
-    name: str  # as the client calls it
+    # The parts are joined in the order of their numbers.
+    number: int
+    # The client has chosen this name.
+    name: str
     size_bytes: int
-    start_bytes: int  # where it was guessed to lie in the file
-    lead_id: str  # the chunk with which its first chunk begins; "" if it has no lead
-    first_slot: int  # `UploadChunk.position` of its first chunk; an upload uses no slot twice
+    # The part was guessed to lie at this offset in the file.
+    start_bytes: int
+    # The part's first chunk begins with the bytes of this chunk, its lead. It is "" if the part has no lead.
+    lead_id: str
+    # This is `UploadChunk.position` of the part's first chunk. An upload uses no slot twice.
+    first_slot: int
     is_whole: bool = False
 
     @property
@@ -110,7 +116,7 @@ def is_complete(parts: Sequence[Part], size_bytes: int | None) -> bool:
 def arrange(parts: Sequence[Part], chunk_ids: dict[int, str]) -> list[Arranged]:
     """Return the chunks of the file that consists of these parts. `chunk_ids`: by slot."""
     chunks: list[Arranged] = []
-    # the chunk that has exactly the bytes from the last boundary up to `offset`
+    # `holder_id` is the chunk that has exactly the bytes from the last boundary up to `offset`.
     offset = 0
     holder_id = None
     for cut, position, lead_id in _own_bytes(parts):

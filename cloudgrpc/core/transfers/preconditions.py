@@ -17,8 +17,10 @@ class DateHistory:
     its date when it is moved into the place of a newer one.
     """
 
-    other_dates_s: frozenset[int] = frozenset()  # of the file's versions with other contents
-    drive_changed_s: int = 0  # when anything last changed in the drive
+    # These are the dates of the file's versions that have other contents.
+    other_dates_s: frozenset[int] = frozenset()
+    # Anything in the drive last changed at this time.
+    drive_changed_s: int = 0
 
 
 NO_HISTORY = DateHistory()
@@ -28,7 +30,8 @@ NO_HISTORY = DateHistory()
 class Validators:
     """What identifies the present content of an address."""
 
-    etags: tuple[str, ...] = ()  # the one that responses show, then any that it had earlier
+    # The first tag is the one that responses show. The others are those that the address had earlier.
+    etags: tuple[str, ...] = ()
     modified_s: int | None = None
     history: DateHistory = NO_HISTORY
     exists: bool = True
@@ -64,7 +67,8 @@ class Preconditions:
     none_match: str = ""
     unmodified_since_s: int | None = None
     modified_since_s: int | None = None
-    range_validator: str | int = ""  # If-Range: an entity tag or a date
+    # This is the header If-Range, which holds an entity tag or a date.
+    range_validator: str | int = ""
 
     @property
     def has_dates(self) -> bool:

@@ -17,10 +17,18 @@ if TYPE_CHECKING:
 READ = "GET"
 WRITE = "PUT"
 TICKET_MS = 120_000
-REQUEST_MS = 600_000  # a request that a ticket opened may take this long: a chunk at 56 kbit/s
-ONWARD_S = 2.0  # a node passes a chunk on for at most this long, while the client waits
-KEY_MS = 86_400_000  # a node changes its key daily
-PAGE_CHUNKS = 32  # in one call for tickets or receipts
+
+# A request that a ticket opened may take this long, which is enough for one chunk at 56 kbit/s.
+REQUEST_MS = 600_000
+
+# A node spends at most this long passing a chunk on, because the client waits meanwhile.
+ONWARD_S = 2.0
+
+# A node changes its key daily.
+KEY_MS = 86_400_000
+
+# One call for tickets or receipts covers so many chunks.
+PAGE_CHUNKS = 32
 
 _TICKET = re.compile(r"([0-9]{1,9})\.([0-9]{1,15})\.([0-9a-f]{16})\.[0-9a-f]{64}")
 _HOP = re.compile(r"([0-9a-f]{64}) ((\S+) (\S+) ([0-9]{1,5}) (\S+) ?(.*))")
@@ -60,7 +68,8 @@ class Ticket:
     chunk_id: str
     length: int
     expires_ms: int
-    holder: str  # lets a node limit each account without learning which one it is
+    # This pseudonym lets a node limit each account without learning which account it is.
+    holder: str
 
     def signed(self, key: bytes) -> str:
         terms = f"{self.length}.{self.expires_ms}.{self.holder}"
@@ -114,4 +123,5 @@ def _mac(key: bytes, *words: object) -> str:
     return hmac.digest(key, " ".join(map(str, words)).encode(), "sha256").hex()
 
 
-_derived = lru_cache(256)(_mac)  # for what all chunks of a transfer have in common
+# The cache serves the values that all chunks of a transfer have in common.
+_derived = lru_cache(256)(_mac)

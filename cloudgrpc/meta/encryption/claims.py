@@ -15,7 +15,8 @@ from cloudgrpc.meta.db import is_postgres, now, rows
 from cloudgrpc.meta.models import Cluster, Lease
 from cloudgrpc.meta.nodes.nodes import take_lease
 
-BEGINNING_US = 60_000_000  # lease of a starting gateway, which shows others that it runs until it has its usual lease
+# A starting gateway takes a lease of this length. It shows others that the gateway runs, until it has its usual lease.
+BEGINNING_US = 60_000_000
 
 
 def needed_master_keys() -> frozenset[str]:
@@ -63,7 +64,8 @@ def claim_master_key(ids: frozenset[str], current: str, *, is_beginning: bool) -
     is_recorded = Cluster.update(master_key_id=current).where(Cluster.master_key_id == claimed).execute()
     if is_recorded:
         take_lease("beginning", current, BEGINNING_US)
-    elif Cluster.select().exists():  # another gateway was faster, and its key is visible now
+    elif Cluster.select().exists():
+        # Another gateway has recorded its key first, and that key is visible now.
         check_master_claim(ids, is_beginning=False)
 
 

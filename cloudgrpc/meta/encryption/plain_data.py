@@ -160,7 +160,8 @@ def give_key(version_id: str) -> int:
         wrapped = keys[one.owner_id].wrap(data_key)
         digest = Seal(data_key).close_digest(one.digest)
         given += _give_key(one.version_id, wrapped_key=wrapped, digest=digest)
-        drop_thumbnail(one.version_id)  # it is not encrypted
+        # The thumbnail is dropped, because it is not encrypted.
+        drop_thumbnail(one.version_id)
     return given
 
 
@@ -284,7 +285,8 @@ def _keys(chunk_ids: Sequence[str]) -> dict[str, tuple[int, bytes]]:
     for chunk_id, position, owners_key, wrapped in rows(query):
         key = None
         if wrapped:
-            with suppress(MasterKeyMissing, KeyDamaged):  # one unreadable key must not stop the others
+            # One unreadable key must not stop the work on the others.
+            with suppress(MasterKeyMissing, KeyDamaged):
                 key = position, sealing.data_key(owners_key, wrapped)
         found.setdefault(chunk_id, set()).add(key)
     return {chunk_id: key for chunk_id, keys in found.items() if len(keys) == 1 for key in keys if key}

@@ -32,7 +32,8 @@ class _Binding:
         self._source = source
         self._made: tuple[MasterKeys, Keyring] | None = None
         self.seals_new = seals_new
-        self.known: frozenset[str] = frozenset()  # the IDs of all master keys that this process ever had
+        # These are the IDs of all master keys that this process ever had.
+        self.known: frozenset[str] = frozenset()
 
     @property
     def keyring(self) -> Keyring:
@@ -115,7 +116,8 @@ def account_key(account_id: str, wrapped: str | None = None) -> AccountKey:
         wrapped = wrapped_of(account_id)
     if not wrapped:
         ring = keyring()
-        claims.claim_master_key(ring.ids, ring.current, is_beginning=False)  # the recorded key may have changed
+        # The claim is checked again, because the recorded master key may have changed.
+        claims.claim_master_key(ring.ids, ring.current, is_beginning=False)
         fresh = ring.make_account_key(secrets.token_bytes(KEY_BYTES))
         made = _first_key(account_id, wrapped_key=fresh)
         wrapped = fresh if made else wrapped_of(account_id)
@@ -172,7 +174,8 @@ def rewrapped(wrapped: str, account_wrapped: str, to: AccountKey) -> str:
 
 def owners_key(account_id: Any) -> Any:
     """Return a subquery for the owner's wrapped key. `account_id` is the column with the owner's ID."""
-    owner = Account.alias("owner")  # the outer query may have joined another account
+    # The alias is needed, because the outer query may have joined another account.
+    owner = Account.alias("owner")
     return owner.select(owner.wrapped_key).where(owner.account_id == account_id)
 
 

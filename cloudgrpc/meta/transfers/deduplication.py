@@ -26,7 +26,9 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.files.tree import Limits, Person
     from cloudgrpc.meta.transfers.uploads import UploadRequest
 
-MAX_COMPARED = 100  # versions of a file's size and time, and as many of its size alone; each digest must be decrypted
+# So many versions with a file's size and time are compared, and as many with its size alone. The number is limited,
+# because each digest must be decrypted.
+MAX_COMPARED = 100
 
 
 @dataclass(frozen=True)
@@ -35,7 +37,8 @@ class Wanted:
 
     size_bytes: int
     modified_ns: int | None = None
-    digest: str = ""  # "" stands for any content of this size
+    # The digest "" stands for any content of this size.
+    digest: str = ""
 
 
 def find(person: Person, wanted: Sequence[Wanted]) -> list[str]:
@@ -55,7 +58,8 @@ def commit(request: UploadRequest, version_id: str, digest: str, lease_us: int, 
     person = request.person
     if request.link_id or not tree.reach(person, request.parent_id, "Folder").is_own:
         return None
-    tree.lock([person.account_id])  # so that nobody deletes the source meanwhile
+    # The lock ensures that nobody deletes the source meanwhile.
+    tree.lock([person.account_id])
     holders = Holders(person)
     source = holders.by_id([version_id]).get(version_id)
     if source is None or not _is_source(holders, source, digest):

@@ -30,7 +30,8 @@ def unrecorded(upload_id: str, chunk_ids: Sequence[str]) -> dict[str, int]:
 
 def record_receipts(upload_id: str, stored: Sequence[Stored], lease_us: int) -> None:
     """Record chunks and renew the lease. A chunk that is already recorded stays as it is. Raises: UploadEnded."""
-    uploads.receive(upload_id, [], [], lease_us)  # locks the upload's row
+    # Renewing the lease also locks the upload's row.
+    uploads.receive(upload_id, [], [], lease_us)
     new = unrecorded(upload_id, [one.chunk_id for one in stored])
     recorded = [one for one in stored if one.chunk_id in new]
     uploads.receive(upload_id, recorded, [], lease_us)

@@ -59,7 +59,8 @@ def drives(after: str, limit: int) -> tuple[list[str], str]:
 
 def end(owner_id: str) -> None:
     """End the lapsed uploads and locks in one drive, which frees the quota that the uploads reserved."""
-    if not is_confirmed():  # the last check of the clock may be a whole round old, and the owner is waiting
+    # The clock is checked here, because its last check may be a whole round old, and the owner is waiting.
+    if not is_confirmed():
         return
     tree.lock([owner_id])
     for upload_id in _uploads(owner_id):

@@ -42,7 +42,8 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.files.tree import Limits, Person
     from cloudgrpc.meta.transfers.uploads import Answer
 
-JOINED = -1  # the number of the part that takes the chunks which are put together from others
+# The part with this number receives the chunks that are put together from other parts.
+JOINED = -1
 
 
 @dataclass(frozen=True)
@@ -51,10 +52,13 @@ class Multipart:
 
     upload_id: str
     parent_id: str
-    name: str  # of the file
-    announced_bytes: int  # 0 if its size is unknown
+    # This is the name of the file.
+    name: str
+    # This is 0 if the size of the file is unknown.
+    announced_bytes: int
     parts: Sequence[Part]
-    answer: Answer | None  # None if not finished yet
+    # The answer is None until the upload is finished.
+    answer: Answer | None
     seal: Seal | None = field(repr=False, compare=False)
 
 
@@ -63,9 +67,12 @@ class Layout:
     """Where the chunks of the file are."""
 
     joined: Part
-    ready: list[Piece | None]  # by position; None for a chunk that must be put together
-    cuts: list[list[Cut]]  # by position
-    pieces: dict[int, Piece]  # by slot
+    # This list has an item for each position. It is None for a chunk that must still be put together.
+    ready: list[Piece | None]
+    # This list has an item for each position, too.
+    cuts: list[list[Cut]]
+    # The keys are slots.
+    pieces: dict[int, Piece]
 
 
 def begin(name: str, request: UploadRequest, lease_us: int, limits: Limits) -> None:
@@ -106,7 +113,8 @@ def begin_part(
     """
     row = _lock(upload.upload_id)
     parts = _parts(row.upload_id)
-    if row.refused_bytes and number > 1 and not parts:  # its sender has not noticed `set_aside`
+    # The sender has not noticed that `set_aside` dropped its earlier parts.
+    if row.refused_bytes and number > 1 and not parts:
         raise UploadEnded
     running = [part for part in parts if part.number == number and not part.is_whole]
     _drop(row.upload_id, running)

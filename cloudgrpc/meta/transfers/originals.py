@@ -34,9 +34,12 @@ if TYPE_CHECKING:
 class State(IntEnum):
     """What the drive has of a file. If several versions hold it, the highest state counts."""
 
-    UNSURE = 0  # something has its size, so its digest must decide
-    DELETED = 1  # or replaced by a newer version
-    ABSENT = 2  # also if its chunks are lost
+    # Something in the drive has the file's size, so its digest must decide.
+    UNSURE = 0
+    # The file was deleted, or replaced by a newer version.
+    DELETED = 1
+    # A file also counts as absent if its chunks are lost.
+    ABSENT = 2
     UNREACHABLE = 3
     SMALLER = 4
     SAFE = 5
@@ -46,13 +49,15 @@ class State(IntEnum):
 class DeviceFile:
     mark: str
     size_bytes: int
-    digest: str = ""  # "" if the device has not computed it
+    # The digest is "" if the device has not computed it.
+    digest: str = ""
 
 
 @dataclass(frozen=True)
 class Finding:
     state: State
-    is_durable: bool  # see `durability`; only a file that is SAFE or SMALLER can be
+    # Only a file that is SAFE or SMALLER can be durable. The module `durability` defines the word.
+    is_durable: bool
 
 
 @dataclass(frozen=True)
@@ -107,7 +112,8 @@ class _Survey:
         if known and known.size_bytes == file.size_bytes and not digests:
             digests = [known.digest]
             if known.version_id in self._marked and _state(self._marked[known.version_id], file) is State.SAFE:
-                return State.SAFE, known.version_id  # the usual case needs no further query
+                # This is the usual case, and it needs no further query.
+                return State.SAFE, known.version_id
         by_digest = self._of_size(file.size_bytes)
         if not digests:
             return (State.UNSURE if by_digest else State.ABSENT), ""

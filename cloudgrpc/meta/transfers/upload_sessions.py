@@ -47,9 +47,11 @@ class Span:
 class Origin:
     """How an upload in a list differs from a resumable one of the person to their own drive."""
 
-    sender_email: str = ""  # of another person
+    # This is set if the sender is another person.
+    sender_email: str = ""
     is_through_link: bool = False
-    is_single_stream: bool = False  # or in parts: only the program that began it can go on
+    # The upload is one stream, or is in parts. Only the program that began it can continue it.
+    is_single_stream: bool = False
     is_in_other_drive: bool = False
 
 
@@ -63,15 +65,20 @@ class Session:
     size_bytes: int
     fingerprint: str
     created_at: int
-    ends_at: int  # when it expires; this is later after each received chunk
+    # The upload expires at this time, which each received chunk postpones.
+    ends_at: int
     expected_version: int | None
-    stored: tuple[Span, ...]  # chunks that a quorum of nodes has confirmed
+    # A quorum of nodes has confirmed these chunks.
+    stored: tuple[Span, ...]
     stored_bytes: int
-    answer: Answer | None  # None if not finished yet
-    keys: tuple[str, str] = field(repr=False, compare=False)  # the wrapped keys of the owner and the upload
+    # The answer is None until the upload is finished.
+    answer: Answer | None
+    # These are the wrapped keys of the owner and of the upload.
+    keys: tuple[str, str] = field(repr=False, compare=False)
     # Encrypts the chunks. It is None if they are stored unencrypted. Only `find` sets it.
     seal: Seal | None = field(default=None, repr=False, compare=False)
-    origin: Origin = field(default_factory=Origin)  # only `page` sets it, for the whole drive
+    # Only `page` sets the origin, when it lists the whole drive.
+    origin: Origin = field(default_factory=Origin)
 
     @property
     def chunk_count(self) -> int:
@@ -327,7 +334,8 @@ def _one_session(upload_id: str, key_id: str, actor_id: str) -> Any:
 def _is_unfinished(key_id: str, actor_id: str, moment: int) -> Any:
     return (
         _is_visible(key_id, actor_id)
-        & (Upload.state == SQL("'open'"))  # a literal as in the partial index, or SQLite would not use it
+        # The state is a literal, as in the partial index. Otherwise SQLite would not use the index.
+        & (Upload.state == SQL("'open'"))
         & _IS_SESSION
         & (Upload.lease_until_at > moment)
     )

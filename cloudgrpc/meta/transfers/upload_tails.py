@@ -21,8 +21,11 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.files.tree import Person
     from cloudgrpc.meta.transfers.upload_sessions import Session
 
-PAGE_BYTES = 32 << 10  # in one row; an append writes the last row again
-MAX_TAILS = 32  # in one drive
+# One row holds so many bytes. Each append writes the last row again.
+PAGE_BYTES = 32 << 10
+
+# One drive may have so many tails.
+MAX_TAILS = 32
 
 
 @dataclass(frozen=True)

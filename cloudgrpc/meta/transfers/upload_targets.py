@@ -49,13 +49,18 @@ class _Child:
 class Target:
     """The file that an upload creates or replaces."""
 
-    folder: Reached | None  # None when the client named the file itself
-    existing_id: str | None  # ID of the existing file that gets a new version; None if a new file is created
+    # The folder is None if the client named the file itself.
+    folder: Reached | None
+    # This is the ID of the existing file that gets a new version, or None if a new file is created.
+    existing_id: str | None
     name: str
     owner_id: str
-    owner_path: str  # path of the file in its owner's drive
-    seen_path: str  # the same path as the uploader sees it, see `Reached.seen_path`
-    way_above: Way  # to the folder that contains the file
+    # This is the file's path in its owner's drive.
+    owner_path: str
+    # This is the same path as the uploader sees it, as in `Reached.seen_path`.
+    seen_path: str
+    # This way leads to the folder that contains the file.
+    way_above: Way
 
     @property
     def folder_id(self) -> str:
@@ -97,7 +102,8 @@ class Targets:
 
     def __init__(self) -> None:
         self._reached: dict[tuple[str, str, str, str], Reached] = {}
-        self._children: dict[tuple[str, str], _Child | None] = {}  # by folder and name key
+        # The keys are a folder's ID and the key of a name.
+        self._children: dict[tuple[str, str], _Child | None] = {}
 
     def reach(self, person: Person, parent_id: str) -> Reached:
         """Return the folder to upload into, or the file to replace. Raises: Missing."""

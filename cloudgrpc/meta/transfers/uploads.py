@@ -41,16 +41,22 @@ class UploadRequest:
     """A client's request to upload a file."""
 
     person: Person
-    parent_id: str  # "" is the root folder; if it is the ID of a file, that file gets a new version
+    # The parent "" is the root folder. If the parent is a file, that file gets a new version.
+    parent_id: str
     name: str
     size_bytes: int
     mime_type: str
-    request_id: str  # "" for none
-    expected_version: int | None = None  # required newest version, now and at the commit; 0: no file may exist
+    # The ID is "" if the client has chosen none.
+    request_id: str
+    # This must be the file's newest version, now and at the commit. With 0, no file may exist.
+    expected_version: int | None = None
     attributes: Attributes = NO_ATTRIBUTES
-    link_id: str = ""  # of the public link through which a visitor sends the file
-    only_if_changed: bool = False  # see `saves.Writing`
-    stated_checksums: Stated | None = None  # the content must have them; None if the client has no use for checksums
+    # This is set if a visitor sends the file through a public link.
+    link_id: str = ""
+    # `saves.Writing` explains this flag.
+    only_if_changed: bool = False
+    # The content must have these checksums. The value is None if the client has no use for checksums.
+    stated_checksums: Stated | None = None
 
     @property
     def stored_request_id(self) -> str:
@@ -119,10 +125,12 @@ class Stored:
     """A chunk that nodes have confirmed."""
 
     chunk_id: str
-    length: int  # of the content, before encryption
+    # This is the length of the content before encryption.
+    length: int
     checksum: str
     node_ids: tuple[str, ...]
-    saved_bytes: int = 0  # by compression
+    # Compression has saved so many bytes.
+    saved_bytes: int = 0
 
 
 def select_rows() -> Any:
