@@ -461,6 +461,11 @@ class MoneyReplayed(Event):
     words = "taken over from the nodes: {payments} payments and {vouchers} vouchers"
     payments: int
     vouchers: int
+class RevocationsReplayed(Event):
+    code = "restore.revoked"
+    words = "revocations from after the restored backup were taken over from the nodes: {count}"
+    count: int
+    by_kind: dict[str, int]
 class PaymentsCompared(Event):
     code = "payments.compared"
     words = "payments since the backup were compared with Campay: {missing} are missing here"

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 from typing import TYPE_CHECKING, Any
 
+from cloudgrpc.admin.commands import restored_access
 from cloudgrpc.core.monitoring.concerns import BackupForged, DatabaseEmpty
 from cloudgrpc.errors import SetupFailed
 from cloudgrpc.network import rpc
@@ -49,7 +50,9 @@ def restore_drive(moved: str | None, *, is_asking: bool) -> None:
         machine.wait_for("all nodes, because any may have the newest backup", _is_newest_known, NODES_S)
         for node_id in _admin("backups").get("nodes_suspect", ()):
             print(BackupForged(node_id=node_id))
-        print(machine.own("admin", "backups", "--restore", "newest", "--yes").partition("\n")[0], flush=True)
+        headline, *details = machine.own("admin", "backups", "--restore", "newest", "--yes").split("\n")
+        revocations = [line for line in details if line.startswith(restored_access.REVOKED)]
+        print(headline, *revocations, sep="\n", flush=True)
     if (mode := status()["mode"]) == "moving":
         print("This is the old server's own database. Stop the gateways there, and run here: cloudgrpc move --cancel")
     elif mode == "restored":

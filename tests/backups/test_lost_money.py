@@ -10,7 +10,7 @@ import grpc
 import pytest
 
 from cloudgrpc.core.database.node_backups import BACKUPS, JOURNALS
-from cloudgrpc.core.monitoring.concerns import BackupFailed, BackupForged, DatabaseEmpty, MoneyUnsaved, Restored
+from cloudgrpc.core.monitoring.concerns import BackupFailed, BackupForged, DatabaseEmpty, JournalUnsaved, Restored
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.acknowledged_files import dice
 from support.clients.admin_cli import admin, admin_json, warning_codes
@@ -53,13 +53,11 @@ def test_a_server_that_is_deleted_during_payments_loses_no_file_and_no_franc(mak
         admin(cluster, "voucher", "revoke", revoked["voucher_id"], "--yes")
         codes = [one["code"] for one in admin_json(cluster, "voucher", "add", "basic", "--count", 6, "--yes")]
         receipt = redeem(new, spent["code"])
-        ((changes,),) = cluster.rows("SELECT COUNT(*) FROM money_change")
-        cluster.wait(
-            lambda: f" {changes} changed payments and vouchers" in cluster.gateway.err.read_text(), what="the journal"
-        )
+        ((changes,),) = cluster.rows("SELECT COUNT(*) FROM journal_change")
+        cluster.wait(lambda: f" journal of {changes} changes" in cluster.gateway.err.read_text(), what="the journal")
         assert len(admin_json(cluster, "backups")["backups"]) == 1
 
-        alarms = {one.code for one in (BackupFailed, DatabaseEmpty, MoneyUnsaved, Restored)}
+        alarms = {one.code for one in (BackupFailed, DatabaseEmpty, JournalUnsaved, Restored)}
         assert not warning_codes(cluster) & {*alarms, BackupForged.code}
         steps, last_step = [], rng.randrange(4, 14)
         phones = [rng.choice(PHONES) for _ in codes]

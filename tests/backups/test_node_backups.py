@@ -4,20 +4,22 @@ from __future__ import annotations
 
 import os
 import shutil
+from urllib.parse import urlsplit
 
 import pytest
+import requests
 from hypothesis import given
 from hypothesis import strategies as st
 
 from cloudgrpc.core.database.node_backups import JOURNALS, is_piece, kept, next_name
-from cloudgrpc.core.monitoring.concerns import MoneyUnsaved
+from cloudgrpc.core.monitoring.concerns import JournalUnsaved
 from cloudgrpc.errors import BackupUnreadable, Exit
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin, admin_json, warning_codes
-from support.clients.authenticator import PAGE, Authenticator
+from support.clients.authenticator import PAGE, Authenticator, listed
 from support.clients.grpc_user import User, refused
 from support.cluster import CALM, UNHURRIED
-from support.program import ROOT
+from support.program import HOST, ROOT, free_port
 
 pytestmark = pytest.mark.slow
 
@@ -128,15 +130,42 @@ def test_a_backup_passes_its_trial_if_the_launcher_was_started_from_another_fold
     assert cluster.rows("SELECT 1 FROM event WHERE kind = 'backup.tried'")
 
 
-def test_the_end_of_a_key_causes_a_backup_before_the_hour_is_over(make_cluster):
-    cluster = make_cluster(nodes=1, **SETTINGS)
+def test_what_was_revoked_after_the_last_backup_is_revoked_from_the_moment_of_the_restore(make_cluster):
+    cluster = make_cluster(nodes=1, web_port=free_port(), **SETTINGS)
     alice = cluster.enroll("alice@example.org")
-    alice.add_key("stolen")
+    mallory = cluster.enroll("mallory@example.org")
+    folder = alice.mkdir("ended")
+    ended, kept_link = alice.link(folder), alice.link(folder)
+    alice.share(folder, mallory.email)
+    phishing = alice.link(alice.upload("bank.html", b"Enter your PIN").file_id)
+    of_mallory = mallory.link(mallory.mkdir("all"))
+    key = alice.add_key("stolen").key
+    passkey = Authenticator("stolen").add_to(alice)
     admin(cluster, "backups", "--now")
-    cluster.change("UPDATE node_backup SET began_at = began_at - 6 * 60 * 1000000")
+
+    alice.end_link(ended.link_id)
+    alice.unshare(file_id=folder, email=mallory.email)
     alice.end_key("stolen")
-    # The gateway first rests five times as long as the last backup took.
-    cluster.wait(lambda: cluster.rows("SELECT 1 FROM node_backup WHERE number = 1"), 80, "a second backup")
+    (listed_passkey,) = listed(alice).passkeys
+    cluster.auth.RemovePasskey(pb.RemovePasskeyRequest(session_token=alice.token, passkey_id=listed_passkey.passkey_id))
+    admin(cluster, "reports", "take-down", phishing.link_id, "--reason", "phishing")
+    admin(cluster, "reports", "suspend", of_mallory.link_id, "--reason", "phishing")
+    cluster.wait(lambda: "journal of 6 change" in cluster.gateway.err.read_text(), what="the journal")
+
+    # No round of upkeep may help: the restore itself must apply the journal.
+    cluster.settings["upkeep_round_s"] = 3600
+    lose_database(cluster)
+    summary = admin(cluster, "backups", "--restore", "newest", "--yes")
+    origin = f"http://{HOST}:{cluster.settings['web_port']}"
+    links = (kept_link, ended, phishing, of_mallory)
+    statuses = [requests.get(origin + urlsplit(link.url).path, timeout=60).status_code for link in links]
+    assert statuses == [200, 404, 404, 404]
+    assert not cluster.login(mallory.email).shared_with_me()
+    with refused("UNAUTHENTICATED"):
+        User(cluster, alice.email, alice.user_id, key).names()
+    with refused("FAILED_PRECONDITION", "passkey_refused"):
+        passkey.log_in(cluster)
+    assert "1 takedown, 1 account, 1 link, 1 share, 1 access key, 1 passkey" in summary
 
 
 def test_a_damaged_copy_of_a_backup_is_passed_over(make_cluster):
@@ -223,7 +252,7 @@ def test_a_buyer_who_was_removed_after_the_newest_backup_stays_removed_in_an_old
     (older,) = admin_json(cluster, "backups", "--now")["backups"]
     bob = cluster.enroll("bob@example.org")
     cluster.payments.RedeemVoucher(pb.RedeemVoucherRequest(session_token=bob.token, code=voucher["code"]))
-    cluster.wait(lambda: "journal of 2 changed" in cluster.gateway.err.read_text(), what="the redemption's journal")
+    cluster.wait(lambda: "journal of 2 changes" in cluster.gateway.err.read_text(), what="the redemption's journal")
     admin(cluster, "backups", "--now")
     before = count_journals(cluster)
     admin(cluster, "user", "remove", bob.email, "--yes")
@@ -247,7 +276,7 @@ def test_a_journal_that_fails_is_reported_and_a_restart_deletes_the_old_ones(mak
     admin(cluster, "voucher", "add", "starter", "--yes")
     cluster.wait(lambda: "are not on the nodes" in cluster.gateway.err.read_text(), what="the failure")
     cluster.advance(70)
-    cluster.wait(lambda: MoneyUnsaved.code in warning_codes(cluster), what="the warning")
+    cluster.wait(lambda: JournalUnsaved.code in warning_codes(cluster), what="the warning")
     cluster.kill_gateway()
     cluster.start_gateway()
     cluster.start_node("node1")

@@ -7,7 +7,8 @@ from typing import TYPE_CHECKING
 import pytest
 import requests
 
-from backups.test_lost_gateway import SETTINGS, lose_the_gateway
+from backups.test_lost_gateway import SETTINGS as LOST_GATEWAY
+from backups.test_lost_gateway import lose_the_gateway
 from cloudgrpc.errors import Exit
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin, admin_json, admin_key
@@ -21,6 +22,9 @@ if TYPE_CHECKING:
     from support.servers.postgres import Database
 
 pytestmark = pytest.mark.slow
+
+# Without backups on the nodes there is no journal, which would revoke everything again before the operator does.
+SETTINGS = {**LOST_GATEWAY, "upkeep_backup_s": 0}
 
 ALICE, BOB, MALLORY = "alice@example.org", "bob@example.org", "mallory@example.org"
 

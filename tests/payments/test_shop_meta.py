@@ -19,11 +19,10 @@ from cloudgrpc.meta import schema
 from cloudgrpc.meta.accounts import account_admin, accounts, addresses, mailboxes, notice_lists, notices, overcommit
 from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
 from cloudgrpc.meta.clock.moments import Moments, Spans
-from cloudgrpc.meta.database import money_journal
+from cloudgrpc.meta.database import journal, journal_changes, money_replay
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.payments import (
     countdowns,
-    money_changes,
     payment_admin,
     payments,
     plans,
@@ -163,8 +162,8 @@ def test_a_larger_voucher_does_what_its_preview_showed_and_a_gift_keeps_the_paid
 
 def journal_of(database):
     file = io.BytesIO()
-    database.read(money_journal.write, file, "test")
-    return money_journal.read(file)
+    database.read(journal.write, file, "test")
+    return journal.read(file)
 
 
 @pytest.mark.parametrize("source", ["journal", "later backup"])
@@ -173,7 +172,7 @@ def test_a_replay_brings_back_payments_refunds_and_new_buyers_once(database, req
     refunded, open_then = buy(database, alice, lasting), begin(database, alice)
     database.run(vouchers.add, ["a" * 64, "b" * 64], MONTH, "", "boss")
     data = back_up(database)
-    database.run(money_changes.forget, database.read(money_changes.ids))
+    database.run(journal_changes.forget, database.read(journal_changes.ids))
     database.run(payment_admin.refund, refunded, "twice", visitor(), "boss")
     database.run(payments.claim, open_then, 1)
     stale = journal_of(database)
@@ -190,11 +189,11 @@ def test_a_replay_brings_back_payments_refunds_and_new_buyers_once(database, req
         "SELECT * FROM voucher ORDER BY 1",
     )
     wanted = [database.rows(query) for query in queries]
-    later = journal_of(database) if source == "journal" else money_journal.read(io.BytesIO(back_up(database)))
+    later = journal_of(database) if source == "journal" else journal.read(io.BytesIO(back_up(database)))
     with another(request, "postgres" if database.is_postgres else "sqlite", tmp_path / "restored") as restored:
         restore(restored, data)
         for records in (later, stale, later):
-            restored.run(money_journal.replay, records)
+            restored.run(money_replay.replay, records)
             assert [restored.rows(query) for query in queries] == wanted
         assert restored.read(payments.known, open_now).is_unclear, "it may have reached Campay"
         assert len(journal_of(restored).rows[Payment]) == 5, "a second loss would lose them"
@@ -206,14 +205,14 @@ def test_a_journal_that_is_replayed_before_the_backup_it_follows_credits_nothing
     database.run(vouchers.add, ["a" * 64], lasting, "", "boss")
     oldest, bob = back_up(database), database.enroll(70)
     database.run(vouchers.redeem, bob, "a" * 64, PLENTY, "")
-    on_a_late_node = money_journal.read(io.BytesIO(back_up(database)))
-    database.run(money_changes.forget, database.read(money_changes.ids))
+    on_a_late_node = journal.read(io.BytesIO(back_up(database)))
+    database.run(journal_changes.forget, database.read(journal_changes.ids))
     buy(database, bob, lasting)
-    journal = journal_of(database)
+    latest = journal_of(database)
     with another(request, "postgres" if database.is_postgres else "sqlite", tmp_path / "restored") as restored:
         restore(restored, oldest)
-        for records in (journal, on_a_late_node):
-            restored.run(money_journal.replay, records)
+        for records in (latest, on_a_late_node):
+            restored.run(money_replay.replay, records)
             assert restored.read(payments.quota_of, bob.account_id) == 2070
             assert not restored.rows("SELECT 1 FROM voucher WHERE payment_id = ''")
 
@@ -226,7 +225,7 @@ def test_a_receipt_that_missed_the_journal_is_not_repeated_after_a_second_restor
     saved, missed = journal_of(database), database.read(payments.known, buy(database, alice))
     with another(request, "postgres" if database.is_postgres else "sqlite", tmp_path / "restored") as restored:
         restore(restored, data)
-        restored.run(money_journal.replay, saved)
+        restored.run(money_replay.replay, saved)
         assert restored.read(payments.known, buy(restored, alice)).receipt_number > missed.receipt_number
 
 

@@ -16,11 +16,11 @@ from cloudgrpc.actions.database.restored_access import Review, review
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.database.backup_format import Seal
 from cloudgrpc.errors import LocalFile, NotRestored
-from cloudgrpc.meta.database import backup, money_journal, recent_backups, restored_access, restoring
+from cloudgrpc.meta.database import backup, journal, recent_backups, restored_access, restoring, revocation_replay
 from cloudgrpc.meta.events import events
 
 if TYPE_CHECKING:
-    from collections.abc import AsyncIterator
+    from collections.abc import AsyncIterator, Sequence
     from pathlib import Path
     from typing import BinaryIO
 
@@ -29,6 +29,7 @@ if TYPE_CHECKING:
     from cloudgrpc.core.accounts.operators import Operator
     from cloudgrpc.core.database.backup_format import Header
     from cloudgrpc.meta.database.backup import Made
+    from cloudgrpc.meta.database.journal import Records
     from cloudgrpc.meta.database.restored_access import Counts, Selection
     from cloudgrpc.meta.database.restoring import Restored
     from cloudgrpc.meta.db import Database
@@ -78,32 +79,44 @@ class Backups:
 
     @asynccontextmanager
     async def journal(self) -> AsyncIterator[tuple[BinaryIO, Made]]:
-        """Yield a temporary file with the changes of money since the last backup on the nodes. Raises: LocalFile."""
+        """Yield a temporary file with a new journal, and its facts. Raises: LocalFile."""
         with self._spool() as file:
             try:
-                made = await self._db.read(money_journal.write, file, __version__)
+                made = await self._db.read(journal.write, file, __version__)
             except OSError as error:
                 raise self._failed(error) from error
             yield file, made
 
-    async def replay(self, pieces: AsyncIterator[bytes]) -> None:
-        """Take over the payments and vouchers of a journal or later backup. Raises: BackupUnreadable, LocalFile."""
+    async def read_journal(self, pieces: AsyncIterator[bytes]) -> Records:
+        """Read a journal, or the same tables of a backup. Raises: BackupUnreadable, LocalFile."""
         with self._spool() as file:
             await self._receive(file, pieces)
-            records = await asyncio.to_thread(money_journal.read, file)
-        await self._db.run(money_journal.replay, records)
+            return await asyncio.to_thread(journal.read, file)
 
     async def restore(
-        self, operator: Operator, pieces: AsyncIterator[bytes], *, with_keys: bool = False, is_move: bool = False
+        self,
+        operator: Operator,
+        pieces: AsyncIterator[bytes],
+        journals: Sequence[Records],
+        *,
+        with_keys: bool = False,
+        is_move: bool = False,
     ) -> Restored:
-        """Restore a backup into this empty gateway, which is read-only from then on.
+        """Restore a backup with the revocations of `journals` into this empty gateway, which is read-only from then on.
 
         Raises: GatewayNotEmpty, BackupUnreadable, LocalFile.
         """
-        await self._db.read(restoring.check_empty)  # before the client sends gigabytes in vain
+
+        def restore_and_revoke(file: BinaryIO) -> Restored:
+            restored = restoring.restore(file, operator.name, with_keys=with_keys, is_move=is_move)
+            revocation_replay.replay_within_restore(journals)
+            return restored
+
+        # This is checked first, so that the client does not send gigabytes in vain.
+        await self._db.read(restoring.check_empty)
         with self._spool() as file:
             await self._receive(file, pieces)
-            restored = await self._db.run(restoring.restore, file, operator.name, with_keys=with_keys, is_move=is_move)
+            restored = await self._db.run(restore_and_revoke, file)
         self._restore_mode.forget()
         await self._nodes.take_cluster_id()
         log.warning("restored cluster %s from a backup: read-only until it is reconciled", restored.cluster_id)

@@ -9,12 +9,11 @@ from typing import TYPE_CHECKING
 from cloudgrpc.core.clock import MINUTE_US, SECOND_US
 from cloudgrpc.core.monitoring.concerns import BackupFailed, BackupForged, BackupMissing, BackupOld, Concern
 from cloudgrpc.errors import BackupUnreadable, CloudError, MoveOutdated, NoBackupFound
-from cloudgrpc.meta.database import node_backups, recent_backups
-from cloudgrpc.meta.payments import money_changes
+from cloudgrpc.meta.database import journal_changes, node_backups, recent_backups
 from cloudgrpc.system import clock
 
 if TYPE_CHECKING:
-    from collections.abc import AsyncIterator, Awaitable, Callable
+    from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
 
     from cloudgrpc.actions.database.backup_store import BackupStore, Found, StoredBackup
     from cloudgrpc.actions.database.backups import Backups
@@ -22,6 +21,7 @@ if TYPE_CHECKING:
     from cloudgrpc.actions.nodes.nodes import Nodes
     from cloudgrpc.config import Upkeep
     from cloudgrpc.core.accounts.operators import Operator
+    from cloudgrpc.meta.database.journal import Records
     from cloudgrpc.meta.database.restoring import Restored
     from cloudgrpc.meta.db import Database
 
@@ -31,7 +31,7 @@ log = logging.getLogger(__name__)
 
 SETTLING_S = 60.0  # after the gateway's start, so that the nodes are back
 FIRST_US = 10 * MINUTE_US  # after the drive was created
-SOON_US = 5 * MINUTE_US  # after a failure, and after a key was ended
+RETRY_US = 5 * MINUTE_US
 REST_FACTOR = 5  # a backup is followed by a pause of this many times its duration, for the nodes' lines
 TRIED_EVERY = 24
 OLD_AFTER = 6  # intervals
@@ -72,9 +72,7 @@ class NodeBackups:
             return
         age_us = abs(series.read_at - series.attempted_at)
         is_unfinished = bool(series.failure) or series.attempted_at > series.made_at
-        if age_us >= self._every_us or (
-            age_us >= SOON_US and (is_unfinished or await self._db.read(node_backups.has_access_ended, series.made_at))
-        ):
+        if age_us >= self._every_us or (is_unfinished and age_us >= RETRY_US):
             await self.make()
 
     async def make(self, *, is_stopped: bool = False, is_last: bool = False) -> str:
@@ -109,8 +107,10 @@ class NodeBackups:
         """Return the backups whose chunks are all kept, and will be until the next backup is due."""
         return await self._db.read(node_backups.whole, self._grace_us - min(self._every_us, self._grace_us // 2))
 
-    async def restore(self, operator: Operator, name: str, *, is_move: bool = False) -> Restored:
-        """Restore a backup from the nodes into this empty gateway.
+    async def restore(
+        self, operator: Operator, name: str, journals: Sequence[Records] = (), *, is_move: bool = False
+    ) -> Restored:
+        """Restore a backup from the nodes into this empty gateway, and apply the revocations of `journals`.
 
         Access keys come back only from a backup that is certainly the newest: an older one has keys that were ended.
         `is_move`: the operator names the last backup of a move, so nodes that do not answer have no later one.
@@ -121,7 +121,8 @@ class NodeBackups:
         is_newest = backup is found.backups[0] and (is_move or not found.missing) and not found.unreadable
         if is_move and not (is_newest and backup.manifest.is_last):
             raise MoveOutdated(name=name)
-        return await self._backups.restore(operator, self.store.read(backup), with_keys=is_newest, is_move=is_move)
+        pieces = self.store.read(backup)
+        return await self._backups.restore(operator, pieces, journals, with_keys=is_newest, is_move=is_move)
 
     async def concerns(self) -> list[Concern]:
         return [*await self._delays(), *(BackupForged(node_id=node_id) for node_id in self.store.suspects)]
@@ -137,14 +138,14 @@ class NodeBackups:
         return []
 
     async def _write(self, name: str, *, is_last: bool) -> int:
-        changes = await self._db.read(money_changes.ids)
+        changes = await self._db.read(journal_changes.ids)
         async with self._backups.snapshot(with_keys=True, is_last=is_last) as (file, made, hold_id):
             try:
                 holders = await self.store.spread(name, made, file, await self.held(), is_last=is_last)
             except CloudError:
                 await self._db.run(recent_backups.forget, hold_id)
                 raise
-        await self._db.run(money_changes.forget, changes)
+        await self._db.run(journal_changes.forget, changes)
         node_ids = sorted(node.node_id for node in holders)
         is_elsewhere = not all(map(self.store.is_here, holders))
         return await self._db.run(node_backups.finish, name, hold_id, made, node_ids, is_elsewhere=is_elsewhere)

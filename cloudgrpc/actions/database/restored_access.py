@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.actions.page_tokens import read_token, write_token
 from cloudgrpc.core.paging import check_page_size, how_many_fit
 from cloudgrpc.errors import InvalidField
-from cloudgrpc.meta.database import restored_access
+from cloudgrpc.meta.database import restored_access, revocation_replay
 from cloudgrpc.meta.database.restored_access import Counts
 
 if TYPE_CHECKING:
@@ -27,6 +27,7 @@ class Review:
     suspended: Counts
     page: list[Access]
     next_page_token: str
+    revocations: dict[str, int]
 
 
 async def review(
@@ -48,8 +49,10 @@ async def review(
     def read() -> Review:
         found = restored_access.page(selection, after, limit + 1)
         page = found[: how_many_fit(len(one.path.encode()) for one in found[:limit])]
+        backup_made_at = restored_access.backup_made_at()
         return Review(
-            backup_made_at=restored_access.backup_made_at(),
+            backup_made_at=backup_made_at,
+            revocations=revocation_replay.count_replayed(backup_made_at),
             changed=changed,
             working=restored_access.count(selection, is_suspended=False),
             suspended=restored_access.count(selection, is_suspended=True),

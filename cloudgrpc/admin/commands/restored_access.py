@@ -6,6 +6,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from cloudgrpc.admin.commands import backup_file, common
+from cloudgrpc.core.database.revocations import Kind
 from cloudgrpc.errors import NotOffered, UsageWrong
 from cloudgrpc.terminal import render, terminal
 from cloudgrpc.terminal.parser import Parser
@@ -13,12 +14,14 @@ from cloudgrpc.terminal.progress_bar import metered
 
 if TYPE_CHECKING:
     import argparse
+    from collections.abc import Mapping
 
     from cloudgrpc.admin.client import AdminClient
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 PROG = "cloudgrpc admin restored-access"
-UNKNOWN = "A backup cannot know which links and shares were ended after it, or which accounts were disabled."
+UNKNOWN = "What was ended or taken down after the backup stays so only if the nodes have its journal."
+REVOKED = "Revocations taken over from the nodes"
 WAY_BACK = f"Owners can resume theirs under Shared, By me. Resume all with: {PROG} --resume"
 
 
@@ -40,13 +43,22 @@ def parser_of(_subcommand: str) -> Parser:
 def warning(client: AdminClient) -> list[str]:
     """Return what an operator must know about the access that works again after a restore."""
     try:
-        working = client.restored_access(with_accounts=True, page_size=1).working
+        state = client.restored_access(with_accounts=True, page_size=1)
     except NotOffered:  # by an older gateway
         return [UNKNOWN]
-    lines = [UNKNOWN, f"These work as they did in the backup: {_counted(working)}."]
+    working = state.working
+    lines = [UNKNOWN, revocations_line(state.revocations), f"These came back from the backup: {_counted(working)}."]
     if working.links or working.shares:
         lines += [f"List links and shares with: {PROG}", f"Suspend them with: {PROG} --suspend"]
     return [*lines, f"If you have a later backup, end what has ended there with: {PROG} --later FILE"]
+
+
+def revocations_line(counts: Mapping[str, int]) -> str:
+    """Say what the journal has revoked again. `counts` is as in ReviewRestoredAccessResponse."""
+    parts = [render.count(counts[kind], kind.replace("_", " ")) for kind in Kind if kind in counts]
+    if not parts:
+        return f"{REVOKED}: none so far. This covers takedowns, accounts, links, shares, keys and passkeys."
+    return f"{REVOKED}: {', '.join(parts)}."
 
 
 def _run(client: AdminClient, args: argparse.Namespace) -> None:

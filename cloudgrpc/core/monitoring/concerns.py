@@ -321,9 +321,9 @@ class BackupFailed(Concern):
     error: str
 
 
-class MoneyUnsaved(BackupFailed):
+class JournalUnsaved(BackupFailed):
     code = "backup.money"
-    words = "The latest payments and vouchers are not on the nodes:"
+    words = "The latest payments, vouchers and revocations are not on the nodes:"
 
 
 class BackupForged(Concern):

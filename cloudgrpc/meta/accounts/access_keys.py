@@ -11,6 +11,7 @@ from msgspec.structs import replace
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core import faults
 from cloudgrpc.core.accounts.access_keys import FIRST_USE_US
+from cloudgrpc.core.database.revocations import Kind
 from cloudgrpc.core.units import rfc3339
 from cloudgrpc.errors import (
     AccessKeyTaken,
@@ -22,6 +23,7 @@ from cloudgrpc.errors import (
 )
 from cloudgrpc.meta.accounts import users
 from cloudgrpc.meta.accounts.models import AccessKey, Account
+from cloudgrpc.meta.database import revocations
 from cloudgrpc.meta.db import now, rows
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files import changes, tree
@@ -152,6 +154,7 @@ def _end(key: AccessKey, cause: dict[str, Any]) -> None:
     for upload_id in owners:
         uploads.abandon(upload_id)
     if key.delete_instance():
+        revocations.note(Kind.ACCESS_KEY, key.key_id)
         events.record(kinds.KeyEnded(name=key.name, key_id=key.key_id), account_id=key.account_id, **cause)
 
 

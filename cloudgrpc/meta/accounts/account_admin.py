@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core import faults
 from cloudgrpc.core.accounts.notices import Created, Removed
+from cloudgrpc.core.database.revocations import Kind
 from cloudgrpc.core.payments.payment_states import OPEN
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import InvalidField, PaymentOpen, PoolPromised, QuotaMoved, UserUnknown
@@ -21,6 +22,7 @@ from cloudgrpc.meta.accounts import (
     users,
 )
 from cloudgrpc.meta.accounts.models import Account, Session
+from cloudgrpc.meta.database import revocations
 from cloudgrpc.meta.db import locked, now
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.payments.models import Payment
@@ -116,6 +118,7 @@ def disable(user: str, reason: str, operator: str, visitor: Visitor) -> str:
     # The sessions stay as tombstones until the account is enabled, so that their holders can learn why they ended.
     is_open = (Session.account == account.account_id) & (Session.expires_at > 0)
     ended = Session.update(expires_at=0, renewal_us=0, peer="", client="").where(is_open).execute()
+    revocations.note(Kind.ACCOUNT, account.account_id)
     disabled = kinds.Disabled(email=account.email, reason=reason, sessions_ended=ended)
     events.record(disabled, account_id=account.account_id, visitor=visitor, operator=operator)
     return str(account.account_id)
@@ -127,6 +130,7 @@ def enable(user: str, operator: str, visitor: Visitor) -> str:
     if account.disabled_at is not None:
         Session.delete().where(Session.account == account.account_id).execute()
         Account.update(disabled_at=None, disabled_reason="").where(Account.account_id == account.account_id).execute()
+        revocations.note(Kind.ACCOUNT, account.account_id)
         events.record(
             kinds.Enabled(email=account.email), account_id=account.account_id, visitor=visitor, operator=operator
         )

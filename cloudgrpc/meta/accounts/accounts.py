@@ -28,6 +28,7 @@ from cloudgrpc.meta.accounts import invitations, mailboxes, overcommit, rate_lim
 from cloudgrpc.meta.accounts.mail_budget import Grant
 from cloudgrpc.meta.accounts.models import Account, OtpChallenge, Proof, Session, UsedChallenge
 from cloudgrpc.meta.clock.confirmed import confirmed_now
+from cloudgrpc.meta.database import revocations
 from cloudgrpc.meta.db import locked, now
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files.models import Entry
@@ -409,7 +410,7 @@ def check_enabled(disabled_at: int | None, reason: str) -> None:
 
 
 def sweep() -> None:
-    """Delete expired codes, proofs, challenges and sessions, and the rate limits that no longer delay any call."""
+    """Delete expired codes, proofs, challenges, sessions and revocations, and rate limits that delay no call."""
     moment = confirmed_now()
     _sweep_codes(moment)
     _sweep_proofs(moment)
@@ -419,6 +420,7 @@ def sweep() -> None:
         Session.delete().where(Session.digest == digest).execute()
         events.record(kinds.SessionExpired(email=email), account_id=account_id, by="")
     rate_limits.sweep()
+    revocations.sweep()
 
 
 def open_session(account: Account, session: NewSession) -> Caller:

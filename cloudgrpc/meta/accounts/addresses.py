@@ -10,10 +10,12 @@ from typing import TYPE_CHECKING, Any
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.accounts.notices import NOTICES, Moved
 from cloudgrpc.core.accounts.site import DOMAIN
+from cloudgrpc.core.database.revocations import Kind
 from cloudgrpc.errors import EmailTaken, SessionEnded
 from cloudgrpc.meta.accounts import invitations, mailboxes, notices, overcommit, sessions, site
 from cloudgrpc.meta.accounts.accounts import check_enabled, use_proof
 from cloudgrpc.meta.accounts.models import Account, Notice
+from cloudgrpc.meta.database import revocations
 from cloudgrpc.meta.db import locked, now
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files import authors
@@ -57,6 +59,7 @@ def move(account: Account, email: str, **cause: Any) -> None:
     """Move a locked account to a free address, and tell both addresses. `cause`: for the event."""
     before = account.email
     Account.update(email=email).where(Account.account_id == account.account_id).execute()
+    revocations.note(Kind.ACCOUNT, account.account_id)
     _move_shares(account, email)
     share_names.follow(account.account_id, before, email)
     ended_shares.follow(account.account_id, before, email)

@@ -7,17 +7,18 @@ from typing import TYPE_CHECKING, Any
 from peewee import fn
 
 from cloudgrpc.core import event_kinds as kinds
+from cloudgrpc.core.database.revocations import Kind
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts import quota, sessions
 from cloudgrpc.meta.accounts.accounts import use_proof
 from cloudgrpc.meta.accounts.models import AccessKey, Account, ListedNotice, Mailbox, Passkey, Session
 from cloudgrpc.meta.clock.confirmed import confirmed_now
+from cloudgrpc.meta.database import journal_changes, revocations
 from cloudgrpc.meta.db import locked, now, rows
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files import authors
 from cloudgrpc.meta.files.models import Entry
 from cloudgrpc.meta.jobs import queue
-from cloudgrpc.meta.payments import money_changes
 from cloudgrpc.meta.payments.models import Countdown, Payment, Plan
 from cloudgrpc.meta.sharing import contacts
 from cloudgrpc.meta.transfers import uploads
@@ -41,6 +42,7 @@ def close(caller: Caller, proof: str, grace_us: int, visitor: Visitor) -> int:
     if not Account.update(closes_at=closes_at).where(is_open).execute():
         return Account.get_by_id(caller.account_id).closes_at or closes_at
     sessions.end_others(caller, visitor)
+    revocations.note(Kind.ACCOUNT, caller.account_id)
     closed = kinds.AccountClosed(email=caller.email, closes_at=closes_at)
     events.record(closed, account_id=caller.account_id, visitor=visitor)
     return closes_at
@@ -51,6 +53,7 @@ def reopen(caller: Caller, visitor: Visitor) -> bool:
     is_closed = (Account.account_id == caller.account_id) & Account.closes_at.is_null(False) & _HAS_ROOT_FOLDER
     if not Account.update(closes_at=None).where(is_closed).execute():
         return False
+    revocations.note(Kind.ACCOUNT, caller.account_id)
     events.record(kinds.AccountReopened(email=caller.email), account_id=caller.account_id, visitor=visitor)
     return True
 
@@ -89,7 +92,8 @@ def erase(account: Account, **cause: Any) -> None:
     queue.remove_of_account(account_id)
     Payment.update(sealed_phone="").where(Payment.account_id == account_id).execute()
     for (payment_id,) in rows(Payment.select(Payment.payment_id).where(Payment.account_id == account_id).limit(1)):
-        money_changes.note(payment_id)  # so that no replay brings the buyer back
+        journal_changes.note(payment_id)  # so that no replay brings the buyer back
+    revocations.note(Kind.ACCOUNT, account_id)
     quota.clear(account_id)
     authors.forget(account_id, account.email)
     contacts.forget(account.email)

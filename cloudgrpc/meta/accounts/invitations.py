@@ -7,9 +7,11 @@ from typing import TYPE_CHECKING
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.accounts.notices import Invited
 from cloudgrpc.core.accounts.site import CLOSED
+from cloudgrpc.core.database.revocations import Kind
 from cloudgrpc.errors import JoiningClosed, Missing, NotInvited
 from cloudgrpc.meta.accounts import notices, overcommit, site
 from cloudgrpc.meta.accounts.models import Account, Invitation, Notice
+from cloudgrpc.meta.database import revocations
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.events import events
 
@@ -51,6 +53,7 @@ def revoke(email: str, operator: str) -> None:
     overcommit.take_turn()
     if not discard(email):
         raise Missing(what=f"An invitation of {email}")
+    revocations.note(Kind.INVITATION, email)
     events.record(kinds.InvitationRevoked(email=email), operator=operator)
 
 

@@ -12,9 +12,11 @@ from typing import TYPE_CHECKING, Any
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.accounts.device_links import USED_CHALLENGE_US
 from cloudgrpc.core.accounts.notices import PasskeyAdded
+from cloudgrpc.core.database.revocations import Kind
 from cloudgrpc.errors import PasskeyRefused, TooManyPasskeys
 from cloudgrpc.meta.accounts import accounts, notices
 from cloudgrpc.meta.accounts.models import Account, Passkey, Session, UsedChallenge
+from cloudgrpc.meta.database import revocations
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files import tree
@@ -130,6 +132,7 @@ def remove(account_id: str, *conditions: Any, **cause: Any) -> int:
     found = list(Passkey.select().where(Passkey.account == account_id, *conditions))
     for passkey in found:
         passkey.delete_instance()
+        revocations.note(Kind.PASSKEY, passkey.passkey_id)
         events.record(kinds.PasskeyRemoved(passkey_id=passkey.passkey_id), account_id=account_id, **cause)
     return len(found)
 

@@ -20,6 +20,7 @@ do. A test checks that this file names every column that holds a moment. These n
     NodeBackup.began_at         makes the next backup due
     Original.created_at         keeps its row for longer if the account has too many
     ConsoleSignOut.ended_at     keeps its row for longer
+    Revocation.recorded_at      keeps its row for longer, and the next change of its subject is dated after it
 
     Certificate.issued_at, Certificate.expires_at repeat the dates in the certificate.
     Clock.seen_at, Clock.lowest_at, Clock.highest_at are how the gateways notice a jump.

@@ -25,14 +25,14 @@ from cloudgrpc.meta.accounts.models import (
     UsedChallenge,
 )
 from cloudgrpc.meta.clock.models import Clock
-from cloudgrpc.meta.database.models import Backup, NodeBackup
+from cloudgrpc.meta.database.models import Backup, JournalChange, NodeBackup
 from cloudgrpc.meta.db import is_postgres, lift_timeouts, now
 from cloudgrpc.meta.files.models import DriveTotal, Entry, EntryChange, Rewind
 from cloudgrpc.meta.files.tree import below
 from cloudgrpc.meta.models import DATABASE, Cluster, Lease, NamedLock, Table, fields_of
 from cloudgrpc.meta.monitoring.models import AlertLog, OverloadWarning
 from cloudgrpc.meta.nodes.models import Invite
-from cloudgrpc.meta.payments.models import Countdown, MoneyChange
+from cloudgrpc.meta.payments.models import Countdown
 from cloudgrpc.meta.photos.models import Thumbnail
 from cloudgrpc.meta.replication.models import AuditNote, AuditRange, RangeTally, Stray, TotalTally
 from cloudgrpc.meta.tables import TABLES
@@ -80,7 +80,7 @@ LEFT_OUT: frozenset[type[Table]] = frozenset(
         NodeBackup,
         AlertLog,
         Countdown,
-        MoneyChange,
+        JournalChange,
         Notice,
         ListedNotice,
         EntryChange,
@@ -89,7 +89,8 @@ LEFT_OUT: frozenset[type[Table]] = frozenset(
     }
 )
 KEPT = [table for table in TABLES if table not in LEFT_OUT]
-WITH_KEYS: list[type[Table]] = [*KEPT, AccessKey, Passkey]  # on the nodes, where a key's end makes a new backup due
+# A backup on the nodes also has the keys, because the journal beside it says which of them have ended.
+WITH_KEYS: list[type[Table]] = [*KEPT, AccessKey, Passkey]
 # Only the last backup before a move has these, too. Nothing can outdate them there.
 MOVED: list[type[Table]] = [Session, DeletingKey, MissingFile, Countdown, Notice, ListedNotice, Rewind]
 

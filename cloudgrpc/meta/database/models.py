@@ -9,6 +9,7 @@ from __future__ import annotations
 from peewee import (
     BigIntegerField,
     BooleanField,
+    CompositeKey,
     IntegerField,
     TextField,
 )
@@ -45,3 +46,25 @@ class NodeBackup(Table):
     is_elsewhere = BooleanField(default=False)
     # This text says why the backup was not finished, or why it cannot be restored.
     failure = TextField(default="")
+
+
+class JournalChange(Table):
+    """A payment, voucher or revocation that has changed since the last backup on the nodes."""
+
+    # The payment's ID, the voucher's digest, or the revocation's subject.
+    subject = TextField(primary_key=True)
+    # This is new with each change.
+    change_id = TextField()
+
+
+class Revocation(Table):
+    """When the access of a link, key, account or the like was last ended or changed. It outlives its subject."""
+
+    # The subject's ID. For a takedown it is that of the link, and for an invitation its address.
+    subject = TextField()
+    # One of `core.database.revocations.Kind`.
+    kind = TextField()
+    recorded_at = BigIntegerField(index=True)
+
+    class Meta:
+        primary_key = CompositeKey("subject", "kind")

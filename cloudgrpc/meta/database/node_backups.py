@@ -16,7 +16,6 @@ from cloudgrpc.meta.database import recent_backups
 from cloudgrpc.meta.database.models import Backup, NodeBackup
 from cloudgrpc.meta.db import now, rows
 from cloudgrpc.meta.events import events
-from cloudgrpc.meta.events.models import Event
 from cloudgrpc.meta.models import Cluster, new_id
 
 if TYPE_CHECKING:
@@ -24,8 +23,6 @@ if TYPE_CHECKING:
 
     from cloudgrpc.meta.database.backup import Made
 
-# A restore would undo these, and so let a key work again that must not.
-ENDING_ACCESS = ("access_key.ended", "passkey.removed", "account.closed", "account.removed", "user.disabled")
 _FINISHED = NodeBackup.number.is_null(False)
 
 
@@ -58,10 +55,6 @@ def whole(age_us: int) -> list[str]:
     """Return the names of the backups up to this age of which no chunk was deleted."""
     query = NodeBackup.select(NodeBackup.name).join(Backup, on=Backup.backup_id == NodeBackup.hold_id)
     return [name for (name,) in rows(query.where(~Backup.is_broken, Backup.began_at > now() - age_us))]
-
-
-def has_access_ended(since_at: int) -> bool:
-    return Event.select().where(Event.kind.in_(ENDING_ACCESS) & (Event.at >= since_at)).exists()
 
 
 def begin() -> str:

@@ -1,7 +1,8 @@
 """End or suspend the links, shares and accounts that a restore brought back.
 
-A backup cannot know what was ended after it. A later backup can. Without one, an operator can suspend everything that
-the backup holds, and owners resume what they still want.
+A backup cannot know what was ended after it. Usually `revocation_replay` learns that from the nodes. If they have no
+journal, a later backup file can tell. Without one, an operator can suspend everything that the backup holds, and owners
+resume what they still want.
 """
 
 from __future__ import annotations

@@ -12,8 +12,10 @@ from typing import TYPE_CHECKING, Any
 from peewee import JOIN, Case, fn
 
 from cloudgrpc.core.accounts import items
+from cloudgrpc.core.database.revocations import Kind
 from cloudgrpc.errors import AlbumFull, AlbumUnknown, InvalidField, TooManyAlbums
 from cloudgrpc.meta.accounts import quota
+from cloudgrpc.meta.database import revocations
 from cloudgrpc.meta.db import now, rows
 from cloudgrpc.meta.files import descriptions, tree
 from cloudgrpc.meta.files.ancestry import Ancestry
@@ -72,7 +74,7 @@ def change(person: Person, album_id: str, name: str, added: Sequence[str], remov
     if name:
         Album.update(name=name, is_selection=False).where(Album.album_id == album_id).execute()
     for batch in tree.batches(removed):
-        AlbumMember.delete().where(AlbumMember.album == album_id, AlbumMember.entry.in_(batch)).execute()
+        _remove(album_id, batch)
     if added:
         _add(person, album_id, added)
     return find(person, album_id)
@@ -155,6 +157,14 @@ def append(album_id: str, entry_id: str) -> None:
     """Add a new file of the album's owner, which is known to fit."""
     last = AlbumMember.select(fn.MAX(AlbumMember.number)).where(AlbumMember.album == album_id).scalar()
     AlbumMember.create(member_id=new_id(), album=album_id, entry=entry_id, number=(last or 0) + 1)
+
+
+def _remove(album_id: str, entry_ids: Sequence[str]) -> None:
+    is_removed = (AlbumMember.album == album_id) & AlbumMember.entry.in_(entry_ids)
+    if Link.select().where(Link.album == album_id).exists():
+        for member in list(AlbumMember.select().where(is_removed)):
+            revocations.note(Kind.ALBUM_MEMBER, member.member_id)
+    AlbumMember.delete().where(is_removed).execute()
 
 
 def _add(person: Person, album_id: str, entry_ids: Sequence[str]) -> None:

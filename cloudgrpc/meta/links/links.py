@@ -9,12 +9,14 @@ from peewee import JOIN
 
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.accounts import items
+from cloudgrpc.core.database.revocations import Kind
 from cloudgrpc.core.files.link_terms import LinkTerms
 from cloudgrpc.core.paging import how_many_fit
 from cloudgrpc.core.units import rfc3339
 from cloudgrpc.errors import InvalidField, LinksSuspended, LinkUnknown, TooManyLinks
 from cloudgrpc.meta.accounts import quota, users
 from cloudgrpc.meta.accounts.models import Account
+from cloudgrpc.meta.database import revocations
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files import tree
@@ -139,6 +141,7 @@ def change(person: Person, link_id: str, chosen: Chosen, policy: LinkPolicy) -> 
     if terms == link.terms and link.state != "suspended":
         return link
     Link.update(**asdict(terms), is_suspended=False).where(Link.link_id == link.link_id).execute()
+    revocations.note(Kind.LINK, link.link_id)
     return _recorded(kinds.LinkChanged, person, link.link_id)
 
 
@@ -313,5 +316,6 @@ def _end(link: Link, visitor: Visitor | None = None, operator: str = "") -> None
     ended = kinds.LinkEnded(path=described(link), link_id=link.link_id, entry_id=entry_id, is_invitation=is_invitation)
     events.record(ended, account_id=link.account_id, visitor=visitor, operator=operator)
     link.delete_instance()
+    revocations.note(Kind.LINK, link.link_id)
     if link.album_id:
         albums.drop_unlinked(link.account_id)

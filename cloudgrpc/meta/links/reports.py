@@ -14,9 +14,11 @@ from peewee import fn
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.accounts import notices as words
 from cloudgrpc.core.accounts.rate_limit import RateLimit, in_seconds
+from cloudgrpc.core.database.revocations import Kind
 from cloudgrpc.errors import InvalidField, LinkEnded, LinkUnknown, TooManyCalls
 from cloudgrpc.meta.accounts import notices, rate_limits, users
 from cloudgrpc.meta.accounts.models import Account
+from cloudgrpc.meta.database import revocations
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files import tree
@@ -182,6 +184,7 @@ def _resume(owner: Account) -> None:
 
 def _set_suspended(owner: Account, *, is_suspended: bool) -> None:
     Account.update(are_links_suspended=is_suspended).where(Account.account_id == owner.account_id).execute()
+    revocations.note(Kind.ACCOUNT, owner.account_id)
 
 
 def _block(report: Report, paths: Sequence[str]) -> None:
@@ -199,6 +202,7 @@ def _unblock(report: Report) -> None:
 def _set_taken_down(report: Report, *, is_taken_down: bool) -> None:
     Report.update(is_taken_down=is_taken_down).where(Report.link_id == report.link_id).execute()
     Link.update(is_taken_down=is_taken_down).where(Link.link_id == report.link_id).execute()
+    revocations.note(Kind.TAKEDOWN, report.link_id)
 
 
 def _close(report: Report) -> None:

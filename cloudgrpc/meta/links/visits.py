@@ -10,6 +10,7 @@ from peewee import fn
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.accounts.rate_limit import per_hour
 from cloudgrpc.core.clock import DAY_US
+from cloudgrpc.core.database.revocations import Kind
 from cloudgrpc.core.files.link_downloads import Sent, is_continued
 from cloudgrpc.core.files.link_terms import JOINS, LinkTerms
 from cloudgrpc.errors import LinkEnded, LinkUsedUp
@@ -17,6 +18,7 @@ from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts import rate_limits
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.clock.confirmed import confirmed_now
+from cloudgrpc.meta.database import revocations
 from cloudgrpc.meta.db import locked, now
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files import tree
@@ -187,6 +189,7 @@ def _count_new(link: OpenLink, who: Downloader) -> None:
     if limit and find_by_id(link_id).is_used_up:
         used_up = kinds.LinkUsedUp(path=described(Link.get_by_id(link_id)), link_id=link_id)
         events.record(used_up, account_id=link.guest.account_id, by="")
+        revocations.note(Kind.LINK, link_id)
 
 
 def _open(link: _Row | None, *, is_operator: bool = False) -> OpenLink:

@@ -19,6 +19,10 @@ REVOCATION_STATEMENTS: list[str] = [
         digest TEXT NOT NULL)""",
     "CREATE INDEX reported_file_account_id ON reported_file (account_id)",
     "CREATE INDEX reported_file_link_id ON reported_file (link_id)",
+    "ALTER TABLE money_change RENAME TO journal_change",
+    """CREATE TABLE revocation (
+        subject TEXT NOT NULL, kind TEXT NOT NULL, recorded_at BIGINT NOT NULL, PRIMARY KEY (subject, kind))""",
+    "CREATE INDEX revocation_recorded_at ON revocation (recorded_at)",
 ]
 REVOCATION_FILLS: list[str] = [
     # Only the event of a share says that it came from an invitation link. REPLACE finds a text on both engines.

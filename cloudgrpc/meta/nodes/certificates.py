@@ -8,6 +8,7 @@ from typing import Any
 from peewee import fn
 
 from cloudgrpc.core import event_kinds as kinds
+from cloudgrpc.core.database.revocations import Kind
 from cloudgrpc.core.monitoring.concerns import of_ending
 from cloudgrpc.core.nodes.certificate_expiry import Ending, Whose, is_ending
 from cloudgrpc.errors import (
@@ -21,6 +22,7 @@ from cloudgrpc.errors import (
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts import rate_limits
 from cloudgrpc.meta.clock.confirmed import confirmed_now
+from cloudgrpc.meta.database import revocations
 from cloudgrpc.meta.db import locked, now, rows
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.events.models import Event
@@ -185,7 +187,10 @@ def shut_out(node_id: str, moment: int) -> tuple[list[str], list[str]]:
     revoked = Certificate.select().where(
         of_node & (Certificate.revoked_at == moment) & (Certificate.expires_at > moment)
     )
-    return [each.serial for each in revoked.order_by(Certificate.issued_at)], codes
+    serials = [each.serial for each in revoked.order_by(Certificate.issued_at)]
+    for serial in serials:
+        revocations.note(Kind.CERTIFICATE, serial)
+    return serials, codes
 
 
 def turns_of(node_id: str) -> str:

@@ -121,13 +121,6 @@ class Voucher(Table):
     is_revoked = BooleanField(default=False)  # the row stays, so that a replay can end it too
 
 
-class MoneyChange(Table):
-    """A payment or voucher that has changed since the last backup on the nodes."""
-
-    subject = TextField(primary_key=True)  # its ID or digest
-    change_id = TextField()  # new with each change
-
-
 class Countdown(Table):
     """The warnings before an account or its excess is deleted."""
 

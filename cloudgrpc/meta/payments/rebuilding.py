@@ -1,4 +1,9 @@
-"""Rebuild the payments that Campay has and a restored database lacks. Until its buyer is found, one has no account."""
+"""Rebuild the payments that Campay has and that a restored database lacks, even after the replay of the journal.
+
+Campay's list has a payment's ID and amount, but neither its buyer nor its tier. The ID contains digests of both, as
+`core.payments.payment_ids` explains. So a payment is first stored without an account. Once Campay has confirmed it, the
+gateway tries all accounts and offers against the ID, and credits the match.
+"""
 
 from __future__ import annotations
 
@@ -7,32 +12,40 @@ from typing import TYPE_CHECKING
 from cloudgrpc.core.payments import payment_ids
 from cloudgrpc.core.payments.offers import MAX_PRICE_XAF, MAX_QUANTITY, REAL_MODES, offer_of
 from cloudgrpc.core.payments.payment_states import CREDITABLE, State
-from cloudgrpc.meta.accounts import overcommit, site
+from cloudgrpc.meta.accounts import overcommit, site, users
 from cloudgrpc.meta.accounts.models import Account
+from cloudgrpc.meta.database import journal_changes
 from cloudgrpc.meta.db import now, rows
-from cloudgrpc.meta.models import Cluster, Columns
-from cloudgrpc.meta.payments import crediting, money_changes
+from cloudgrpc.meta.models import Cluster
+from cloudgrpc.meta.payments import crediting
 from cloudgrpc.meta.payments.models import Payment
 
 if TYPE_CHECKING:
     from cloudgrpc.core.accounts.site import SiteSettings
+    from cloudgrpc.core.payments.offers import Offer
     from cloudgrpc.core.payments.payment_states import Listed
+
+# The table demands a storage and a price above 0, so this stands for an unknown one. It is never credited, because
+# `complete` replaces both before the payment gets an account.
+PLACEHOLDER = 1
 
 
 def add(listed: Listed, mode: str) -> bool:
-    """Record a transaction as an open payment. Return False if the database has it."""
-    names = (Payment.payment_id == listed.payment_id) | (Payment.reference == listed.reference)
-    if Payment.select().where(names).exists():
+    """Record a transaction as an open payment without a buyer. Return False if the database has it."""
+    is_same = (Payment.payment_id == listed.payment_id) | (Payment.reference == listed.reference)
+    if Payment.select().where(is_same).exists():
         return False
+    amount_xaf = _plausible_amount_xaf(listed)
     Payment.create(
         payment_id=listed.payment_id,
         account_id="",
         email="",
-        tier_id=listed.payment_id,  # only one payment of an account and tier may be open
+        # Only one payment of an account and tier may be open, so each of these needs a tier of its own.
+        tier_id=listed.payment_id,
         tier_name=listed.description,
-        storage_bytes=1,  # unknown, and the table allows no 0
-        price_xaf=1,
-        amount_xaf=listed.amount_xaf if (listed.amount_xaf or 0) in range(1, MAX_PRICE_XAF + 1) else 0,
+        storage_bytes=PLACEHOLDER,
+        price_xaf=amount_xaf or PLACEHOLDER,
+        amount_xaf=amount_xaf,
         mode=mode,
         provider=listed.provider,
         phone=listed.phone,
@@ -41,7 +54,7 @@ def add(listed: Listed, mode: str) -> bool:
         look_at=now(),
         created_at=min(listed.at or now(), now()),
     )
-    money_changes.note(listed.payment_id)
+    journal_changes.note(listed.payment_id)
     return True
 
 
@@ -49,32 +62,57 @@ def complete(payment_id: str, configured: SiteSettings) -> bool:
     """Credit a confirmed payment to the buyer whom its ID names. Return False if buyer or tier is not found."""
     overcommit.take_turn()
     payment = Payment.get_by_id(payment_id)
-    cluster_id = Cluster.get().cluster_id
     if payment.account_id or payment.state not in CREDITABLE:
         return crediting.complete(payment_id, payment.account_id)
-    people = rows(Account.select(Account.account_id, Account.email).where(Account.root_id != ""))
-    buyer = next((one for one in people if payment_ids.names_buyer(payment_id, cluster_id, one[1])), None)
+
+    buyer = _find_buyer(payment_id)
     if buyer is None:
         return False
+    is_it = Payment.payment_id == payment_id
     settings = site.current(configured)
-    change: Columns = {Payment.email: buyer[1]}
-    offers = (
-        offer_of(tier, quantity, payment.amount_xaf)
-        for tier in settings.tiers
-        for quantity in range(1, MAX_QUANTITY + 1)
-    )
-    if offer := next((one for one in offers if payment_ids.names_offer(payment_id, one)), None):
-        change |= {
-            Payment.account_id: buyer[0],
-            Payment.tier_id: offer.tier_id,
-            Payment.tier_name: offer.name,
-            Payment.storage_bytes: offer.storage_bytes,
-            Payment.days: offer.days,
-            Payment.quantity: offer.quantity,
-            Payment.seller: settings.seller,
-            Payment.price_xaf: payment.amount_xaf if payment.mode in REAL_MODES else offer.price_xaf,
-            # The payment is cancelled until it is credited below, because the buyer may have an open one for this tier.
-            Payment.state: State.CANCELLED,
-        }
-    Payment.update(change).where(Payment.payment_id == payment_id).execute()
-    return offer is not None and crediting.complete(payment_id, buyer[0])
+    offer = _find_offer(payment, settings)
+    if offer is None:
+        # The operator who must decide about the payment then sees who has paid.
+        Payment.update(email=buyer.email).where(is_it).execute()
+        return False
+
+    Payment.update(
+        account_id=buyer.account_id,
+        email=buyer.email,
+        tier_id=offer.tier_id,
+        tier_name=offer.name,
+        storage_bytes=offer.storage_bytes,
+        days=offer.days,
+        quantity=offer.quantity,
+        seller=settings.seller,
+        # Outside the real modes, the charged amount can be less than the price.
+        price_xaf=payment.amount_xaf if payment.mode in REAL_MODES else offer.price_xaf,
+        # The buyer may have another open payment for this tier, so this one must not be open until it is completed.
+        state=State.CANCELLED,
+    ).where(is_it).execute()
+    return crediting.complete(payment_id, buyer.account_id)
+
+
+def _plausible_amount_xaf(listed: Listed) -> int:
+    """Return the amount in Campay's list, or 0 if it is missing or more than any tier can cost."""
+    if listed.amount_xaf is None or not 0 < listed.amount_xaf <= MAX_PRICE_XAF:
+        return 0
+    return listed.amount_xaf
+
+
+def _find_buyer(payment_id: str) -> Account | None:
+    cluster_id = Cluster.get().cluster_id
+    for account_id, email in rows(Account.select(Account.account_id, Account.email).where(users.IS_NOT_REMOVED)):
+        if payment_ids.names_buyer(payment_id, cluster_id, email):
+            buyer: Account = Account.get_by_id(account_id)
+            return buyer
+    return None
+
+
+def _find_offer(payment: Payment, settings: SiteSettings) -> Offer | None:
+    for tier in settings.tiers:
+        for quantity in range(1, MAX_QUANTITY + 1):
+            offer = offer_of(tier, quantity, payment.amount_xaf)
+            if payment_ids.names_offer(payment.payment_id, offer):
+                return offer
+    return None

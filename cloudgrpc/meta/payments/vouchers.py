@@ -11,10 +11,11 @@ from cloudgrpc.core.payments.payment_states import State
 from cloudgrpc.core.payments.plans import Period, Purchase
 from cloudgrpc.errors import VoucherUnknown, VoucherUsed
 from cloudgrpc.meta.accounts import overcommit
+from cloudgrpc.meta.database import journal_changes
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.models import new_id
-from cloudgrpc.meta.payments import crediting, money_changes, payments, plans
+from cloudgrpc.meta.payments import crediting, payments, plans
 from cloudgrpc.meta.payments.models import Payment, Voucher
 
 if TYPE_CHECKING:
@@ -39,7 +40,7 @@ def add(digests: Sequence[str], offer: Offer, note: str, operator: str) -> list[
     facts = {name: getattr(offer, name) for name in ("tier_id", "storage_bytes", "days", "price_xaf", "amount_xaf")}
     made = [Voucher.create(digest=one, tier_name=offer.name, note=note, created_at=now(), **facts) for one in digests]
     for digest in digests:
-        money_changes.note(digest)
+        journal_changes.note(digest)
     events.record(kinds.VouchersMade(tier_name=offer.name, count=len(made)), operator=operator)
     return made
 
@@ -62,7 +63,7 @@ def revoke(voucher_id: str, operator: str) -> None:
     if voucher.payment_id:
         raise VoucherUsed
     Voucher.update(is_revoked=True).where(Voucher.digest == voucher.digest).execute()
-    money_changes.note(voucher.digest)
+    journal_changes.note(voucher.digest)
     events.record(kinds.VoucherRevoked(voucher_id=voucher_id), operator=operator)
 
 
@@ -92,7 +93,7 @@ def redeem(caller: Caller, digest: str, promise: OvercommitPolicy, seller: str) 
     if not crediting.complete(payment_id, caller.account_id):
         raise VoucherUnknown  # the account was removed just now
     Voucher.update(payment_id=payment_id).where(Voucher.digest == digest).execute()
-    money_changes.note(digest)
+    journal_changes.note(digest)
     return payments.known(payment_id)
 
 

@@ -15,6 +15,7 @@ from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.replication.pool import UNUSED_CHUNK_BYTES
 from cloudgrpc.errors import DriveRestored
 from cloudgrpc.meta.clock.confirmed import confirmed_now
+from cloudgrpc.meta.database import journal_changes
 from cloudgrpc.meta.database.models import Backup
 from cloudgrpc.meta.database.recent_backups import refers_to_chunk, was_used_in_backup
 from cloudgrpc.meta.database.restore_mode import is_read_only, is_restored
@@ -23,7 +24,6 @@ from cloudgrpc.meta.events import events
 from cloudgrpc.meta.events.models import Event
 from cloudgrpc.meta.files.models import Extent
 from cloudgrpc.meta.nodes.models import Node
-from cloudgrpc.meta.payments import money_changes
 from cloudgrpc.meta.replication import orphans
 from cloudgrpc.meta.replication.models import Chunk, Copy, Stray
 from cloudgrpc.meta.replication.spread import NOT_GOOD
@@ -236,7 +236,7 @@ def _doom(chunks: dict[str, int], nodes: Any) -> int:
     ids = Chunk.select(Chunk.chunk_id).where(unneeded)
     loses_chunk = fn.EXISTS(ids.where(was_used_in_backup(), _has(Copy.chunk)))
     if Backup.update(is_broken=True).where(~Backup.is_broken, loses_chunk).execute():
-        money_changes.note("backups")  # the next journal tells a recovery which backups are still whole
+        journal_changes.note("backups")  # the next journal tells a recovery which backups are still whole
     Copy.update(state="doomed").where(Copy.chunk.in_(ids) & _copies(nodes)).execute()
     Stray.update(doomed_at=now()).where(Stray.chunk_id.in_(ids.where(_IS_OF_ACCOUNT)) & _strays(nodes)).execute()
     return size

@@ -13,6 +13,7 @@ from cloudgrpc.core.accounts import items
 from cloudgrpc.core.accounts.mail_order import WITHOUT_STORAGE, Rank
 from cloudgrpc.core.accounts.notices import Shared
 from cloudgrpc.core.accounts.rate_limit import per_day
+from cloudgrpc.core.database.revocations import Kind
 from cloudgrpc.core.paging import how_many_fit
 from cloudgrpc.core.sharing.consent import ACCEPTED, BLOCKED, WAITING
 from cloudgrpc.core.units import rfc3339
@@ -21,6 +22,7 @@ from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts import mail_budget, notices, quota, rate_limits
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.clock.confirmed import confirmed_now
+from cloudgrpc.meta.database import revocations
 from cloudgrpc.meta.db import now, rows
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files import stamps, tree
@@ -155,6 +157,7 @@ def give(person: Person, entry: Reached, email: str, terms: Terms, *, link_id: s
             return share_id, False
         change = Share.update(permission=terms.permission, until_at=terms.until_at, is_suspended=False)
         change.where(Share.share_id == share_id).execute()
+        revocations.note(Kind.SHARE, share_id)
     ended_shares.watch((Share.share_id == share_id) & (Share.consent == ACCEPTED))
     if not link_id and contacts.consent(entry.owner_email, email) == WAITING:
         contacts.set_consent(entry.owner_email, email, ACCEPTED)
@@ -382,6 +385,7 @@ def _end(person: Person, which: Any) -> bool:
     found = records(_ShareRow, _shares().where(which & _is_active()))
     deleted = [row for row in found if Share.delete().where(Share.share_id == row.share_id).execute()]
     for row in deleted:
+        revocations.note(Kind.SHARE, row.share_id)
         event = kinds.ShareEnded(path=tree.visible_path(row.entry_id), entry_id=row.entry_id, email=row.email)
         record(event, person, row.account_id, f"shared:{row.owner_email}/{row.share_name}")
     return bool(deleted)

@@ -20,7 +20,7 @@ from cloudgrpc.actions.accounts.user_admin import UserAdmin
 from cloudgrpc.actions.clock_watch import ClockWatch
 from cloudgrpc.actions.database.backup_store import BackupStore
 from cloudgrpc.actions.database.backups import Backups
-from cloudgrpc.actions.database.money_journal import MoneyJournal
+from cloudgrpc.actions.database.journal import Journal
 from cloudgrpc.actions.database.moving import Moving
 from cloudgrpc.actions.database.node_backups import NodeBackups
 from cloudgrpc.actions.database.restore_mode import RestoreMode
@@ -440,7 +440,7 @@ class DatabaseComponents:
             trial=partial(self_backup.try_restore, config, base.config_file),
         )
         self.moving = Moving(database, nodes, self.node_backups, built.restore_mode, keys)
-        self.journal = MoneyJournal(
+        self.journal = Journal(
             database, self.backups, self.node_backups, store(JOURNALS), nodes, is_on=bool(config.upkeep.backup_s)
         )
 

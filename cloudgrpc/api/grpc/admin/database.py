@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     import grpc
 
     from cloudgrpc.actions.database.backups import Backups
-    from cloudgrpc.actions.database.money_journal import MoneyJournal
+    from cloudgrpc.actions.database.journal import Journal
     from cloudgrpc.actions.database.moving import Moving
     from cloudgrpc.actions.database.node_backups import NodeBackups
     from cloudgrpc.actions.database.restore_mode import RestoreMode
@@ -30,7 +30,7 @@ if TYPE_CHECKING:
 SECRETS_APART = (
     "Secrets are not in a backup: restore the secrets folder or its settings separately."
     " All users must sign in again, and named admin keys must be created again."
-    " Links, shares and accounts that were ended after the backup work again: see ReviewRestoredAccess."
+    " What was revoked after the backup is revoked again if a node has its journal: see ReviewRestoredAccess."
 )
 
 
@@ -38,7 +38,7 @@ SECRETS_APART = (
 class AdminCare:
     backups: Backups
     node_backups: NodeBackups
-    journal: MoneyJournal
+    journal: Journal
     checking: ConsistencyCheck
     restore_mode: RestoreMode
     moving: Moving
@@ -92,10 +92,11 @@ class AdminCare:
                 cluster_id=header.cluster_id,
                 ended=pb.AccessCounts(**asdict(ended)),
             )
+        journals = await self.journal.read_before_restore(first.node_backup)
         if first.node_backup:
-            restored = await self.node_backups.restore(operator, first.node_backup)
+            restored = await self.node_backups.restore(operator, first.node_backup, journals)
         else:
-            restored = await self.backups.restore(operator, _data(first, messages))
+            restored = await self.backups.restore(operator, _data(first, messages), journals)
         return pb.RestoreMetadataResponse(
             success=True,
             message=f"The drive was restored to {minute(restored.made_at)} and is read-only. {SECRETS_APART}",
@@ -132,6 +133,7 @@ class AdminCare:
             suspended=pb.AccessCounts(**asdict(found.suspended)),
             entries=[pb.RestoredAccess(**asdict(one)) for one in found.page],
             next_page_token=found.next_page_token,
+            revocations=found.revocations,
         )
 
     async def ReconcileCluster(

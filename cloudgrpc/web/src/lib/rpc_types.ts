@@ -3262,6 +3262,7 @@ export interface Events {
   "cluster.reconciled": { not_waited_for: string; chunks_lost: number; files_lost: number; files_unknown: number };
   "payment.unknown": { transaction: string; reference: string; payment_id: string };
   "payments.replayed": { payments: number; vouchers: number };
+  "restore.revoked": { count: number; by_kind: Record<string, number> };
   "payments.compared": { missing: number };
   "clock.jumped": { finding: string; seconds: number };
   "clock.confirmed": { witness: string };

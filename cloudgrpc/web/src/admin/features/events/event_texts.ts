@@ -72,6 +72,7 @@ export const frenchEvents: Words<Events> = {
   "node.writable": "{node_id} accepte de nouveau des blocs",
   "node.zone": "{node_id} [est dans la zone {zone}][{zone:unless}n’a plus de zone]",
   "payment.unknown": "Campay connaît le paiement {reference}, absent de la base",
+  "restore.revoked": "Révocations postérieures à la sauvegarde, reprises des nœuds : {count}",
   "payments.replayed": "Repris des nœuds : paiements {payments}, bons {vouchers}",
   "payments.compared": "Paiements comparés avec Campay, absents ici : {missing}",
   "refused": "Appel {method} refusé[ par {node_id}] ({error})",

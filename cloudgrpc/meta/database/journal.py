@@ -1,0 +1,102 @@
+"""Write and read the journal, which holds the money and the revocations since the last backup on the nodes.
+
+A journal is a differential backup of a few tables. It has the format of a backup, and holds the present rows of all
+subjects in `journal_changes`. So each journal replaces the earlier ones, and a whole backup can be read as a journal.
+`money_replay` and `revocation_replay` apply it after a restore.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Any
+
+from cloudgrpc.core.database.backup_format import Header
+from cloudgrpc.meta.accounts.models import Account
+from cloudgrpc.meta.database import backup, restoring
+from cloudgrpc.meta.database.models import JournalChange, Revocation
+from cloudgrpc.meta.links.models import Link, Report, TakenDown
+from cloudgrpc.meta.models import Cluster
+from cloudgrpc.meta.nodes.models import Certificate
+from cloudgrpc.meta.payments.models import Payment, Plan, StorageGrant, Voucher
+from cloudgrpc.meta.sharing.models import Share
+
+if TYPE_CHECKING:
+    from typing import BinaryIO
+
+    from cloudgrpc.meta.models import Table
+
+# A row of a file, by the names of its columns. The file of an earlier release lacks the later columns.
+Row = dict[str, Any]
+
+# These are the journal's tables, each with the columns that identify a row. A journal of 0.4.0 has the first five.
+KEY_COLUMNS: dict[type[Table], tuple[str, ...]] = {
+    Account: ("account_id",),
+    Plan: ("account_id",),
+    Payment: ("payment_id",),
+    StorageGrant: ("payment_id",),
+    Voucher: ("digest",),
+    Revocation: ("kind", "subject"),
+    Link: ("link_id",),
+    Share: ("share_id",),
+    Report: ("link_id",),
+    TakenDown: ("link_id", "size_bytes", "digest"),
+    Certificate: ("serial",),
+}
+
+
+@dataclass(frozen=True)
+class Records:
+    """The rows that a journal or backup has of the journal's tables, by table and key.
+
+    A key of several columns has spaces between their values.
+    """
+
+    cluster_id: str
+    rows: dict[type[Table], dict[str, Row]]
+
+
+def write(file: BinaryIO, program: str) -> backup.Made:
+    """Write what has changed since the last backup on the nodes. Raises: OSError.
+
+    A buyer comes with all purchases, because a replay must tell the free part of the quota from the bought one.
+    """
+    changed = JournalChange.select(JournalChange.subject)
+    buyers = Payment.select(Payment.account_id).where(Payment.payment_id.in_(changed))
+    purchases = Payment.select(Payment.payment_id).where(Payment.account_id.in_(buyers))
+    conditions: dict[type[Table], Any] = {
+        Account: Account.account_id.in_(buyers) | Account.account_id.in_(changed),
+        Plan: Plan.account.in_(buyers),
+        Payment: Payment.payment_id.in_(purchases),
+        StorageGrant: StorageGrant.payment.in_(purchases),
+        Voucher: Voucher.digest.in_(changed) | Voucher.payment_id.in_(purchases),
+        Revocation: Revocation.subject.in_(changed),
+        Link: Link.link_id.in_(changed),
+        Share: Share.share_id.in_(changed),
+        Report: Report.link_id.in_(changed),
+        TakenDown: TakenDown.link_id.in_(changed),
+        Certificate: Certificate.serial.in_(changed),
+    }
+    queries = {table: table.select().where(condition) for table, condition in conditions.items()}
+    return backup.write_rows(file, program, queries)
+
+
+def read(file: BinaryIO) -> Records:
+    """Read a journal or backup whose digest the caller has checked. It needs no database. Raises: BackupUnreadable."""
+    tables_by_name = {backup.name_of(table): table for table in KEY_COLUMNS}
+    found: dict[type[Table], dict[str, Row]] = {table: {} for table in KEY_COLUMNS}
+    cluster_id = ""
+    for part in restoring.parts_of(file):
+        if isinstance(part, Header):
+            restoring.check_schema(part)
+            cluster_id = part.cluster_id
+        elif part.heading.table in tables_by_name:
+            table = tables_by_name[part.heading.table]
+            for values in part.rows:
+                row = dict(zip(part.heading.columns, values, strict=True))
+                key = " ".join(str(row[column]) for column in KEY_COLUMNS[table])
+                found[table][key] = row
+    return Records(cluster_id, found)
+
+
+def is_of_this_cluster(records: Records) -> bool:
+    return bool(records.cluster_id == Cluster.get().cluster_id)

@@ -1,0 +1,191 @@
+"""After a restore, take over the payments and vouchers of a journal or of a later backup.
+
+The replay is a monotonic merge: it only moves a payment or voucher forward in its life. So it can be repeated, and the
+order of the files does not matter. In this module, `theirs` is a row of the file, and `ours` is the database's.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from cloudgrpc.core import event_kinds as kinds
+from cloudgrpc.core.payments.payment_states import OPEN, State
+from cloudgrpc.errors import BackupUnreadable
+from cloudgrpc.meta.accounts import accounts, overcommit
+from cloudgrpc.meta.accounts.models import Account
+from cloudgrpc.meta.database import journal, journal_changes, restoring
+from cloudgrpc.meta.db import lift_timeouts, now
+from cloudgrpc.meta.events import events
+from cloudgrpc.meta.payments import plans, receipt_numbers
+from cloudgrpc.meta.payments.models import Payment, Plan, StorageGrant, Voucher
+
+if TYPE_CHECKING:
+    from cloudgrpc.meta.database.journal import Records, Row
+    from cloudgrpc.meta.models import Columns, Table
+
+# A payment passes these stages in this order. One that has ended unpaid can still be completed by late money.
+STAGE_UNPAID = 2
+STAGES = {State.PENDING: 0, State.PROCESSING: 1, State.COMPLETED: 3, State.REFUNDED: 4}
+
+
+class _Progress(NamedTuple):
+    """How far a payment has come. Of two rows, the first field in which they differ decides."""
+
+    has_buyer: bool
+    stage: int
+    has_reference: bool
+
+
+def replay(records: Records) -> None:
+    """Take over the payments and vouchers that are further along than this database's. Raises: BackupUnreadable."""
+    lift_timeouts()
+    overcommit.take_turn()
+    if not journal.is_of_this_cluster(records):
+        return
+    try:
+        payments = _take_over_payments(records)
+        vouchers = _take_over_vouchers(records)
+    except restoring.UNFIT as error:
+        raise BackupUnreadable(reason="its payments do not fit those of the restored backup") from error
+
+    highest_receipt = max((payment.get("receipt_number") or 0 for payment in payments), default=0)
+    receipt_numbers.skip_after(highest_receipt)
+    if payments or vouchers:
+        events.record(kinds.MoneyReplayed(payments=len(payments), vouchers=len(vouchers)))
+
+
+def _take_over_payments(records: Records) -> list[Row]:
+    our_payments = _our_rows(Payment, "payment_id")
+    later = [theirs for key, theirs in records.rows[Payment].items() if _is_later(theirs, our_payments.get(key))]
+
+    # The open payments come last, because each of them cancels another open one of its buyer and tier.
+    for theirs in sorted(later, key=_progress, reverse=True):
+        payment_id = theirs["payment_id"]
+        account_id = _account_to_credit(theirs["account_id"], records)
+        _store_payment(theirs, our_payments.get(payment_id), account_id)
+        grant = records.rows[StorageGrant].get(payment_id)
+        if grant:
+            _store_grant(grant, account_id)
+    return later
+
+
+def _our_rows(table: type[Table], key: str) -> dict[str, Row]:
+    query: Any = table.select().dicts()
+    return {row[key]: row for row in query}
+
+
+def _progress(payment: Row) -> _Progress:
+    return _Progress(
+        has_buyer=bool(payment["account_id"]),
+        stage=STAGES.get(payment["state"], STAGE_UNPAID),
+        has_reference=bool(payment["reference"]),
+    )
+
+
+def _is_later(theirs: Row, ours: Row | None) -> bool:
+    if ours is None:
+        return True
+    if _progress(theirs) != _progress(ours):
+        return _progress(theirs) > _progress(ours)
+
+    # The payment may have been completed a second time after the restore, with a higher receipt number. The buyer
+    # holds the first receipt, so the lower number wins.
+    their_receipt = theirs.get("receipt_number")
+    our_receipt = ours["receipt_number"]
+    return bool(their_receipt and our_receipt and their_receipt < our_receipt)
+
+
+def _store_payment(theirs: Row, ours: Row | None, account_id: str) -> None:
+    row = {**theirs, "account_id": account_id}
+    if ours and not row["reference"]:
+        row["reference"] = ours["reference"]
+
+    if row["state"] in OPEN:
+        # It may have been sent to Campay after the file was written, so the gateway must ask Campay about it.
+        row |= {"state": State.PROCESSING, "is_unclear": not row["reference"], "looks": 0, "look_at": now()}
+
+        # Only one payment of a buyer and tier may be open. A cancelled one is still credited if its money arrives.
+        Payment.update(state=State.CANCELLED).where(
+            Payment.account_id == account_id,
+            Payment.tier_id == row["tier_id"],
+            Payment.mode == row["mode"],
+            Payment.state.in_(OPEN),
+        ).execute()
+
+    # The file holds whole rows, so the names of the columns come from it.
+    columns: Columns = {getattr(Payment, name): value for name, value in row.items()}
+    if ours:
+        Payment.update(columns).where(Payment.payment_id == row["payment_id"]).execute()
+    else:
+        Payment.insert(columns).execute()
+    journal_changes.note(row["payment_id"])
+
+
+def _store_grant(theirs: Row, account_id: str) -> None:
+    """Replace the storage that a payment has added, and correct the account's quota by the difference."""
+    is_its = StorageGrant.payment == theirs["payment_id"]
+    ours = StorageGrant.get_or_none(is_its)
+    StorageGrant.delete().where(is_its).execute()
+    StorageGrant.create(**{**theirs, "account_id": account_id})
+    if theirs.get("is_timed"):
+        plans.settle(account_id)
+        return
+    is_in_quota = ours is not None and ours.taken_back_at is None
+    counted_bytes = theirs["storage_bytes"] if is_in_quota else 0
+    plans.add_quota(account_id, _lasting_bytes(theirs) - counted_bytes)
+
+
+def _account_to_credit(buyer_id: str, records: Records) -> str:
+    """Return the ID of the buyer's account in this database. One that is newer than the backup is created again."""
+    theirs = records.rows[Account].get(buyer_id)
+    # A buyer who is missing, or has no root folder, was removed and must not come back.
+    if theirs is None or not theirs["root_id"]:
+        return buyer_id
+    if Account.get_or_none(Account.account_id == buyer_id):
+        return buyer_id
+    with_same_address = Account.get_or_none(Account.email == theirs["email"])
+    if with_same_address:
+        return str(with_same_address.account_id)
+
+    # The account begins with its free storage alone, because the replay of its payments adds the rest.
+    free_bytes = max(0, theirs["quota_bytes"] - _bought_bytes(buyer_id, records))
+    accounts.create(theirs["email"], theirs["full_name"], free_bytes, buyer_id)
+    Account.update(
+        created_at=theirs["created_at"],
+        closes_at=theirs["closes_at"],
+        disabled_at=theirs["disabled_at"],
+        disabled_reason=theirs["disabled_reason"],
+        are_links_suspended=theirs.get("are_links_suspended", False),
+    ).where(Account.account_id == buyer_id).execute()
+    return buyer_id
+
+
+def _bought_bytes(account_id: str, records: Records) -> int:
+    plan = records.rows[Plan].get(account_id)
+    timed_bytes: int = plan["storage_bytes"] if plan else 0
+    grants = [grant for grant in records.rows[StorageGrant].values() if grant["account_id"] == account_id]
+    return timed_bytes + sum(map(_lasting_bytes, grants))
+
+
+def _lasting_bytes(grant: Row) -> int:
+    """Return what a grant adds to the quota permanently."""
+    if grant.get("is_timed") or grant["taken_back_at"] is not None:
+        return 0
+    return int(grant["storage_bytes"])
+
+
+def _take_over_vouchers(records: Records) -> list[Row]:
+    our_vouchers = _our_rows(Voucher, "digest")
+    later = []
+    for digest, theirs in records.rows[Voucher].items():
+        ours = our_vouchers.get(digest)
+        if ours is None or (_is_spent(theirs) and not _is_spent(ours)):
+            Voucher.delete().where(Voucher.digest == digest).execute()
+            Voucher.create(**theirs)
+            journal_changes.note(digest)
+            later.append(theirs)
+    return later
+
+
+def _is_spent(voucher: Row) -> bool:
+    return bool(voucher["payment_id"] or voucher.get("is_revoked"))

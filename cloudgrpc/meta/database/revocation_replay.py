@@ -1,0 +1,224 @@
+"""After a restore, revoke again what a journal or a later backup has revoked.
+
+For each subject the last writer wins: a revocation is applied only if it is later than the one that the database has.
+So a replay can be repeated, the order of the files does not matter, and what an operator decides after the restore
+stays. Links and shares only become stricter, as `core.database.revocations` explains. Decisions about accounts and
+takedowns are also undone if they were undone later.
+
+Each function for a kind returns whether it has changed anything.
+"""
+
+from __future__ import annotations
+
+import json
+from collections import Counter
+from contextlib import suppress
+from dataclasses import asdict, fields
+from typing import TYPE_CHECKING
+
+from cloudgrpc.core import event_kinds as kinds
+from cloudgrpc.core.database.revocations import Kind, earlier_end, stricter_permission, stricter_terms
+from cloudgrpc.core.files.link_terms import LinkTerms
+from cloudgrpc.errors import BackupUnreadable
+from cloudgrpc.meta.accounts import addresses, invitations, overcommit, users
+from cloudgrpc.meta.accounts.models import AccessKey, Account, Passkey, Session
+from cloudgrpc.meta.database import journal, restored_access, restoring, revocations
+from cloudgrpc.meta.database.models import Revocation
+from cloudgrpc.meta.db import lift_timeouts, now, rows
+from cloudgrpc.meta.events import events
+from cloudgrpc.meta.events.models import Event
+from cloudgrpc.meta.links import albums, links, takedowns
+from cloudgrpc.meta.links.models import AlbumMember, Link, Report, TakenDown
+from cloudgrpc.meta.models import DATABASE
+from cloudgrpc.meta.nodes.models import Certificate
+from cloudgrpc.meta.sharing.models import Share
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Sequence
+
+    from cloudgrpc.meta.database.journal import Records, Row
+
+REMOVED = "it was removed after the backup that was restored"
+MOVED = "its address was changed after the backup that was restored"
+
+
+def replay(records: Records) -> None:
+    """Apply the revocations that are later than this database's. Raises: BackupUnreadable."""
+    lift_timeouts()
+    overcommit.take_turn()
+    if not journal.is_of_this_cluster(records):
+        return
+
+    # The database has forgotten older revocations, so it cannot tell whether a later one has replaced them.
+    oldest_at = revocations.oldest_kept_at()
+    changed = Counter[str]()
+    try:
+        for row in sorted(records.rows[Revocation].values(), key=lambda row: row["recorded_at"]):
+            kind = Kind(row["kind"])
+            subject = row["subject"]
+            if row["recorded_at"] <= max(oldest_at, revocations.recorded_at(kind, subject)):
+                continue
+            if APPLY[kind](subject, records):
+                changed[kind.value] += 1
+            revocations.store(kind, subject, row["recorded_at"])
+    except restoring.UNFIT as error:
+        raise BackupUnreadable(reason="its revocations do not fit the restored backup") from error
+    if changed:
+        events.record(kinds.RevocationsReplayed(count=changed.total(), by_kind=dict(changed)))
+
+
+def replay_within_restore(files: Sequence[Records]) -> None:
+    """Apply revocations in the transaction of a restore, so that nothing that was revoked works even for a moment.
+
+    A file that does not fit must not prevent the restore. The next replay reports it, and keeps the drive read-only.
+    """
+    for records in files:
+        with suppress(BackupUnreadable), DATABASE.atomic():
+            replay(records)
+
+
+def count_replayed(backup_made_at: int) -> dict[str, int]:
+    """Count by kind what the replays have changed since the restore of the backup of this time."""
+    total = Counter[str]()
+    for event in Event.select().where(Event.kind == kinds.RevocationsReplayed.code, Event.at > backup_made_at):
+        total.update(json.loads(event.details)["by_kind"])
+    return dict(total)
+
+
+def _apply_to_takedown(link_id: str, records: Records) -> bool:
+    later = records.rows[Report].get(link_id)
+    if later is None or not Account.get_or_none(Account.account_id == later["account_id"]):
+        return False
+    restored = Report.get_or_none(Report.link_id == link_id)
+    was_taken_down = restored is not None and restored.is_taken_down
+
+    Report.delete().where(Report.link_id == link_id).execute()
+    Report.insert(**later).execute()
+    Link.update(is_taken_down=later["is_taken_down"]).where(Link.link_id == link_id).execute()
+    blocked = [row for row in records.rows[TakenDown].values() if row["link_id"] == link_id]
+    contents = [takedowns.Content(row["size_bytes"], row["digest"]) for row in blocked]
+    takedowns.replace(later["account_id"], link_id, contents)
+    return bool(was_taken_down or later["is_taken_down"])
+
+
+def _apply_to_account(account_id: str, records: Records) -> bool:
+    account = Account.get_or_none(Account.account_id == account_id, users.IS_NOT_REMOVED)
+    if account is None:
+        return False
+    later = records.rows[Account].get(account_id)
+    if later is None or not later["root_id"]:
+        # A removal cannot be undone, and the restore may be meant to undo this one. So the operator decides.
+        _disable(account, REMOVED)
+        return True
+
+    before = _access_columns(account_id)
+    change = Account.update(closes_at=later["closes_at"], are_links_suspended=later["are_links_suspended"])
+    change.where(Account.account_id == account_id).execute()
+    if later["disabled_at"] is not None:
+        _disable(account, later["disabled_reason"])
+    elif account.disabled_reason != restored_access.SUSPENDED:
+        Account.update(disabled_at=None, disabled_reason="").where(Account.account_id == account_id).execute()
+    if later["email"] != account.email:
+        _move(account, later["email"])
+    return _access_columns(account_id) != before
+
+
+def _access_columns(account_id: str) -> list[tuple[object, ...]]:
+    """Return the columns of an account that decide who can use it."""
+    query = Account.select(Account.email, Account.closes_at, Account.disabled_at, Account.are_links_suspended)
+    return rows(query.where(Account.account_id == account_id))
+
+
+def _disable(account: Account, reason: str) -> None:
+    change = Account.update(disabled_at=account.disabled_at or now(), disabled_reason=reason)
+    change.where(Account.account_id == account.account_id).execute()
+    _end_sessions(account)
+
+
+def _move(account: Account, email: str) -> None:
+    """Move an account to its later address, because somebody else may read the mail of the earlier one."""
+    if Account.get_or_none(Account.email == email):
+        _disable(account, MOVED)
+    else:
+        _end_sessions(account)
+        addresses.move(account, email, by="")
+
+
+def _end_sessions(account: Account) -> None:
+    """End the sessions that began between the restore and a late replay."""
+    Session.delete().where(Session.account == account.account_id).execute()
+
+
+def _apply_to_link(link_id: str, records: Records) -> bool:
+    link = Link.get_or_none(Link.link_id == link_id)
+    if link is None:
+        return False
+    later = records.rows[Link].get(link_id)
+    terms = stricter_terms(links.terms_of(link), _terms_in(later)) if later else None
+    if later is None or terms is None:
+        link.delete_instance()
+        albums.drop_unlinked(link.account_id)
+        return True
+
+    # Without its later count, a link that was used up would give its downloads again.
+    downloads = max(link.downloads, later["downloads"]) if terms.max_downloads else link.downloads
+    Link.update(**asdict(terms), downloads=downloads).where(Link.link_id == link_id).execute()
+    return bool(terms != links.terms_of(link) or downloads != link.downloads)
+
+
+def _terms_in(link: Row) -> LinkTerms:
+    return LinkTerms(**{field.name: link[field.name] for field in fields(LinkTerms)})
+
+
+def _apply_to_share(share_id: str, records: Records) -> bool:
+    share = Share.get_or_none(Share.share_id == share_id)
+    if share is None:
+        return False
+    later = records.rows[Share].get(share_id)
+    if later is None:
+        share.delete_instance()
+        return True
+    permission = stricter_permission(share.permission, later["permission"])
+    until_at = earlier_end(share.until_at, later["until_at"])
+    Share.update(permission=permission, until_at=until_at).where(Share.share_id == share_id).execute()
+    return bool(permission != share.permission or until_at != share.until_at)
+
+
+def _remove_album_member(member_id: str, _records: Records) -> bool:
+    return bool(AlbumMember.delete().where(AlbumMember.member_id == member_id).execute())
+
+
+def _end_access_key(key_id: str, _records: Records) -> bool:
+    return bool(AccessKey.delete().where(AccessKey.key_id == key_id).execute())
+
+
+def _remove_passkey(passkey_id: str, _records: Records) -> bool:
+    Session.delete().where(Session.passkey_id == passkey_id).execute()
+    return bool(Passkey.delete().where(Passkey.passkey_id == passkey_id).execute())
+
+
+def _revoke_certificate(serial: str, records: Records) -> bool:
+    """Store the whole row, because a certificate from after the backup is accepted unless it is listed as revoked."""
+    later = records.rows[Certificate].get(serial)
+    if later is None:
+        return False
+    Certificate.delete().where(Certificate.serial == serial).execute()
+    Certificate.insert(**later).execute()
+    return True
+
+
+def _withdraw_invitation(email: str, _records: Records) -> bool:
+    return invitations.discard(email)
+
+
+APPLY: dict[Kind, Callable[[str, Records], bool]] = {
+    Kind.TAKEDOWN: _apply_to_takedown,
+    Kind.ACCOUNT: _apply_to_account,
+    Kind.LINK: _apply_to_link,
+    Kind.SHARE: _apply_to_share,
+    Kind.ALBUM_MEMBER: _remove_album_member,
+    Kind.ACCESS_KEY: _end_access_key,
+    Kind.PASSKEY: _remove_passkey,
+    Kind.CERTIFICATE: _revoke_certificate,
+    Kind.INVITATION: _withdraw_invitation,
+}

@@ -1,0 +1,63 @@
+"""Record that somebody's access has ended or changed, so that the restore of an earlier backup cannot undo it.
+
+A revocation is a tombstone with a time. It only names its subject, such as a link. The journal, or a later backup,
+carries it together with the subject's present row. If that row is missing, the subject has ended. `revocation_replay`
+applies both after a restore.
+
+Sessions and named admin keys need no revocation, because every restore ends them all.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+from cloudgrpc.core.clock import DAY_US
+from cloudgrpc.meta import prepared
+from cloudgrpc.meta.clock.confirmed import confirmed_now
+from cloudgrpc.meta.database import journal_changes
+from cloudgrpc.meta.database.models import Revocation
+from cloudgrpc.meta.db import now
+
+if TYPE_CHECKING:
+    from cloudgrpc.core.database.revocations import Kind
+
+# Backups hold the revocations of this period. So the newest backup can also correct the restore of a much older one.
+KEPT_US = 90 * DAY_US
+
+
+def note(kind: Kind, subject: str) -> None:
+    """Record, in its transaction, a change of what a subject may access. Undoing a revocation is such a change, too."""
+    # The time must rise with each change, even if the clock was set back.
+    moment = max(now(), recorded_at(kind, subject) + 1)
+    store(kind, subject, moment)
+
+
+def store(kind: Kind, subject: str, moment: int) -> None:
+    """Record a revocation with this time, and mark it for the next journal."""
+    insertion = Revocation.insert(kind=kind.value, subject=subject, recorded_at=moment)
+    key = [Revocation.subject, Revocation.kind]
+    insertion.on_conflict(conflict_target=key, update={"recorded_at": moment}).execute()
+    journal_changes.note(subject)
+
+
+def recorded_at(kind: Kind, subject: str) -> int:
+    """Return the time of a subject's last revocation, or 0."""
+    return _recorded_at(kind.value, subject) or 0
+
+
+def oldest_kept_at() -> int:
+    return confirmed_now() - KEPT_US
+
+
+def sweep() -> None:
+    _sweep(oldest_kept_at())
+
+
+@prepared.row(int)
+def _recorded_at(kind: str, subject: str) -> Any:
+    return Revocation.select(Revocation.recorded_at).where(Revocation.subject == subject, Revocation.kind == kind)
+
+
+@prepared.change
+def _sweep(before: int) -> Any:
+    return Revocation.delete().where(Revocation.recorded_at < before)

@@ -1,0 +1,206 @@
+"""What was revoked after a backup is revoked again after its restore, from a journal or from a later backup."""
+
+from __future__ import annotations
+
+import io
+from contextlib import contextmanager
+from dataclasses import replace
+from pathlib import Path
+
+import pytest
+
+from cloudgrpc.core.accounts.site import SiteSettings
+from cloudgrpc.core.clock import DAY_US
+from cloudgrpc.core.database.revocations import stricter_terms
+from cloudgrpc.core.files.link_terms import LinkPolicy, LinkTerms
+from cloudgrpc.meta.accounts import account_admin, accounts, closed_accounts, invitations
+from cloudgrpc.meta.database import journal, journal_changes, money_replay, revocation_replay
+from cloudgrpc.meta.db import now
+from cloudgrpc.meta.links import albums, links, reports
+from cloudgrpc.meta.links.models import Report, TakenDown
+from cloudgrpc.meta.nodes import certificates
+from cloudgrpc.meta.nodes.models import Certificate
+from cloudgrpc.meta.sharing import sharing
+from support.metadata.backups import another, back_up, faults_of, restore
+from support.metadata.meta_database import visitor
+
+pytestmark = pytest.mark.quick
+
+POLICY = LinkPolicy(default_days=0, max_days=0, upload_bytes=1000)
+OPEN_TERMS = LinkTerms("upload", "", "", max_downloads=0, max_upload_bytes=1000, notify=False, until_at=None)
+
+# Release 0.4.0 wrote these two files. In the backup, one member of a folder has joined by an invitation link, and
+# another was named. In the journal, the folder's owner has then redeemed a voucher.
+RELEASED = Path(__file__).parent / "released"
+
+
+def make_link(database, person, subject, **terms):
+    digest = f"digest {len(database.rows('SELECT 1 FROM link'))}"
+    return database.run(links.create, person, subject, terms, POLICY, digest=digest, sealed_token="").link_id
+
+
+def link_folder(database, person, name, **terms):
+    return make_link(database, person, links.Subject(database.mkdir(person, name)), **terms)
+
+
+def decide(database, link_id, action):
+    database.run(reports.handle, links.LinkFilter(link_id=link_id), reports.Decision(action, "phishing"), "boss")
+
+
+def back_up_on_nodes(database):
+    data = back_up(database)
+    database.run(journal_changes.forget, database.read(journal_changes.ids))
+    return data
+
+
+def journal_of(database):
+    file = io.BytesIO()
+    database.read(journal.write, file, "test")
+    return journal.read(file)
+
+
+@pytest.fixture
+def restoring(database, request, tmp_path):
+    """Return a context manager that restores a backup into a new database of the same engine."""
+
+    @contextmanager
+    def restored_from(data):
+        with another(request, "postgres" if database.is_postgres else "sqlite", tmp_path / "restored") as restored:
+            restore(restored, data)
+            yield restored
+
+    return restored_from
+
+
+@pytest.mark.parametrize("source", ["journal", "later backup"])
+def test_a_replay_revokes_every_kind_again_whatever_the_order_of_the_files(database, restoring, source):
+    database.add_node("pool")
+    alice, bob, disabled, closed, reopened, moved = (database.enroll() for _ in range(6))
+    ended, locked, cleared = (link_folder(database, alice, name) for name in ("ended", "locked", "cleared"))
+    bad_file = database.put(alice, "bad", 10)
+    bad = make_link(database, alice, links.Subject(bad_file))
+    of_bob = link_folder(database, bob, "all")
+    folders = [database.mkdir(alice, name) for name in ("unshared", "narrowed")]
+    shares = [database.run(sharing.share, alice, one, bob.email, sharing.Terms("write", None)) for one in folders]
+    album_id = database.run(albums.create, alice, "trip", folders).album_id
+    make_link(database, alice, links.Subject(album_id=album_id))
+    database.run(invitations.invite, ["guest@example.org"], SiteSettings(), "boss", notify=False)
+    decide(database, cleared, "take_down")
+    database.run(closed_accounts.close, reopened, database.prove(reopened.email), DAY_US, visitor())
+    data = back_up_on_nodes(database)
+
+    database.run(account_admin.disable, alice.email, "a mistake", "boss", visitor())
+    stale = journal_of(database)
+    database.run(account_admin.enable, alice.email, "boss", visitor())
+    database.run(links.end, alice, ended)
+    database.run(links.change, alice, locked, {"password_hash": "later"}, POLICY)
+    decide(database, cleared, "restore")
+    decide(database, bad, "take_down")
+    decide(database, of_bob, "suspend")
+    database.run(sharing.unshare, alice, shares[0])
+    database.run(sharing.share, alice, folders[1], bob.email, sharing.Terms("read", None))
+    database.run(albums.change, alice, album_id, "", [], folders[:1])
+    database.run(account_admin.disable, disabled.email, "fraud", "boss", visitor())
+    database.run(closed_accounts.close, closed, database.prove(closed.email), DAY_US, visitor())
+    database.run(closed_accounts.reopen, reopened, visitor())
+    database.run(account_admin.rename, moved.email, "", "new@example.org", "boss", visitor())
+    database.run(invitations.revoke, "guest@example.org", "boss")
+    stolen = {"serial": "ab", "node_id": "pool", "authority": "a", "issued_at": 1}
+    database.run(lambda: Certificate.create(**stolen, expires_at=now() + DAY_US))
+    database.run(certificates.revoke, "pool", "boss")
+
+    queries = (
+        "SELECT email, closes_at, disabled_reason, are_links_suspended FROM account ORDER BY 1",
+        "SELECT link_id, password_hash, is_taken_down FROM link ORDER BY 1",
+        "SELECT link_id FROM report WHERE is_taken_down",
+        "SELECT share_id, permission FROM share",
+        *(f"SELECT * FROM {table}" for table in ("taken_down", "album_member", "invitation", "certificate")),
+    )
+    wanted = [database.rows(query) for query in queries]
+    later = journal_of(database) if source == "journal" else journal.read(io.BytesIO(back_up(database)))
+    with restoring(data) as restored:
+        for records in (later, stale, later):
+            restored.run(revocation_replay.replay, records)
+            assert [restored.rows(query) for query in queries] == wanted
+        counts = {"takedown": 2, "account": 5, "link": 2, "share": 2, "album_member": 1, "invitation": 1}
+        assert restored.read(revocation_replay.count_replayed, 0) == {**counts, "certificate": 1}
+        assert journal_of(restored).rows[TakenDown], "a second loss of the server would undo the takedown"
+        assert not faults_of(restored)
+
+
+def test_a_decision_after_the_restore_is_not_undone_by_a_node_that_comes_late(database, restoring):
+    link_id = link_folder(database, database.enroll(), "all")
+    data = back_up_on_nodes(database)
+    decide(database, link_id, "suspend")
+    decide(database, link_id, "resume")
+    on_a_late_node = journal_of(database)
+    with restoring(data) as restored:
+        decide(restored, link_id, "suspend")
+        restored.run(revocation_replay.replay, on_a_late_node)
+        assert restored.rows("SELECT 1 FROM account WHERE are_links_suspended")
+
+
+def test_an_account_that_was_removed_after_the_backup_comes_back_disabled(database, restoring):
+    alice = database.enroll()
+    data = back_up_on_nodes(database)
+    database.run(account_admin.remove, alice.email, alice.email, "boss", visitor())
+    records = journal_of(database)
+    with restoring(data) as restored:
+        restored.run(revocation_replay.replay, records)
+        disabled = restored.rows("SELECT email, disabled_reason FROM account WHERE disabled_at IS NOT NULL")
+        assert disabled == [(alice.email, revocation_replay.REMOVED)]
+
+
+def test_a_journal_that_does_not_fit_changes_nothing_and_lets_the_restore_go_on(database, restoring):
+    alice = database.enroll()
+    first, second = link_folder(database, alice, "first"), link_folder(database, alice, "second")
+    data = back_up_on_nodes(database)
+    database.run(links.end, alice, first)
+    fitting = journal_of(database)
+    database.run(links.end, alice, second)
+    decide(database, link_folder(database, alice, "third"), "take_down")
+    unfit = journal_of(database)
+    for report in unfit.rows[Report].values():
+        report["name"] = None
+    with restoring(data) as restored:
+        restored.run(revocation_replay.replay_within_restore, [unfit, fitting])
+        assert restored.rows("SELECT link_id FROM link") == [(second,)]
+
+
+def test_a_revocation_is_forgotten_after_ninety_days(database):
+    alice = database.enroll()
+    database.run(links.end, alice, link_folder(database, alice, "all"))
+    for days, left in ((89, 1), (2, 0)):
+        database.age("revocation", "recorded_at", days * DAY_US)
+        database.run(accounts.sweep)
+        assert len(database.rows("SELECT 1 FROM revocation")) == left
+
+
+@pytest.mark.parametrize(
+    ("restored", "later", "wanted"),
+    [
+        ({"password_hash": "old"}, {}, {"password_hash": "old"}),
+        ({"password_hash": "old"}, {"password_hash": "new"}, {"password_hash": "new"}),
+        ({"until_at": 5}, {}, {"until_at": 5}),
+        ({"until_at": 5}, {"until_at": 3}, {"until_at": 3}),
+        ({"max_downloads": 2}, {}, {"max_downloads": 2}),
+        ({}, {"max_downloads": 2, "max_upload_bytes": 1}, {"max_downloads": 2, "max_upload_bytes": 1}),
+        ({"hide_position": True}, {}, {"hide_position": True}),
+        ({"access": "drop"}, {"access": "upload"}, {"access": "drop"}),
+        ({"access": "join_write"}, {"access": "join_read"}, {"access": "join_read"}),
+        ({"access": "read"}, {"access": "drop"}, None),
+    ],
+)
+def test_a_restored_link_allows_only_what_its_earlier_and_later_terms_both_allow(restored, later, wanted):
+    terms = stricter_terms(replace(OPEN_TERMS, **restored), replace(OPEN_TERMS, **later))
+    assert terms == (wanted and replace(OPEN_TERMS, **wanted))
+
+
+def test_a_journal_of_the_last_release_is_replayed_and_its_invited_members_are_recognized(restoring):
+    records = journal.read(io.BytesIO((RELEASED / "0.4.0.journal").read_bytes()))
+    with restoring((RELEASED / "0.4.0.backup").read_bytes()) as restored:
+        restored.run(revocation_replay.replay, records)
+        restored.run(money_replay.replay, records)
+        assert restored.rows("SELECT state FROM payment") == [("completed",)]
+        ((link_id,),) = restored.rows("SELECT link_id FROM link")
+        assert restored.rows("SELECT link_id FROM share ORDER BY created_at") == [(link_id,), ("",)]
