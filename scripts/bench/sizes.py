@@ -10,7 +10,8 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-MIB, GIB = 1 << 20, 1 << 30
+MIB = 1 << 20
+GIB = 1 << 30
 MAIN_TABLE = "deployed"
 
 
