@@ -50,7 +50,7 @@ if TYPE_CHECKING:
 # One query finds so many chunks, which are 1 GiB of a file.
 PIECES_PER_QUERY = 256
 
-# One download holds between so many chunks. The number grows while the download has to wait for them.
+# A download holds the minimum of chunks, and up to the maximum while the download has to wait for them.
 MIN_AT_ONCE = 2
 MAX_AT_ONCE = 5
 
