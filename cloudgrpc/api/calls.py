@@ -37,7 +37,9 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-PREFIX = "/cloudstorage."  # of every method's full name, such as /cloudstorage.FileService/ListFiles
+# The full name of every method begins with this, as in /cloudstorage.FileService/ListFiles.
+PREFIX = "/cloudstorage."
+
 NODE_SERVICE = f"{PREFIX}NodeService/"
 # These wait for their turn, so that sign-in, payments, operators and nodes are served first.
 DEFERRABLE = tuple(f"{PREFIX}{topic}Service/" for topic in ("File", "History", "Sharing", "Upload", "Direct"))
@@ -61,7 +63,8 @@ NEXT_ROLE = {Role.VIEW: Role.OPERATE, Role.OPERATE: Role.OWN}
 
 def is_change(method: str) -> bool:
     """Return whether a read-only drive or access key refuses this method."""
-    rule = rules().get(method.removeprefix(PREFIX))  # health checks and the console's sign-in have none
+    # Health checks and the console's sign-in have no rule.
+    rule = rules().get(method.removeprefix(PREFIX))
     return rule is not None and rule.effect == pb.Rule.WRITES
 
 
@@ -106,7 +109,8 @@ class Guard:
 
     async def _caller(self, method: MethodDescriptor, rule: pb.Rule, request: Any) -> Caller | Operator | None:
         is_anonymous = rule.callers == pb.Rule.ANYBODY_OR_SESSION and not request.session_token
-        if is_anonymous or rule.callers in {pb.Rule.ANYBODY, pb.Rule.PROOF}:  # the action that uses a proof checks it
+        # A proof is checked by the action that uses it.
+        if is_anonymous or rule.callers in {pb.Rule.ANYBODY, pb.Rule.PROOF}:
             return None
         if role := ROLES.get(rule.callers):
             needs = NEXT_ROLE[role] if needs_next_role(rule, request) else role
@@ -122,7 +126,8 @@ class Guard:
                 return await accounts.owner(token)
             case pb.Rule.SESSION | pb.Rule.ANYBODY_OR_SESSION:
                 return await accounts.caller(token)
-        raise NotOffered(method=method.name)  # machines are identified only for NodeService
+        # The remaining callers are machines, which only NodeService identifies.
+        raise NotOffered(method=method.name)
 
 
 def _token_in(request: Any) -> str:
@@ -140,7 +145,8 @@ def reported(method: str, error: Exception, on_error: OnError) -> CloudError:
     `on_error(method, error)` is called for every CloudError. Other exceptions become Internal with a reference to the
     log, because their text may reveal internals.
     """
-    if isinstance(error, NotImplementedError):  # the generated servicers raise it for missing methods
+    # The generated servicers raise this error for methods that are missing.
+    if isinstance(error, NotImplementedError):
         return NotOffered(method=method.rpartition("/")[2])
     if isinstance(error, CloudError):
         log.debug("%s: %s: %s", method, error.code, error)

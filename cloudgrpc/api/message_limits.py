@@ -15,11 +15,13 @@ if TYPE_CHECKING:
 
     from google.protobuf.descriptor import Descriptor
 
-MAX_ELEMENTS = 4096  # fields and items of lists, on all levels together; a full batch of small files has about 800
+# This counts the fields and the items of lists, on all levels together. A full batch of small files has about 800.
+MAX_ELEMENTS = 4096
+
 MAX_TEXT_BYTES = 64 << 10
 TOO_MANY = f"must have at most {MAX_ELEMENTS} elements"
 
-# protobuf's wire types
+# These are two of protobuf's wire types.
 _VARINT = 0
 _WITH_LENGTH = 2
 _FIXED_BYTES = {1: 8, 5: 4}
@@ -27,7 +29,8 @@ _FIXED_BYTES = {1: 8, 5: 4}
 
 def check(packed: bytes, kind: Descriptor) -> None:
     """Check an encoded message. An invalid one passes, because the parser refuses it. Raises: InvalidField."""
-    if len(packed) > 2 * MAX_ELEMENTS:  # an element takes two bytes or more
+    # A shorter message cannot have too many elements, because each takes two bytes or more.
+    if len(packed) > 2 * MAX_ELEMENTS:
         for count, name in enumerate(_fields(packed, 0, len(packed), kind), 1):
             if count > MAX_ELEMENTS:
                 raise InvalidField(field=name, reason=TOO_MANY)

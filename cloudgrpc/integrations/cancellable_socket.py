@@ -19,9 +19,11 @@ class CancellableSocket:
 
     def __init__(self, timeout_s: float) -> None:
         self.timeout_s = timeout_s
-        self.cut_for = ""  # why it was ended
+        # This says why the connection was ended.
+        self.cut_for = ""
         self._lock = threading.Lock()
-        self._duplicate: socket.socket | None = None  # a duplicate of the connection's socket, below any TLS
+        # This is a duplicate of the connection's socket, below any TLS.
+        self._duplicate: socket.socket | None = None
 
     def open(self, host: str, port: int) -> socket.socket:
         """Connect as `socket.create_connection` does. `cut` can also end this while it connects. Raises: OSError."""
@@ -49,7 +51,8 @@ class CancellableSocket:
         with self._lock:
             self.cut_for = self.cut_for or reason
             if self._duplicate is not None:
-                with contextlib.suppress(OSError):  # not connected any more
+                # The socket may no longer be connected.
+                with contextlib.suppress(OSError):
                     self._duplicate.shutdown(socket.SHUT_RDWR)
 
     def let_go(self) -> None:

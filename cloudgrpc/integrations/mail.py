@@ -29,11 +29,20 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-CONNECTIONS = 4  # Gmail needs a second or two per mail, and providers allow one user few connections at once
-AT_ONCE = CONNECTIONS + 32  # mails being sent or waiting; the last one is sent just before the usual deadline
-SHARE_S = 4.0  # how long a mail waits for the connection in use before it takes another one
+# Gmail needs a second or two for each mail, but providers allow one user only a few connections at once.
+CONNECTIONS = 4
+
+# So many mails may be on their way or waiting. The last of them is sent just before the usual deadline.
+AT_ONCE = CONNECTIONS + 32
+
+# A mail waits this long for the connection in use, before it takes another one.
+SHARE_S = 4.0
+
 LOG_LETTERS = 500
-FAILING = 3  # after so many failures in a row, mail counts as failing
+
+# After so many failures in a row, mail counts as failing.
+FAILING = 3
+
 VALID_MINUTES = VALID_US // 60_000_000
 # Names of aiosmtplib's errors, and the names that smtplib gives them, which operators can look up.
 NAMES = {
@@ -54,7 +63,8 @@ class Mailer:
         self._slots = asyncio.Semaphore(CONNECTIONS)
         self._under_way: set[Delivery] = set()
         self._is_closed = False
-        self._faults: list[str] = []  # of the latest mails, if they failed for another reason than their address
+        # These are the faults of the latest mails, if those failed for another reason than their address.
+        self._faults: list[str] = []
 
     async def send_code(self, email: str, code: str, link: str = "", language: str = "") -> None:
         """Send a code with its link, and return when the mail server has accepted the mail.
@@ -190,14 +200,17 @@ def _plain(mail: Mail, email: str, subject: str, text: str) -> EmailMessage:
     message["Subject"] = subject
     message["Date"] = clock.utc_now()
     message["Message-ID"] = make_msgid(domain=domain)
-    message["Auto-Submitted"] = "auto-generated"  # prevents out-of-office replies
+    # This header prevents out-of-office replies.
+    message["Auto-Submitted"] = "auto-generated"
     message.set_content(text, cte=None if text.isascii() else "quoted-printable")
     return message
 
 
 TEST_TEXT = "Your drive can send mail. Alerts and a weekly report will come to this address.\n"
 
-SUBJECT = "{code} is your {name} code", "{code} est votre code {name}"  # code first, as phones show the beginning
+# The code comes first, because phones show only the beginning of a subject.
+SUBJECT = "{code} is your {name} code", "{code} est votre code {name}"
+
 WORDS = {
     "intro": ("Your sign-in code for {name}:", "Votre code de connexion pour {name} :"),
     "by_link": (
@@ -268,7 +281,8 @@ def _reason(error: BaseException, timeout_s: float) -> str:
             return f"{name}: {refusal.code} {refusal.message}"
         case SMTPResponseException(code=code, message=words):
             return f"{name}: {code} {words}"
-        case UnicodeEncodeError():  # its message quotes a character, perhaps of the password
+        case UnicodeEncodeError():
+            # This error's own message quotes a character, which may belong to the password.
             return f"{name}: [mail] user or password is not plain ASCII"
         case _:
             return f"{name}: {error}"

@@ -20,7 +20,10 @@ if TYPE_CHECKING:
 # After this time the server's next address is tried as well, because the first one may be dead (often IPv6). RFC 8305
 # recommends this value.
 NEXT_ADDRESS_S = 0.25
-IDLE_S = 60.0  # how long an unused connection is kept; servers wait five minutes (RFC 5321)
+
+# An unused connection is kept for this long. Servers wait five minutes (RFC 5321).
+IDLE_S = 60.0
+
 FIRST_PAUSE_S = 60
 LONGEST_PAUSE_S = 900
 ASKS_TO_WAIT = "the server asks to wait"
@@ -52,7 +55,8 @@ class Connections:
         client = await self._kept() or await self._new(report)
         try:
             yield client
-        except (SMTPRecipientsRefused, SMTPNotSupported):  # a wrong address must not cost a sign-in
+        except (SMTPRecipientsRefused, SMTPNotSupported):
+            # The connection is kept, because a wrong address must not cost another sign-in.
             self._keep(client)
             raise
         except BaseException:
@@ -69,10 +73,12 @@ class Connections:
 
     def _drop(self, client: _Client) -> None:
         self._idle.pop(client).cancel()
-        with contextlib.suppress(SMTPException):  # the server has hung up already
+        # The server may have hung up already.
+        with contextlib.suppress(SMTPException):
             if client.protocol:
                 client.protocol.write(b"QUIT\r\n")
-        asyncio.get_running_loop().call_soon(client.hang_up)  # uvloop sends at the end of an iteration
+        # Hanging up must wait, because uvloop sends at the end of an iteration.
+        asyncio.get_running_loop().call_soon(client.hang_up)
 
     async def _kept(self) -> _Client | None:
         """Return a kept connection that still works. Trying the mail itself on it could send the mail twice."""
@@ -95,7 +101,8 @@ class Connections:
         client = _Client(
             hostname=mail.host,
             use_tls=mail.security == "ssl",
-            start_tls=False,  # done below as a separate step
+            # STARTTLS is a separate step below.
+            start_tls=False,
             tls_context=self._tls,
             # Without this, the client would look up this machine's name, which can take long, and send it to the
             # server.
@@ -116,8 +123,10 @@ class Connections:
                 await self._sign_in(client)
             client.is_signed_in = True
         except BaseException:
-            with contextlib.suppress(OSError):  # not connected any more
-                connection.shutdown(socket.SHUT_RDWR)  # the client may have no transport yet
+            # The socket may no longer be connected.
+            with contextlib.suppress(OSError):
+                # The socket is shut down directly, because the client may have no transport yet.
+                connection.shutdown(socket.SHUT_RDWR)
             client.hang_up()
             raise
         return client
@@ -145,7 +154,8 @@ class _Client(SMTP):
 
     def hang_up(self) -> None:
         if self.transport is not None:
-            cast("asyncio.Transport", self.transport).abort()  # closing TLS would wait for the server
+            # The transport is aborted, because closing TLS would wait for the server.
+            cast("asyncio.Transport", self.transport).abort()
         self.close()
 
 

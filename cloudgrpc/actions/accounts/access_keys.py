@@ -19,7 +19,8 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.db import Database
     from cloudgrpc.meta.files.tree import Limits, Person
 
-CHECK_S = 600  # between two searches for full drives and silent phones
+# The searches for full drives and silent phones are this far apart.
+CHECK_S = 600
 
 
 class AccessKeys:

@@ -28,7 +28,9 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-NAME_LETTERS = 100  # longest key name that is looked up
+# A longer name of a key is not looked up.
+NAME_LETTERS = 100
+
 # The ID of the console's session that makes the current call, "" for other callers.
 CONSOLE_SESSION: ContextVar[str] = ContextVar("console_session", default="")
 
@@ -128,7 +130,8 @@ class AdminKeys:
     async def _note_use(self, name: str) -> None:
         try:
             await self._db.run(admin_keys.note_use, name)
-        except CloudError as error:  # the disk may be full, and then operators must still get in
+        except CloudError as error:
+            # The disk may be full, and operators must still get in then.
             log.warning("the last use of the admin key %s was not recorded: %s", name, error)
 
     @contextmanager

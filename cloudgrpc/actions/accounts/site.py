@@ -26,7 +26,9 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.accounts.models import Invitation
     from cloudgrpc.meta.db import Database
 
-FRESH_S = 2.0  # how long pages may miss a change that was made through another gateway
+# For this long, pages may miss a change that was made through another gateway.
+FRESH_S = 2.0
+
 PATIENCE_S = 1.0
 INVITATIONS_AT_ONCE = 1000
 ANNOUNCEMENT_LETTERS = 1000

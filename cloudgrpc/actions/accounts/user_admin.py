@@ -26,8 +26,11 @@ MAX_PAGE_SIZE = 10_000
 MAX_WHOLE_LIST = 40_000
 SEARCH_LETTERS = 320
 REASON_LETTERS = 200
-MAX_QUOTA = 1 << 50  # so that the sum of all quotas fits in a database column
-# how many of the newest ones the details of an account contain
+
+# A quota is limited, so that the sum of all quotas fits into a database column.
+MAX_QUOTA = 1 << 50
+
+# The details of an account contain so many of its newest files, payments and events.
 FILES = 100
 PAYMENTS = 20
 EVENTS = 50

@@ -32,8 +32,12 @@ if TYPE_CHECKING:
 log = logging.getLogger(__name__)
 
 PAGE = 10_000
-MAX_PAGES = 10  # a node that lists more is broken
-MAX_BACKUPS = 50  # on one node; a series has nine
+
+# A node that lists more pages than this is broken.
+MAX_PAGES = 10
+
+# One node may list so many backups. A series has only nine.
+MAX_BACKUPS = 50
 
 
 @dataclass(frozen=True)
@@ -87,7 +91,8 @@ class BackupStore:
         self._keys = keys
         self.is_here = is_here
         self._prefix = prefix
-        self.suspects: list[str] = []  # of the last search
+        # These are the suspects of the last search.
+        self.suspects: list[str] = []
 
     async def spread(
         self, name: str, made: Made, file: BinaryIO, whole: list[str], *, is_last: bool = False
@@ -100,7 +105,8 @@ class BackupStore:
         view = await self._nodes.view()
         takers = await self._nodes.takers()
         manifest = Manifest(made.made_at, made.size_bytes, sorted(view), whole, is_last)
-        ordered = placement.order(list(takers.values()), 0, [0.5] * len(takers))  # so always the same nodes
+        # Fixed numbers replace the random ones, so that backups always go to the same nodes.
+        ordered = placement.order(list(takers.values()), 0, [0.5] * len(takers))
         ranked = sorted((view[one.node_id] for one in ordered if one.node_id in view), key=self.is_here)
         holders: list[NodeState] = []
         failure: CloudError = NodesTooFew.told("No storage node takes data.")
@@ -182,7 +188,8 @@ class BackupStore:
             try:
                 data = await self._open(its[0], store)
             except ChunkMissing:
-                continue  # it was thinned just now
+                # This backup was deleted just now, when its series was thinned.
+                continue
             except ChunkCorrupt:
                 groups[key].closed_on.add(store.name)
             except CloudError as error:
@@ -205,7 +212,8 @@ class BackupStore:
                 suspects.add(store.name)
                 return False
             except CloudError:
-                break  # the restore will report that node
+                # The restore itself will report that node.
+                break
         return True
 
     async def _read(self, piece: Piece, stores: Sequence[ChunkStore]) -> bytes:

@@ -15,7 +15,8 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.database.restore_mode import Reconciliation
     from cloudgrpc.meta.db import Database
 
-KNOWN_S = 1.0  # how long a gateway uses the state that it read last, even if another gateway has changed it
+# A gateway uses the state that it read last for this long, even if another gateway has changed it.
+KNOWN_S = 1.0
 
 
 class RestoreMode:

@@ -27,17 +27,22 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-QUIET_S = 60.0  # repeats within this time are only counted
+# A refusal that repeats within this time is only counted.
+QUIET_S = 60.0
+
 MAX_NAMES = 10_000
-MAX_REPORTED = 20  # refusals that one node may report within QUIET_S
+
+# One node may report so many refusals within QUIET_S.
+MAX_REPORTED = 20
 
 
 class Audit:
     def __init__(self, database: Database) -> None:
         self._db = database
-        # error and host -> time of the last event, repeats since then
+        # For each error and host, this holds the time of the last event and the number of repeats since then.
         self._recorded: dict[tuple[str, str], tuple[float, int]] = {}
-        self._reported: dict[str, tuple[float, int]] = {}  # node -> start of its last QUIET_S, and refusals since
+        # For each node, this holds the start of its current period of QUIET_S, and the number of refusals since then.
+        self._reported: dict[str, tuple[float, int]] = {}
         self._writing: set[asyncio.Task[None]] = set()
 
     def refused(self, method: str, error: CloudError, visitor: Visitor | None = None) -> None:

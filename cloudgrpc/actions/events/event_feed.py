@@ -34,9 +34,16 @@ MAX_FOLLOWERS = 100
 PAGE = 250
 NUMBERED_AT_ONCE = 1000
 SWEPT_AT_ONCE = 1000
-GAP_S = 0.05  # shortest time between two reads, so that thousands of events a second are delivered in few pages
-LONGEST_GAP_S = 2.0  # longest time between two reads, because another gateway may die before it announces its events
-CHECK_S = 2.0  # time between two checks that a client may still follow; its admin key may have been revoked
+
+# Two reads are at least this far apart, so that thousands of events a second are delivered in few pages.
+GAP_S = 0.05
+
+# Two reads are at most this far apart, because another gateway may die before it announces its events.
+LONGEST_GAP_S = 2.0
+
+# A client's right to follow is checked again after this time, because its admin key may have been revoked.
+CHECK_S = 2.0
+
 USER_LETTERS = 320
 DAY_US = 86_400_000_000
 
@@ -61,8 +68,10 @@ class EventFeed:
         self._followers = 0
         self._reading: asyncio.Task[None] | None = None
         self._notified = asyncio.Event()
-        self.last = 0  # the highest event number that was seen
-        self.news = asyncio.Event()  # set, and replaced by a new one, when `last` grows or the feed closes
+        # This is the highest event number that was seen.
+        self.last = 0
+        # When `last` grows or the feed closes, this event is set, and replaced by a new one.
+        self.news = asyncio.Event()
         self.is_closed = False
 
     @contextlib.asynccontextmanager
@@ -123,7 +132,8 @@ class EventFeed:
         loop = asyncio.get_running_loop()
 
         def wake() -> None:
-            with contextlib.suppress(RuntimeError):  # the event loop has ended, so no client is left
+            # If the event loop has ended, no client is left to wake.
+            with contextlib.suppress(RuntimeError):
                 loop.call_soon_threadsafe(self._notified.set)
 
         self._db.notifier.hear(wake)

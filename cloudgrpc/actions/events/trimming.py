@@ -11,14 +11,16 @@ from cloudgrpc.meta.files.tree import batches
 if TYPE_CHECKING:
     from cloudgrpc.meta.db import Database
 
-CHECKS_PER_LIMIT = 10  # a check reads all records of an account, so it waits until a tenth of the limit is new
+# A check reads all records of an account, so it waits until a tenth of the limit is new.
+CHECKS_PER_LIMIT = 10
 
 
 class Trimming:
     def __init__(self, database: Database) -> None:
         self._db = database
         self._after_id: int | None = None
-        self._unchecked = Counter[str]()  # events by account
+        # This counts each account's events since its last check.
+        self._unchecked = Counter[str]()
 
     async def round(self) -> None:
         while True:

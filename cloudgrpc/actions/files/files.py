@@ -106,7 +106,8 @@ class Files:
 
     async def stamp(self, person: Person, folder_id: str) -> str:
         """Return a text that changes with anything in or below the folder. Raises: Missing."""
-        is_root = folder_id in {"", person.root_id}  # its stamp reads all received shares, which may be many
+        # The stamp of the root folder reads all received shares, which may be too many for `look`.
+        is_root = folder_id in {"", person.root_id}
         return await (self._db.read if is_root else self._db.look)(stamps.of_folder, person, folder_id)
 
     async def resolve(self, person: Person, folder_id: str, path: str, *, loosely: bool = False) -> LocatedEntry:

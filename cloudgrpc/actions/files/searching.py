@@ -24,7 +24,9 @@ if TYPE_CHECKING:
 MAX_PAGE_SIZE = 1000
 PAGE_USUAL = 100
 MIME_BYTES = 255
-BEFORE_1970 = MAX_NUMBER // 2  # a token holds no negative numbers, but a photo may be that old
+
+# A page token holds no negative numbers, but a photo may be older than 1970. So times are shifted by this amount.
+BEFORE_1970 = MAX_NUMBER // 2
 
 
 @dataclass(frozen=True)

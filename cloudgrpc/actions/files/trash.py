@@ -21,9 +21,16 @@ if TYPE_CHECKING:
 log = logging.getLogger(__name__)
 
 MAX_PAGE_SIZE = 1000
-TAKEN_AT_ONCE = 100  # entries deleted in one transaction; each may be a large folder
-RESTORED_AT_ONCE = 25  # entries in one transaction, during which others cannot write
-SWEPT_AT_ONCE = 250  # rows removed in one transaction, so that others can write between two batches
+
+# One transaction deletes only so many entries, because each may be a large folder.
+TAKEN_AT_ONCE = 100
+
+# One transaction restores only so many entries, because others cannot write meanwhile.
+RESTORED_AT_ONCE = 25
+
+# One transaction removes only so many rows, so that others can write between two batches.
+SWEPT_AT_ONCE = 250
+
 DAY_US = 86_400_000_000
 
 

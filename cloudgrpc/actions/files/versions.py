@@ -19,16 +19,23 @@ if TYPE_CHECKING:
 log = logging.getLogger(__name__)
 
 MAX_PAGE_SIZE = 1000
-PRUNED_AT_ONCE = 100  # files in one transaction
-EXAMINED_AT_ONCE = 5000  # versions in one round
-CHECK_EVERY_S = 3600.0  # pause between two checks of all files; see `end_old`
+
+# One transaction prunes so many files.
+PRUNED_AT_ONCE = 100
+
+# One round examines so many versions.
+EXAMINED_AT_ONCE = 5000
+
+# `end_old` pauses for this long between two checks of all files.
+CHECK_EVERY_S = 3600.0
 
 
 class Versions:
     def __init__(self, database: Database, settings: Drive) -> None:
         self._db = database
         self._keep = settings.keep_versions
-        self._examined_id = ""  # the file after which the check continues
+        # The check continues after this file.
+        self._examined_id = ""
         self._rest_until = 0.0
 
     async def list(self, person: Person, file_id: str, page_size: int, page_token: str) -> tuple[list[Content], str]:

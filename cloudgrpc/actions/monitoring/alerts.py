@@ -22,7 +22,8 @@ if TYPE_CHECKING:
     from cloudgrpc.core.monitoring.concerns import Concern
     from cloudgrpc.meta.db import Database
 
-    Send = Callable[[str, str], Awaitable[None]]  # takes subject and text; raises CloudError
+    # This function takes the subject and the text, and raises CloudError if it fails.
+    Send = Callable[[str, str], Awaitable[None]]
 
 log = logging.getLogger(__name__)
 
@@ -54,8 +55,10 @@ class Alerts:
         self._delay_s = delay_s
         self._ping = ping
         self._next_s = 0.0
-        self._concerns: list[Concern] = []  # as last seen
-        self._states: dict[str, AlertState] = {}  # by channel, for the time in which the database fails
+        # These are the concerns that were seen last.
+        self._concerns: list[Concern] = []
+        # This copy of each channel's state serves while the database fails.
+        self._states: dict[str, AlertState] = {}
         self._unsaved: set[str] = set()
 
     async def round(self, failure: DatabaseUnavailable | None) -> None:
@@ -80,7 +83,8 @@ class Alerts:
                 await self._tell(channel, send, concerns, facts, now)
             except CloudError as error:
                 log.warning("no alert was sent by %s: %s", channel, error)
-        if self._ping and not failure and status.mode != "moving":  # that would hide the death of the new server
+        # A drive that moves sends no ping, because that would hide the death of the new server.
+        if self._ping and not failure and status.mode != "moving":
             await self._ping()
 
     async def _tell(self, channel: str, send: Send, concerns: list[Concern], facts: list[str], now: int) -> None:

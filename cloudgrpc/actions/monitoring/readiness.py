@@ -12,7 +12,8 @@ from cloudgrpc.errors import CloudError
 if TYPE_CHECKING:
     from cloudgrpc.actions.nodes.nodes import Nodes
 
-PATIENCE_S = 3.0  # how long to wait for the database
+# The check waits this long for the database.
+PATIENCE_S = 3.0
 
 
 @dataclass(frozen=True)

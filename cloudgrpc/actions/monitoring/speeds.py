@@ -13,10 +13,16 @@ if TYPE_CHECKING:
     from cloudgrpc.actions.monitoring.traffic import Moved, Traffic
     from cloudgrpc.system.meters import Meters
 
-SPAN_S = 5.0  # each recorded speed is the average over this time
-SPANS = 60  # how many speeds are kept: those of the last five minutes
+# Each recorded speed is the average over this time.
+SPAN_S = 5.0
+
+# So many speeds are kept, which are those of the last five minutes.
+SPANS = 60
+
 EVERY_S = 1.0
-SAVE_S = 60.0  # a crash loses the traffic of this time
+
+# The traffic is saved this often, so a crash loses at most the traffic of this time.
+SAVE_S = 60.0
 
 
 @dataclass(frozen=True)

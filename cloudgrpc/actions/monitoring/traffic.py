@@ -18,7 +18,8 @@ log = logging.getLogger(__name__)
 SPAN_S = 1800
 SPANS = 48
 
-Moved = tuple[int, int]  # bytes uploaded and downloaded
+# These are the bytes that were uploaded, and those that were downloaded.
+Moved = tuple[int, int]
 
 
 class Traffic:

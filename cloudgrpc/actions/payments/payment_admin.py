@@ -30,7 +30,10 @@ MAX_PAGE_SIZE = 1000
 PAGE_USUAL = 100
 REASON_LETTERS = 200
 USER_LETTERS = 320
-BALANCE_S = 3.0  # how long to wait for Campay; short, because operators need the other totals even if Campay hangs
+
+# The wait for Campay is short, because operators need the other totals even if Campay hangs.
+BALANCE_S = 3.0
+
 ID_BEGINS = re.compile(r"[0-9a-f]{0,32}")
 REFERENCE = re.compile(r"[A-Za-z0-9_.:-]{1,100}")
 

@@ -41,8 +41,13 @@ log = logging.getLogger(__name__)
 
 AT_ONCE = 4
 DUE_AT_ONCE = 100
-FRESH_S = 1.5  # a buyer who checks again within this time gets the last known state
-FRESH_ENDED_S = 30.0  # like FRESH_S, but for payments that have ended, which rarely change
+
+# A buyer who checks again within this time gets the last known state.
+FRESH_S = 1.5
+
+# For payments that have ended the time is longer, because they rarely change.
+FRESH_ENDED_S = 30.0
+
 MAX_CHECKED = 10_000
 DAY = timedelta(days=1)
 
@@ -164,10 +169,12 @@ class PaymentReconciler:
             self._checked_at.clear()
         self._checked_at[payment_id] = clock.monotonic()
         if not task.cancelled():
-            task.exception()  # mark the error as retrieved, because all callers may have left
+            # This marks the error as retrieved, because all callers may have left.
+            task.exception()
 
     async def _check(self, payment_id: str) -> None:
-        if await self._db.look(restore_mode.is_stopped):  # the new server asks Campay
+        # While the drive moves, it is the new server that asks Campay.
+        if await self._db.look(restore_mode.is_stopped):
             return
         payment = await self._db.read(payments.known, payment_id)
         if payment.state == State.PENDING:

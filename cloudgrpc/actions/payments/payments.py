@@ -49,7 +49,10 @@ if TYPE_CHECKING:
 log = logging.getLogger(__name__)
 
 MAX_PAGE_SIZE = 1000
-LAST_ANSWERS_S = 1.0  # how long Campay can still answer when the gateway stops
+
+# When the gateway stops, it waits this long for Campay's last answers.
+LAST_ANSWERS_S = 1.0
+
 REQUEST_ID_BYTES = 200
 # The steps of one collection that can each take a full timeout: waiting for its turn, getting a token, a refusal
 # because the token expired, getting another token, and the collection itself.
@@ -70,7 +73,8 @@ class Shelf:
     used_bytes: int
     sources: list[plans.Source]
     plan: Plan
-    renewal: Payment | None  # the purchase that a renewal repeats
+    # A renewal repeats this purchase.
+    renewal: Payment | None
     last_phone: str
     shortage: Shortage
 
@@ -249,7 +253,8 @@ class Payments:
         payment_id = payment.payment_id
         drive = (await self._db.read(site.current, self._site)).title
         if not await self._db.run(payments.claim, payment_id, self._answer_us):
-            return  # cancelled a moment ago
+            # The payment was cancelled a moment ago.
+            return
         # Campay's history shows the description, but not always our ID.
         description = f"{drive} {payment.tier_name}, payment {payment_id}"
         try:

@@ -22,9 +22,14 @@ if TYPE_CHECKING:
 log = logging.getLogger(__name__)
 
 AT_ONCE = 4
-AGAIN_S = 600.0  # Campay's history may list a payment only once it has ended
+
+# The comparison is repeated after this time, because Campay's history may list a payment only once it has ended.
+AGAIN_S = 600.0
+
 DAY = timedelta(days=1)
-NO_MONEY = "FAILED"  # Campay's status of a transaction that moved no money
+
+# Campay gives this status to a transaction that moved no money.
+NO_MONEY = "FAILED"
 
 
 class RestoredPayments:
@@ -92,4 +97,5 @@ class RestoredPayments:
         rebuilt = await self._db.run(restore_mode.note_compared, ours, campay.mode)
         self._again_at_s = clock.monotonic() + AGAIN_S
         limit = asyncio.Semaphore(AT_ONCE)
-        await asyncio.gather(*(self._check_one(one, limit) for one in rebuilt))  # upkeep repeats what fails
+        # If a check fails, upkeep repeats it.
+        await asyncio.gather(*(self._check_one(one, limit) for one in rebuilt))

@@ -33,7 +33,10 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.payments.models import Payment, Voucher
 
 PLANS_AT_ONCE = 200
-COUNTDOWN_ROUNDS = 120  # countdowns read all accounts, so they run only once in this many rounds
+
+# Countdowns read all accounts, so they run only once in this many rounds.
+COUNTDOWN_ROUNDS = 120
+
 MAX_VOUCHERS = 500
 PAGE = 500
 MAX_NOTE = 200
@@ -90,7 +93,8 @@ class Shop:
             per_hour(f"vouchers of {caller.account_id}", GUESSES_PER_HOUR),
             *wrong_guesses("vouchers", VISITOR.get(), GUESSES_PER_HOUR),
         ]
-        if wait := await self._db.run(rate_limits.take, rules):  # first, so that simultaneous guesses count
+        # The guess is counted before it is tried, so that simultaneous guesses count, too.
+        if wait := await self._db.run(rate_limits.take, rules):
             raise TooManyTries(seconds=in_seconds(wait))
         yield
         await self._db.run(rate_limits.refund, rules)

@@ -49,7 +49,9 @@ class PartUploads:
         Raises: UploadUnknown, PartsMissing, and as `PathUploads.target` and `MultipartUploads`.
         """
         upload = await self.parts.find(request.person, name)
-        if upload.answer:  # the first reply was lost, and the conditions describe the file before it
+        # The upload is finished, so the first reply was lost. The request's conditions describe the file as it was
+        # before.
+        if upload.answer:
             target = await self._paths.target(replace(request, conditions=NO_CONDITIONS))
             if target.parent_id != upload.answer.file_id:
                 raise UploadUnknown(upload_id=name)
@@ -59,6 +61,7 @@ class PartUploads:
             raise PartsMissing(name=request.names[-1])
         wanted = upload_request(request, await self._paths.target(request), file)
         content = await self.parts.assemble(upload, upload.parts, wanted)
-        target = await self._paths.target(request)  # again, because assembling can take long
+        # The target is looked up again, because assembling can take long.
+        target = await self._paths.target(request)
         answer = await self.parts.finish(upload, upload.parts, upload_request(request, target, file), content)
         return answer, target.is_new

@@ -38,7 +38,8 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.webdav.places import DavRequest
     from cloudgrpc.meta.webdav.reading import UploadTarget
 
-RECHECK_S = 0.1  # an upload that takes longer looks for new locks before it is committed
+# An upload that takes longer than this looks for new locks before it is committed.
+RECHECK_S = 0.1
 
 
 @dataclass(frozen=True)
@@ -82,8 +83,10 @@ class PathUploads:
         self._groups = groups
         self._settings = settings
         self._folder = folder
-        self._spooled_bytes: Counter[str] = Counter()  # by drive; together they stay within its free quota
-        self._failed_at: dict[tuple[str, tuple[str, ...]], float] = {}  # by key and path
+        # This counts the spooled bytes of each drive. Together they must stay within its free quota.
+        self._spooled_bytes: Counter[str] = Counter()
+        # The keys are an access key's ID and a path.
+        self._failed_at: dict[tuple[str, tuple[str, ...]], float] = {}
 
     async def put(self, request: DavRequest, file: Incoming) -> tuple[Answer, bool]:
         """Store a file, and return whether it is new. Raises: as `reading.upload_target` and `Uploads.upload`."""
@@ -91,7 +94,9 @@ class PathUploads:
         target = await self.target(request)
         store = self._spool if file.size_bytes is None else self._store
         place = key_id_of(request.person), request.names
-        self._failed_at[place] = math.inf  # on a dead line, the client knows of the failure first
+        # The upload counts as failed until it succeeds, because on a dead line the client learns of the failure before
+        # we do.
+        self._failed_at[place] = math.inf
         try:
             answer = await store(request, target, file, began)
         except BaseException:

@@ -33,7 +33,8 @@ ANSWERS: dict[str, object] = {
 
 def routes(keys: KeyCalls) -> list[Route]:
     return [
-        Route("/index.php/204", _is_online),  # without it, Android never begins the uploads that wait for Wi-Fi
+        # Without this route, Android never begins the uploads that wait for Wi-Fi.
+        Route("/index.php/204", _is_online),
         *(ocs.route(keys, "GET", path, partial(_given, data), "AuthService/WhoAmI") for path, data in ANSWERS.items()),
     ]
 

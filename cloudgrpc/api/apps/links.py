@@ -27,14 +27,16 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.webdav.reading import Resource
 
 PATH = "/apps/files_sharing/api/v1/shares"
-# bits of `permissions`; no link lets visitors change or delete
+
+# These are bits of the field `permissions`. No link lets its visitors change or delete anything.
 READ = 1
 CREATE = 4
 PERMISSIONS = {"read": READ, "upload": READ | CREATE, "drop": CREATE}
 
 
 def capabilities(links: Links) -> object:
-    days = links.policy.max_days  # an app's last day counts whole, so it is offered one less
+    # An app counts the last day of a link in full, so it is offered one day less.
+    days = links.policy.max_days
     expiry = {"enabled": True, "enforced": True, "days": max(1, days - 1)} if days else {"enabled": False}
     public = {"password": {"enforced": False}, "expire_date": expiry, "upload": True, "upload_files_drop": True}
     return {
@@ -83,7 +85,8 @@ class LinkShares:
         if fields.get("shareType") != str(LINK_SHARE):
             raise InvalidField(field="shareType", reason="must be a link; share with people in the drive's page")
         entry_id = await self._resources.id_at(DavRequest(caller, _names(fields.get("path", ""))))
-        options = _options(fields) | {"hide_position": True}  # an app has no way to ask for it
+        # Positions are always hidden, because an app has no way to ask for that.
+        options = _options(fields) | {"hide_position": True}
         return await self._one(caller, await self._links.create(caller, entry_id, options))
 
     async def _get(self, request: Request, caller: Caller) -> object:
@@ -139,7 +142,8 @@ def _number(link: ListedLink) -> str:
 
 def _options(fields: Mapping[str, str]) -> dict[str, object]:
     options: dict[str, object] = {name: fields[name] for name in ("password", "label") if name in fields}
-    if "name" in fields:  # ownCloud's word
+    # ownCloud calls the label "name".
+    if "name" in fields:
         options.setdefault("label", fields["name"])
     if fields.get("hideDownload", "").lower() == "true":
         raise InvalidField(field="hideDownload", reason="is not offered")
@@ -165,7 +169,8 @@ def _share(caller: Caller, link: ListedLink, entry: Resource, url: str) -> objec
     terms = link.terms
     path = "/" + "/".join(entry.names)
     until = terms.until_at and datetime.fromtimestamp(terms.until_at // 10**6, UTC).strftime("%Y-%m-%d 00:00:00")
-    password = "hidden" if terms.password_hash else None  # apps only look whether there is one
+    # Apps only check whether there is a password.
+    password = "hidden" if terms.password_hash else None
     return {
         "id": _number(link),
         "share_type": LINK_SHARE,

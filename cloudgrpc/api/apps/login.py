@@ -48,7 +48,8 @@ class Login:
     async def _poll(self, request: Request) -> Response:
         found = await self._sign_in.collect((await ocs.fields_of(request)).get("token", ""))
         if found is None:
-            return Response(None, 404, ocs.HEADERS)  # after any body, Android would stop asking
+            # The body is empty, because Android would stop asking after any body.
+            return Response(None, 404, ocs.HEADERS)
         granted = {"server": ocs.origin_of(request, self._public_url), "loginName": found[0], "appPassword": found[1]}
         return JSONResponse(granted, headers=ocs.HEADERS)
 

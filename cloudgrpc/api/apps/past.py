@@ -138,7 +138,8 @@ def _trashed(folder: Names, one: Trashed) -> str:
         "nc:trashbin-original-location": one.path.removeprefix("/"),
         "nc:trashbin-deletion-time": one.trashed_at // 10**6,
         "d:getlastmodified": format_date_time(one.trashed_at // 10**6),
-        "oc:id": one.number,  # Android asks for the thumbnail by it
+        # Android asks for the thumbnail by this ID.
+        "oc:id": one.number,
         "oc:fileid": one.number,
         "oc:size": one.size_bytes + one.total_bytes,
     }

@@ -28,9 +28,15 @@ PATHS = (
     "/index.php/apps/files_trashbin/preview",
     "/index.php/apps/files/api/v1/thumbnail/{x}/{y}/{file:path}",
 )
-TILE_PIXELS = 512  # a dense screen asks for this much in a grid, where a preview would cost many times the data
-HALF_SCREEN_PIXELS = 1600  # of the longest phones
-# of the longer side of a shrunk preview
+
+# A dense screen asks for up to this size in a grid. It gets a thumbnail, because a preview would cost many times the
+# data.
+TILE_PIXELS = 512
+
+# This is half the screen of the longest phones.
+HALF_SCREEN_PIXELS = 1600
+
+# The longer side of a shrunk preview lies between these sizes.
 MIN_PIXELS = 256
 MAX_PIXELS = 800
 
@@ -42,13 +48,16 @@ def routes(keys: KeyCalls, resources: Resources, previews: Previews) -> list[Rou
             file_id = await resources.id_by_number(caller, to_number(given["fileId"], "fileId"))
         else:
             file_id = await resources.id_at(DavRequest(caller, tuple(split_path(f"/{given.get('file', '')}", "file"))))
-        short, long = sorted(to_number(given.get(side, "0").removeprefix("-"), side) for side in "xy")  # -1 is any
-        is_screen = 1 < short < long  # Android asks for half of it, for the viewer and for each tile of the media tab
+        # Apps send -1 for a side that may have any length.
+        short, long = sorted(to_number(given.get(side, "0").removeprefix("-"), side) for side in "xy")
+        # Android asks for half the size of its screen, both for the viewer and for each tile of the media tab.
+        is_screen = 1 < short < long
         size: Size = "thumbnail" if long <= TILE_PIXELS and not is_screen else "preview"
         picture = await previews.read(caller, file_id, 0, size, conditional.is_settled(request))
         if is_screen and long <= HALF_SCREEN_PIXELS:
             picture = await previews.shrunk(caller.account_id, picture, min(max(long, MIN_PIXELS), MAX_PIXELS))
-        etag = (given.get("c") or given.get("etag", "")).strip('"')  # of the file, as the app has listed it
+        # This is the entity tag of the file, as the app has listed it.
+        etag = (given.get("c") or given.get("etag", "")).strip('"')
         return picture_response(
             request,
             picture,

@@ -42,7 +42,8 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.files.searching import Found
     from cloudgrpc.meta.webdav.reading import Resource
 
-    Pages = Callable[[int, str], Awaitable[tuple[list[Found], str]]]  # by size and token
+    # This function takes the size of a page and its token.
+    Pages = Callable[[int, str], Awaitable[tuple[list[Found], str]]]
 
 ROOT = "/remote.php/dav"
 RPC = "FileService/SearchFiles"

@@ -27,16 +27,20 @@ class Query:
     """What is searched for. Times are microseconds since 1970, and None is no limit."""
 
     wanted: bodies.Wanted
-    scope: str = ""  # an address below /remote.php/dav
+    # The scope is an address below /remote.php/dav.
+    scope: str = ""
     limit: int = MAX_RESULTS
     skipped: int = 0
-    types: tuple[str, ...] = ()  # a MIME type must begin with one of them
-    name: str = ""  # a part of the name
+    # A file's MIME type must begin with one of these.
+    types: tuple[str, ...] = ()
+    # A file's name must contain this text.
+    name: str = ""
     number: int | None = None
     only_favourites: bool = False
     since: int | None = None
     before: int | None = None
-    is_by_change: bool = True  # the times are those of the last change, and not when a picture was taken
+    # The times are those of the last change, and not those at which a picture was taken.
+    is_by_change: bool = True
 
     def covers(self, moment: int) -> bool:
         return (self.since is None or self.since <= moment) and (self.before is None or moment < self.before)
@@ -68,7 +72,8 @@ def _add(query: Query, conditions: Element | None) -> None:
     for one in () if conditions is None else conditions:
         operator = one.tag.removeprefix(DAV)
         name = next((prop.tag for prop in one.iterfind(f"{DAV}prop/*")), "")
-        if operator in {"and", "or"}:  # apps join only types by `or`
+        # Both operators are treated alike, because apps use `or` only to join types.
+        if operator in {"and", "or"}:
             _add(query, one)
         else:
             _compare(query, operator, name, one.findtext(f"{DAV}literal", "").strip())
@@ -81,10 +86,12 @@ def _compare(query: Query, operator: str, name: str, value: str) -> None:
     elif name == f"{DAV}displayname":
         query.name = value.strip("%")
     elif name == f"{OC}fileid":
-        query.number = to_number(value.partition("oc")[0], "fileid")  # clients also send `oc:id`
+        # Clients also send the value of `oc:id` here, which begins with the number.
+        query.number = to_number(value.partition("oc")[0], "fileid")
     elif name == f"{OC}favorite":
         query.only_favourites = True
-    elif is_time and operator in {"gt", "gte"}:  # apps know whole seconds only
+    elif is_time and operator in {"gt", "gte"}:
+        # Apps know only whole seconds.
         query.since = _moment(value) + (SECOND_US if operator == "gt" else 0)
     elif is_time and operator in {"lt", "lte"}:
         query.before = _moment(value) + (SECOND_US if operator == "lte" else 0)

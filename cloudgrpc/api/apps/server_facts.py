@@ -23,7 +23,9 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.accounts.accounts import Caller
 
 POLL_S = 60
-PART_BYTES = 8 * MIB  # a broken line loses at most this much of an upload
+
+# Apps upload in parts of this size, so a broken line loses at most this much.
+PART_BYTES = 8 * MIB
 
 
 class ServerFacts:
@@ -36,7 +38,8 @@ class ServerFacts:
     def routes(self, keys: KeyCalls) -> list[Route]:
         return [
             Route("/status.php", self._status),
-            Route(f"{ocs.PREFIX}/cloud/capabilities", self._capabilities),  # apps ask before they have a key
+            # This route needs no key, because apps ask before they have one.
+            Route(f"{ocs.PREFIX}/cloud/capabilities", self._capabilities),
             ocs.route(keys, "GET", "/cloud/user", self._user, "AuthService/WhoAmI"),
             ocs.route(keys, "GET", "/cloud/users/{user}", self._user, "AuthService/WhoAmI"),
         ]
@@ -51,7 +54,8 @@ class ServerFacts:
             "versionstring": f"{version}.0.0",
             "edition": "",
             "productname": (await self._site.for_pages()).title,
-            "extendedSupport": True,  # otherwise Android warns of the version's end of life
+            # Without this, Android warns that the server's version has reached its end of life.
+            "extendedSupport": True,
         }
         return JSONResponse(status, headers=ocs.HEADERS)
 
@@ -70,7 +74,8 @@ class ServerFacts:
                 "versioning": True,
             },
             "checksums": {"supportedTypes": ["SHA1"], "preferredUploadType": "SHA1"},
-            "uploadConflictFiles": True,  # otherwise the losing edit exists on one computer only
+            # Without this, the losing edit of a conflict would exist on one computer only.
+            "uploadConflictFiles": True,
             "files_sharing": links.capabilities(self._links),
             "notifications": {"ocs-endpoints": ["list", "delete", "delete-all"]},
             "theming": {"name": title, "slogan": "", "color": apps.color, "color-text": _text_on(apps.color)},
@@ -84,7 +89,8 @@ class ServerFacts:
         percent = round(100 * used / total, 2) if total else 100
         name = caller.full_name if phone_of(request.headers.get("user-agent", "")) else _name_with_device(caller)
         return {
-            "id": caller.account_id,  # goes into paths, so it must outlast a change of the address
+            # The ID goes into paths, so it must stay the same when the e-mail address changes.
+            "id": caller.account_id,
             "enabled": True,
             **dict.fromkeys(("display-name", "displayname"), name),
             "email": caller.email,

@@ -22,7 +22,10 @@ if TYPE_CHECKING:
 log = logging.getLogger(__name__)
 
 EVERY_S = 1.0
-ALL = ""  # the whole process, as gRPC's health protocol names it
+
+# In gRPC's health protocol, the empty name stands for the whole process.
+ALL = ""
+
 PACKAGE = pb.DESCRIPTOR.package
 WRITING = (f"{PACKAGE}.FileService", f"{PACKAGE}.UploadService")
 STATUSES = {True: HealthCheckResponse.SERVING, False: HealthCheckResponse.NOT_SERVING}

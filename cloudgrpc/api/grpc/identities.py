@@ -26,20 +26,24 @@ if TYPE_CHECKING:
     from cloudgrpc.errors import CloudError
 
     Context = grpc.aio.ServicerContext[Any, Any]
-    Handler = Any  # grpc.RpcMethodHandler, whose attributes have no types
+    # This stands for grpc.RpcMethodHandler, whose attributes have no types.
+    Handler = Any
 
 log = logging.getLogger(__name__)
 
-CERTIFICATE = "x509_pem_cert"  # gRPC's name for the property
+# gRPC gives the caller's certificate this name among the properties of a call.
+CERTIFICATE = "x509_pem_cert"
+
 MAX_KNOWN = 1024
 
-ANYBODY = frozenset({GATEWAY, NODE})  # every machine of the cluster
+# These roles cover every machine of the cluster.
+ANYBODY = frozenset({GATEWAY, NODE})
+
 ONLY_GATEWAYS = frozenset({GATEWAY})
 ONLY_NODES = frozenset({NODE})
 # The roles that may call methods of NodeService, by the callers that their rules name.
 AT_GATEWAYS: Mapping[int, frozenset[str]] = {pb.Rule.NODE: ONLY_NODES}
 AT_NODES: Mapping[int, frozenset[str]] = {pb.Rule.MACHINE: ANYBODY}
-
 
 # The certificate of the current call's caller; None on ports that do not require one.
 CALLER: ContextVar[PresentedCertificate | None] = ContextVar("caller", default=None)
@@ -89,7 +93,8 @@ class Identities(grpc.aio.ServerInterceptor):
         if presented is None or presented.identity.role not in roles:
             identity = presented.identity.host if presented else "none from this cluster"
             raise _logged(context, IdentityWrong(method=name, needed=_role_names(roles), shown=identity))
-        if presented.expires_at < time.time():  # it expired after the connection began
+        # The certificate may have expired after the connection began.
+        if presented.expires_at < time.time():
             raise _logged(context, CertificateOver(name=presented.identity.host, serial=presented.serial))
         if error := await self._refusal(presented):
             raise _logged(context, error)

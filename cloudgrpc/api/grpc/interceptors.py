@@ -29,14 +29,17 @@ if TYPE_CHECKING:
     from cloudgrpc.core.encryption.rotation import AnySecret
     from cloudgrpc.system.meters import Meters
 
-    Check = Callable[[object], object]  # returns the request. Raises: InvalidField if it was invalid
+    # This function returns the request, or raises InvalidField if it was invalid.
+    Check = Callable[[object], object]
 
 log = logging.getLogger(__name__)
 
 READ_METADATA = frozenset({rpc.CLIENT_KEY, "user-agent", "x-forwarded-for"})
 
 Context = grpc.aio.ServicerContext[Any, Any]
-Handler = Any  # grpc.RpcMethodHandler, whose attributes have no types
+
+# This stands for grpc.RpcMethodHandler, whose attributes have no types.
+Handler = Any
 
 
 class RequestMeter(grpc.aio.ServerInterceptor):
@@ -70,7 +73,8 @@ class RequestMeter(grpc.aio.ServerInterceptor):
                     async for answer in behaviour(request, context):
                         yield answer
                 except BaseException as error:
-                    request = None  # gRPC keeps the exception, which would keep the request
+                    # gRPC keeps the exception, whose traceback would keep the request in memory.
+                    request = None
                     record(context, error)
                     raise
                 record(context, None)
@@ -81,7 +85,8 @@ class RequestMeter(grpc.aio.ServerInterceptor):
             try:
                 answer = await behaviour(request, context)
             except BaseException as error:
-                request = None  # see above
+                # gRPC keeps the exception, whose traceback would keep the request in memory.
+                request = None
                 record(context, error)
                 raise
             record(context, None)
@@ -119,7 +124,8 @@ class ErrorsToStatuses(grpc.aio.ServerInterceptor):
                 answer = behaviour(check(request), context)
                 return await answer if inspect.isawaitable(answer) else answer
             except Exception as error:  # noqa: BLE001 - the one place that turns every failure into a status
-                request = None  # gRPC keeps the exception, which would keep the request
+                # gRPC keeps the exception, whose traceback would keep the request in memory.
+                request = None
                 await self._fail(context, method, error)
 
         return guarded
@@ -130,7 +136,8 @@ class ErrorsToStatuses(grpc.aio.ServerInterceptor):
                 async for answer in behaviour(check(request), context):
                     yield answer
             except Exception as error:  # noqa: BLE001 - the one place that turns every failure into a status
-                request = None  # gRPC keeps the exception, which would keep the request
+                # gRPC keeps the exception, whose traceback would keep the request in memory.
+                request = None
                 await self._fail(context, method, error)
 
         return guarded
@@ -138,7 +145,8 @@ class ErrorsToStatuses(grpc.aio.ServerInterceptor):
     async def _fail(self, context: Context, method: str, error: Exception) -> NoReturn:
         if isinstance(error, grpc.aio.AbortError):
             raise error
-        if isinstance(error, grpc.aio.InternalError):  # a write has failed before gRPC cancelled the call
+        # This error means that a write failed before gRPC had cancelled the call.
+        if isinstance(error, grpc.aio.InternalError):
             await context.abort(grpc.StatusCode.CANCELLED, "The connection was lost.")
         failure = calls.reported(method, error, self._on_error)
         _clear_frames(error)
@@ -213,11 +221,13 @@ class ClusterSecret(grpc.aio.ServerInterceptor):
 
         async def refuse(_request: object, context: Context) -> NoReturn:
             log.warning("refused %s from %s: wrong cluster secret", details.method, context.peer())
-            if not VISITOR.get().host:  # no earlier interceptor has recorded the caller
+            # No earlier interceptor may have recorded the caller.
+            if not VISITOR.get().host:
                 VISITOR.set(visitor_of(context.peer(), "", "", behind_proxy=False))
             raise ClusterSecretWrong
 
-        return grpc.unary_unary_rpc_method_handler(refuse)  # it also fits a stream
+        # A unary handler can also refuse a stream.
+        return grpc.unary_unary_rpc_method_handler(refuse)
 
 
 def _clear_frames(error: BaseException | None) -> None:
@@ -278,7 +288,8 @@ def _status(context: Context, failure: BaseException | None) -> str:
     code = context.code()
     if isinstance(code, grpc.StatusCode) and code is not grpc.StatusCode.OK:
         return code.name
-    return "CANCELLED"  # the caller disconnected, which cancels the task or closes the generator
+    # The caller has disconnected, which cancels the task or closes the generator.
+    return "CANCELLED"
 
 
 def _kind(handler: Handler) -> str:

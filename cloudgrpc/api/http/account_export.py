@@ -24,7 +24,8 @@ NAME = "account.json"
 
 def routes(calls: HttpCalls, accounts: Accounts, own_account: OwnAccount) -> list[Route]:
     async def export(request: Request) -> Response:
-        caller = await accounts.owner(calls.cookie.token_in(request))  # also of a closed account
+        # The owner of a closed account may export it, too.
+        caller = await accounts.owner(calls.cookie.token_in(request))
 
         async def write_body(write: Write) -> None:
             async for piece in own_account.export(caller):

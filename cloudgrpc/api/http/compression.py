@@ -10,7 +10,9 @@ from starlette.responses import Response
 if TYPE_CHECKING:
     from starlette.types import Receive, Scope, Send
 
-PACKET_BYTES = 1400  # less is one packet anyway
+# A shorter body is not compressed, because it takes one packet anyway.
+PACKET_BYTES = 1400
+
 LEVEL = 4
 
 

@@ -25,7 +25,10 @@ if TYPE_CHECKING:
     from cloudgrpc.errors import CloudError
 
 READS = frozenset({"GET", "HEAD"})
-CHECKED = {"Cache-Control": "private, no-cache"}  # browsers keep the content, and ask each time whether to show it
+
+# With this header, browsers keep the content, but ask each time whether they may still show it.
+CHECKED = {"Cache-Control": "private, no-cache"}
+
 # For an address that names its version. A browser shows the content again only to the same session.
 KEPT = {"Cache-Control": "private, max-age=604800, immutable", "Vary": "Cookie, Authorization"}
 

@@ -20,7 +20,10 @@ POLICY = f"sandbox; {_NO_SCRIPT}; img-src 'self' data:; media-src 'self'"
 PDF_POLICY = f"{_NO_SCRIPT}; object-src 'self'; form-action 'none'; base-uri 'none'"
 PDF = "application/pdf"
 TEXT = "text/plain; charset=utf-8"
-SVG = "image/svg+xml"  # may contain scripts, so it is shown only as a picture within a page
+
+# An SVG may contain scripts, so it is shown only as a picture within a page.
+SVG = "image/svg+xml"
+
 # What browsers show without running anything in it. All else is downloaded.
 SHOWN = frozenset(
     {

@@ -62,7 +62,8 @@ OWN_STATUS: dict[type[CloudError], int] = {BodyTooLarge: 413, PeerSilent: 408, L
 # What most browsers report besides their name and system. Only the first letters of it all are kept.
 COMPATIBLE = re.compile(r"AppleWebKit/\S+ \(KHTML, like Gecko\) ")
 HEADER_LETTERS = 500
-# each piece of a body costs the event loop as much as many kilobytes
+
+# Very many tiny pieces are limited, because each piece of a body costs the event loop as much as many kilobytes do.
 TINY_PIECES = 1000
 TINY_BYTES = 256
 
@@ -122,7 +123,8 @@ class HttpCalls:
             await self._calls.run(f"{PREFIX}{method}", self.visitor(request), respond)
         except CloudError as error:
             if has_begun:
-                raise  # the server then cuts the connection, so that the client notices
+                # The server then cuts the connection, so that the client notices the failure.
+                raise
             await (report or error_response)(error)(request.scope, request.receive, send)
 
     async def admit(self, request: Request, method: str) -> None:
@@ -135,13 +137,15 @@ class HttpCalls:
         A connection proves nothing here, unlike with gRPC: a proxy sends the requests of many people over one.
         """
         host, _ = request.scope.get("client") or ("", 0)
-        forwarded = ",".join(request.headers.getlist("x-forwarded-for"))  # a proxy may add a line of its own
+        # A proxy may add a header line of its own.
+        forwarded = ",".join(request.headers.getlist("x-forwarded-for"))
         agent = request.headers.get("user-agent", "")
         visitor = _visitor(host, forwarded[-HEADER_LETTERS:], agent[:HEADER_LETTERS], behind_proxy=self._behind_proxy)
         return self.devices.identify(request, visitor)
 
 
-@lru_cache(1024)  # a client sends the same with every request
+# The cache helps, because a client sends the same headers with every request.
+@lru_cache(1024)
 def _visitor(host: str, forwarded: str, agent: str, *, behind_proxy: bool) -> Visitor:
     visitor = visitor_of(f"ipv4:{host}:0", forwarded, COMPATIBLE.sub("", agent), behind_proxy=behind_proxy)
     return Visitor("", visitor.host, visitor.client)
@@ -172,7 +176,8 @@ def error_response(error: CloudError) -> Response:
     if isinstance(error, TooMany | Overloaded):
         headers["Retry-After"] = str(error.facts.get("seconds", 1))
     if isinstance(error, BodyTooLarge | PeerSilent):
-        headers["Connection"] = "close"  # the rest of the body is not read
+        # The connection cannot be reused, because the rest of the body is not read.
+        headers["Connection"] = "close"
     return JSONResponse(answer, OWN_STATUS.get(type(error), HTTP_STATUS[error.status]), headers)
 
 

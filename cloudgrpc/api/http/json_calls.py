@@ -37,12 +37,25 @@ if TYPE_CHECKING:
 M = TypeVar("M", bound="Message")
 
 MAX_BYTES = 1 << 20
-UNCHECKED_BYTES = 16 << 10  # a larger body is read only after its sender is checked
-MAX_SEPARATORS = 50_000  # commas and brackets, which bound the elements before parsing; texts have them too
-PATIENCE_S = 30.0  # for the body to arrive
-DEPTH = 20  # of messages within each other
+
+# A larger body is read only after its sender was checked.
+UNCHECKED_BYTES = 16 << 10
+
+# Counting commas and brackets bounds the number of elements before parsing. The limit is high, because texts contain
+# them, too.
+MAX_SEPARATORS = 50_000
+
+# The body must arrive within this time.
+PATIENCE_S = 30.0
+
+# Messages may be nested this deeply.
+DEPTH = 20
+
 REASON_LETTERS = 300
-LARGE_BYTES = 32 << 10  # of an answer as protobuf; larger ones are written as JSON in a thread
+
+# An answer that is larger than this as protobuf is converted to JSON in a thread.
+LARGE_BYTES = 32 << 10
+
 LOGOUT = "AuthService/Logout"
 TOKEN = "session_token"  # noqa: S105 - the name of a field, not a token
 
@@ -104,7 +117,8 @@ class JsonCall:
         except SessionEnded:
             if self._name != LOGOUT:
                 raise
-            return pb.LogoutResponse(success=True, message="You are signed out.")  # the session had ended before
+            # The session had already ended.
+            return pb.LogoutResponse(success=True, message="You are signed out.")
 
 
 async def message_in(request: Request, message_type: type[M], max_bytes: int = UNCHECKED_BYTES) -> M:
@@ -138,7 +152,8 @@ def _check_elements(fields: dict[str, Any]) -> None:
 
 
 async def response_to(answer: Message) -> Response:
-    is_large = answer.ByteSize() > LARGE_BYTES  # a long list takes 20 ms for 1,000 files
+    # A large answer would block the event loop, because a list of 1,000 files takes 20 ms.
+    is_large = answer.ByteSize() > LARGE_BYTES
     content = await asyncio.to_thread(_encoded, answer) if is_large else _encoded(answer)
     response = Response(content, media_type="application/json", headers={"Cache-Control": "no-store"})
     # A link's address is a secret, and other people choose the names beside it. No other long answer holds one.

@@ -20,7 +20,8 @@ if TYPE_CHECKING:
     from cloudgrpc.api.http.http_calls import HttpCalls
     from cloudgrpc.core.photos.media import Size
 
-PATIENCE_S = 30.0  # for the picture to arrive
+# The picture must arrive within this time.
+PATIENCE_S = 30.0
 
 
 def routes(calls: HttpCalls, previews: Previews) -> list[Route]:

@@ -15,7 +15,9 @@ if TYPE_CHECKING:
     from starlette.requests import Request
 
 PATH = "/.well-known/security.txt"
-VALID_FOR = timedelta(days=30)  # of a reader's copy; the RFC advises less than a year
+
+# A reader's copy is valid for this long. The RFC advises less than a year.
+VALID_FOR = timedelta(days=30)
 
 
 def routes(contact: str) -> list[Route]:

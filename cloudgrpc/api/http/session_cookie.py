@@ -10,8 +10,11 @@ if TYPE_CHECKING:
     from starlette.requests import Request
     from starlette.responses import Response
 
-STAYS = "stay."  # how the value begins if the cookie outlives the browser; no session token contains a dot
-LONGEST_S = 400 * 86400  # browsers keep no cookie for longer. The server decides when the session itself ends.
+# The value begins like this if the cookie outlives the browser. No session token contains a dot.
+STAYS = "stay."
+
+# Browsers keep no cookie for longer than this. The server decides when the session itself ends.
+LONGEST_S = 400 * 86400
 
 
 class SessionCookie:

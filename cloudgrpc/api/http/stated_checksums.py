@@ -33,7 +33,8 @@ def _from_owncloud(text: str) -> tuple[str, str] | None:
     if colon and name not in HEX_DIGITS:
         return None
     if name == "ADLER32":
-        value = value.zfill(HEX_DIGITS[name])  # clients leave out leading zeros
+        # Clients leave out leading zeros.
+        value = value.zfill(HEX_DIGITS[name])
     if not colon or not re.fullmatch(f"[0-9A-F]{{{HEX_DIGITS[name]}}}", value):
         raise InvalidField(field="OC-Checksum", reason="must be an algorithm, a colon and the checksum in hex")
     return name, value.lower()

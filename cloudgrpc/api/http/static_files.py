@@ -33,11 +33,17 @@ KINDS = {
     ".webmanifest": "application/manifest+json",
 }
 COMPRESSED = frozenset({".js", ".css", ".svg", ".html", ".webmanifest", ".json"})
-ENCODERS: dict[str, Callable[[bytes], bytes]] = {  # the smallest result first
-    "zstd": functools.partial(zstd.compress, level=16),  # higher levels take longer and save little
+
+# The encoder with the smallest result comes first.
+ENCODERS: dict[str, Callable[[bytes], bytes]] = {
+    # Higher levels take longer, and save little.
+    "zstd": functools.partial(zstd.compress, level=16),
     "gzip": functools.partial(gzip.compress, mtime=0),
 }
-FOREVER = "public, max-age=31536000, immutable"  # for addresses with the digest of the content
+
+# An address that contains the digest of its content may be cached forever.
+FOREVER = "public, max-age=31536000, immutable"
+
 REVALIDATED = "no-cache"
 MISSING = "<!doctype html><title>CloudGrpc</title><p>The page was not built. Developers: python3 scripts/page.py"
 LINK = re.compile(r'(?<=")/static/([\w.-]+)(?=")')

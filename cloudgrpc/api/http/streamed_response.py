@@ -40,7 +40,8 @@ class StreamedResponse(Response):
         self.background = None
         self.init_headers(headers)
         self._write_body = write_body
-        self.check: Callable[[int], Awaitable[None]] | None = None  # gets each length, and raises to end the body
+        # This function receives the length of each piece, and may raise to end the body.
+        self.check: Callable[[int], Awaitable[None]] | None = None
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         async def write(data: Buffer) -> None:

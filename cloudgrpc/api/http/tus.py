@@ -49,7 +49,9 @@ CONTENT = "application/offset+octet-stream"
 # A phone that changes its network continues on a new connection, while the old one still seems to be open. So a sender
 # that is silent for this long makes way for the next one.
 SILENCE_S = 3.0
-METADATA_LETTERS = 2048  # that are kept for HEAD
+
+# So many characters of an upload's metadata are kept, for answering HEAD.
+METADATA_LETTERS = 2048
 
 
 def routes(calls: HttpCalls, ordered: OrderedUploads) -> list[Route]:
@@ -86,7 +88,8 @@ class _Endpoint:
 
         request = Request(scope, receive, marked)
         verb = request.method
-        if verb == "POST":  # for networks that block other methods
+        # A POST may stand for another method, because some networks block the others.
+        if verb == "POST":
             verb = request.headers.get("x-http-method-override", verb).upper()
         if verb == "OPTIONS":
             await Response(status_code=204, headers={"Tus-Version": VERSION, "Tus-Extension": EXTENSIONS})(
@@ -119,7 +122,8 @@ class TusUploads:
         self._calls = calls
         self._uploads = uploads
         self._sessions = uploads.sessions
-        self._senders: dict[str, _Sender] = {}  # by upload
+        # The keys are upload IDs.
+        self._senders: dict[str, _Sender] = {}
 
     async def begin(self, request: Request) -> Response:
         caller = await self._calls.caller_of(request)
@@ -130,7 +134,8 @@ class TusUploads:
             filename=about.get("filename", ""),
             parent_folder_id=about.get("parent", ""),
             file_size=_bytes(request, "Upload-Length"),
-            mime_type=about.get("mime") or about.get("filetype", ""),  # most clients call it filetype
+            # Most clients call the MIME type "filetype".
+            mime_type=about.get("mime") or about.get("filetype", ""),
             expected_version=expected_version,
             attributes=parameters.attributes(about),
             only_if_changed=about.get("only_if_changed") == "1",
@@ -178,13 +183,15 @@ class TusUploads:
     async def _find(self, request: Request, caller: Caller) -> Progress:
         """Return the upload that a request names, after ending a connection that no longer sends it."""
         upload_id = valid_upload_id(request.path_params["upload_id"])
-        progress = await self._uploads.find(caller, upload_id)  # first, so that only its owner ends a connection
+        # The upload is looked up first, so that only its owner can end a connection.
+        progress = await self._uploads.find(caller, upload_id)
         sender = self._senders.get(upload_id)
         if sender is None or sender.body.silence_s <= SILENCE_S:
             return progress
         del self._senders[upload_id]
         sender.work.cancel()
-        await asyncio.wait([sender.work])  # it keeps the chunks that have arrived
+        # The cancelled task still stores the chunks that have arrived.
+        await asyncio.wait([sender.work])
         return await self._uploads.find(caller, upload_id)
 
     async def _receive(
@@ -216,7 +223,8 @@ class TusUploads:
         except asyncio.CancelledError:
             if self._senders.get(session.upload_id) is sender:
                 raise
-            raise UploadInUse from None  # another connection continues the upload
+            # Another connection has taken the upload over.
+            raise UploadInUse from None
         finally:
             if self._senders.get(session.upload_id) is sender:
                 del self._senders[session.upload_id]
@@ -226,7 +234,8 @@ class TusUploads:
 def _report(error: CloudError) -> Response:
     response = error_response(error)
     if isinstance(error, UploadEnded):
-        response.status_code = 410  # by which clients know to begin again
+        # After this status, clients begin the upload again.
+        response.status_code = 410
     return response
 
 

@@ -53,7 +53,10 @@ LINK_HEADERS = {
     "X-Robots-Tag": "noindex, nofollow",
     "Cache-Control": "private, no-store",
 }
-KEPT_BRIEFLY = "private, max-age=600"  # the exception: a gallery's pictures, so that going back costs no data
+
+# As an exception, the pictures of a gallery are cached briefly, so that going back costs no data.
+KEPT_BRIEFLY = "private, max-age=600"
+
 HSTS = "max-age=31536000"
 ROOT_FILES = ("favicon.ico", "robots.txt")
 
@@ -107,7 +110,8 @@ def build_app(
 
     app = Starlette(
         routes=[
-            *routes,  # first, because trying all calls cost a thumbnail a seventh of its time
+            # These routes come first, because trying those of all calls cost a thumbnail a seventh of its time.
+            *routes,
             *json_calls.routes(calls, rpcs),
             Route("/api/{method:path}", unknown_call, methods=["GET", "POST"]),
             *branding.routes(calls, site),

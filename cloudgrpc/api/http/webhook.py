@@ -31,10 +31,16 @@ if TYPE_CHECKING:
 log = logging.getLogger(__name__)
 
 PATH = "/webhooks/campay"
-UNSIGNED = "the signature is wrong"  # by this answer, doctor recognizes the webhook
+
+# `doctor` recognises the webhook by this answer.
+UNSIGNED = "the signature is wrong"
+
 MAX_BYTES = 16 << 10
 MAX_FIELDS = 100
-PATIENCE_S = 10.0  # for the body to arrive
+
+# The body must arrive within this time.
+PATIENCE_S = 10.0
+
 ID_LETTERS = 64
 MAX_PEERS = 10_000
 MINUTE_US = 60_000_000
@@ -60,7 +66,8 @@ def build_app(
     """
     webhook = Webhook(payments, webhook_key, per_minute, behind_proxy=behind_proxy)
     app = Starlette(routes=[Route(PATH, webhook.answer, methods=["GET", "POST"]), *watched])
-    app.router.redirect_slashes = False  # no redirect from the path with a slash at its end
+    # A path with a slash at its end is not redirected.
+    app.router.redirect_slashes = False
     return app
 
 

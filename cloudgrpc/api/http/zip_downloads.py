@@ -37,17 +37,28 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.files.tree import Person
 
 FORM_BYTES = 1 << 20
-FORM_SLACK = 1000  # other fields, and the escapes in a name
-PATIENCE_S = 30.0  # for the form to arrive
+
+# This allowance is for the other fields of the form, and for the escapes in a name.
+FORM_SLACK = 1000
+
+# The form must arrive within this time.
+PATIENCE_S = 30.0
+
 MAX_SELECTED = 10_000
-ALL = "files"  # the name of an archive with several entries
+
+# An archive with several entries gets this name.
+ALL = "files"
+
 ENDING = ".zip"
 LEFT_OUT = (
     "This file was left out, because the position where it was taken cannot be removed from it.\n"
     "Ce fichier a été omis, car le lieu de la prise de vue ne peut pas en être retiré.\n"
 )
-PACKET_BYTES = 64 << 10  # less is collected before it is sent
-# if none is stored
+
+# Fewer bytes than this are collected before they are sent.
+PACKET_BYTES = 64 << 10
+
+# These modes apply if none is stored.
 FILE_MODE = 0o644
 FOLDER_MODE = 0o755
 WINDOWS_FILE = 0x20
@@ -135,7 +146,8 @@ async def _form(request: Request) -> dict[str, list[str]]:
     text = request.url.query
     if request.method == "POST":
         text += "&" + (await body_of(request, FORM_BYTES, PATIENCE_S)).decode(errors="replace")
-    if text.count("&") + text.count("%") > MAX_SELECTED + FORM_SLACK:  # each costs the parser a step
+    # These characters are counted first, because each costs the parser a step.
+    if text.count("&") + text.count("%") > MAX_SELECTED + FORM_SLACK:
         raise InvalidField(field="id", reason=f"must be there 1 to {MAX_SELECTED} times")
     return parse_qs(text, keep_blank_values=True)
 
@@ -144,7 +156,8 @@ def _entry(path: str, entry: File | Folder) -> ZipEntry:
     modified_ns = entry.attributes.modified_ns
     is_file = isinstance(entry, File)
     seconds = entry.modified_at // 1_000_000 if modified_ns is None else modified_ns // 1_000_000_000
-    if entry.attributes.is_foreign:  # Windows has neither modes nor links, so unzip applies the umask
+    # Windows has neither modes nor links, so unzip applies the umask to an entry that claims to come from there.
+    if entry.attributes.is_foreign:
         return ZipEntry(path, seconds, WINDOWS, WINDOWS_FILE if is_file else WINDOWS_FOLDER)
     return ZipEntry(path, seconds, UNIX, _mode(path, entry) << 16 | (0 if is_file else WINDOWS_FOLDER))
 

@@ -60,7 +60,8 @@ class DavApp:
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         verb = scope["method"]
         mount = mount_of(scope)
-        if (verb, scope["path"]) == ("OPTIONS", "/"):  # Windows asks the server's root before it connects
+        # Windows asks the server's root before it connects.
+        if (verb, scope["path"]) == ("OPTIONS", "/"):
             await capabilities()(scope, receive, send)
         elif mount is None or (mount.is_for_apps and not self._has_apps):
             await self._others(scope, receive, send)

@@ -27,8 +27,13 @@ SHARE_TYPES = f"{OC}share-types"
 DIMENSIONS = f"{NC}metadata-photos-size"
 SHAREES = f"{NC}sharees"
 LIVE_PHOTO = f"{NC}metadata-files-live-photo"
-SHARE_DEPTH = 3  # shared/OWNER/NAME
-LINK_SHARE = 3  # the apps' number for a public link
+
+# A share lies at this depth, as in shared/OWNER/NAME.
+SHARE_DEPTH = 3
+
+# The apps use this number for a public link.
+LINK_SHARE = 3
+
 # Android ignores one without an ID or a name.
 _LINK_SHAREE = (
     f"<nc:sharee><nc:id>link</nc:id><nc:display-name>Link</nc:display-name><nc:type>{LINK_SHARE}</nc:type></nc:sharee>"

@@ -16,7 +16,10 @@ if TYPE_CHECKING:
 
 MAX_BYTES = 64 << 10
 MAX_LEVELS = 32
-MAX_ELEMENTS = 2500  # with their attributes
+
+# Attributes count as elements here.
+MAX_ELEMENTS = 2500
+
 # A list repeats the requested names and the owners of locks for every entry.
 NAME_LETTERS = 512
 ALL_NAMES_LETTERS = 16 << 10
@@ -29,11 +32,13 @@ class Wanted:
     """The properties that a PROPFIND asks for."""
 
     names: tuple[str, ...] = ()
-    is_all: bool = False  # the usual ones besides `names`
+    # The request asks for the usual properties, in addition to `names`.
+    is_all: bool = False
     has_values: bool = True
 
 
-@lru_cache(maxsize=32)  # a client sends the same body every time
+# The cache helps, because a client sends the same body every time.
+@lru_cache(maxsize=32)
 def wanted_in(body: bytes) -> Wanted:
     if not body.strip():
         return Wanted(is_all=True)
@@ -64,7 +69,8 @@ def changes_in(body: bytes) -> dict[str, Element | None]:
     }
     if not changes:
         _refuse("must set or remove a property")
-    for parent in (root, *root, *root.iterfind("*/*")):  # a value inherits its language
+    # A value inherits its language from the elements around it.
+    for parent in (root, *root, *root.iterfind("*/*")):
         for child in parent if LANGUAGE in parent.attrib else ():
             child.attrib.setdefault(LANGUAGE, parent.attrib[LANGUAGE][:NAME_LETTERS])
     return changes
@@ -111,7 +117,8 @@ def parse(body: bytes, root_name: str) -> Element:
     parser.CharacterDataHandler = builder.data
     try:
         parser.Parse(body, True)
-    except (expat.ExpatError, LookupError, ValueError) as error:  # the last two for unknown encodings
+    except (expat.ExpatError, LookupError, ValueError) as error:
+        # An unknown encoding raises LookupError or ValueError.
         raise InvalidField(field="body", reason=f"is not valid XML ({error})") from error
     root = builder.close()
     if root.tag != root_name:

@@ -32,7 +32,10 @@ if TYPE_CHECKING:
 
 ROOT = "/remote.php/dav/uploads"
 _UPLOAD_NAME = re.compile(r"[\w.-]{1,100}", re.ASCII)
-_PART_NAME = re.compile(r"([0-9]{1,18})(?:-[0-9]{1,18})?")  # a number, or its first and last byte
+
+# A part is named by a number, or by its first and last byte.
+_PART_NAME = re.compile(r"([0-9]{1,18})(?:-[0-9]{1,18})?")
+
 _OLD_PART = re.compile(r"(?P<name>.+)-chunking-(?P<upload>\w+-(?P<count>[0-9]{1,9}))-(?P<index>[0-9]{1,9})")
 _MOUNT = Mount(ROOT)
 
@@ -65,7 +68,8 @@ class Chunking:
             raise InvalidField(field="path", reason="must end with -chunking-ID-COUNT-INDEX")
         dav = replace(dav, names=(*dav.names[:-1], check_name(found["name"], "path")))
         number = int(found["index"]) + 1
-        name = sha256(repr((dav.names, found["upload"])).encode()).hexdigest()  # IDs repeat: they are the time
+        # The path is part of the name, because the app's IDs are times, which repeat.
+        name = sha256(repr((dav.names, found["upload"])).encode()).hexdigest()
         await self._uploads.begin(name, dav, _total(request))
         response = await self._store(request, dav.person, name, number, found["index"])
         is_last = response.status_code == HTTPStatus.CREATED and number == int(found["count"])

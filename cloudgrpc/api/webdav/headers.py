@@ -29,7 +29,10 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.accounts.accounts import Caller
 
 INFINITY = "infinity"
-SIZE_DIGITS = 18  # fits the database's integers
+
+# A number with so many digits fits into the database's integers.
+SIZE_DIGITS = 18
+
 _ADDRESS = re.compile(r"(?:https?://(?:[^/]*@)?+(?P<host>[^/]*?)(?::\d+)?)?(?P<path>/[^?]*)(?:\?.*)?", re.IGNORECASE)
 _SYNC_APP = re.compile(r"mirall/|(?:Next|own)cloud-(?:android|iOS|macOS)", re.IGNORECASE)
 _SECONDS = re.compile(r"(-?[0-9]{1,12})(?:\.([0-9]{1,9})[0-9]*)?")
@@ -75,7 +78,8 @@ def conditions_of(request: Request, names: Names) -> Conditions:
     if not any(name.startswith(b"if") for name, _ in request.scope["headers"]):
         return NO_CONDITIONS
     clauses = parse_if(request.headers.get("if", ""), names, _names_in)
-    if request.method in READS:  # a download checks those of HTTP itself, because it may answer with 304
+    # A download checks the preconditions of HTTP itself, because it may answer with 304.
+    if request.method in READS:
         return Conditions(clauses) if clauses else NO_CONDITIONS
     return Conditions(clauses, preconditions_of(request))
 
@@ -129,7 +133,8 @@ def attributes_of(request: Request) -> Attributes:
         return NO_ATTRIBUTES
     if (moment := time_ns(text)) is None:
         raise InvalidField(field="X-OC-Mtime", reason="must be seconds since 1970, before the year 2262")
-    created_ns = time_ns(request.headers.get("x-oc-ctime", ""))  # of too little weight to refuse a file
+    # An invalid time of creation is ignored, because it matters too little to refuse a file.
+    created_ns = time_ns(request.headers.get("x-oc-ctime", ""))
     return Attributes(moment, creation_s=None if created_ns is None else created_ns // 10**9)
 
 
@@ -157,7 +162,8 @@ def _names_in(address: str) -> Names | None:
     return _decoded(below[1]) if below else None
 
 
-@lru_cache(64)  # an upload takes several requests for the same paths
+# The cache helps, because an upload takes several requests for the same paths.
+@lru_cache(64)
 def _decoded(path: str) -> Names:
     """Return the names in a path. It is split first, so that %2F separates nothing."""
     parts = filter(None, path.encode("latin-1").split(b"/"))

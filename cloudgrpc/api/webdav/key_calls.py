@@ -39,7 +39,8 @@ if TYPE_CHECKING:
 def report_xml(_request: Request, error: CloudError) -> Response:
     response = replies.failure(error)
     if isinstance(error, BodyTooLarge | PeerSilent):
-        response.headers["Connection"] = "close"  # the rest of the body is not read
+        # The connection cannot be reused, because the rest of the body is not read.
+        response.headers["Connection"] = "close"
     return response
 
 

@@ -49,9 +49,14 @@ if TYPE_CHECKING:
 
 T = TypeVar("T")
 
-BODY_S = 30.0  # for the XML of a request to arrive
+# The XML of a request must arrive within this time.
+BODY_S = 30.0
+
 ENTRIES_PER_WRITE = 100
-KEEP_ALIVE_S = 2.0  # between two line breaks that keep a client waiting for checksums
+
+# While checksums are computed, a line break is sent this often, so that the client keeps waiting.
+KEEP_ALIVE_S = 2.0
+
 FOLDER_TEXT = "This is a WebDAV folder. Open its address in a file manager or another WebDAV client.\n"
 _ARCHIVE = re.compile(r"(?:application/)?(?:x-)?(zip|tar)")
 
@@ -86,7 +91,8 @@ class Methods:
 
     async def options(self, request: Request, dav: DavRequest) -> Response:
         key = dav.person.key
-        return capabilities(has_locks=not (key and key.is_read_only))  # without locks, Finder mounts read-only
+        # If the server offers no locks, Finder mounts the drive read-only.
+        return capabilities(has_locks=not (key and key.is_read_only))
 
     async def get(self, request: Request, dav: DavRequest) -> Response:
         opened = await self._resources.open(dav)
@@ -105,7 +111,8 @@ class Methods:
         return conditional.generated(request, archive)
 
     async def put(self, request: Request, dav: DavRequest) -> Response:
-        if "content-range" in request.headers:  # the part would replace the whole file
+        # A partial upload is refused, because the part would replace the whole file.
+        if "content-range" in request.headers:
             raise InvalidField(field="Content-Range", reason="is not supported; send the whole file")
         file = incoming(request, dav, headers.size_of(request))
         if file.size_bytes == 0 and _is_finder(request) and not dav.conditions.tokens:
@@ -142,14 +149,16 @@ class Methods:
     async def move(self, request: Request, dav: DavRequest) -> Response:
         to = headers.destination_of(request, self._public_url)
         if dav.is_by_app and "overwrite" not in request.headers:
-            to = replace(to, may_replace=False)  # the desktop app believes the name to be free
+            # The desktop app believes that the name is free, so it must not replace anything.
+            to = replace(to, may_replace=False)
         return await self._arrived(replace(dav, names=to.names), has_replaced=await self._resources.move(dav, to))
 
     async def _arrived(self, dav: DavRequest, *, has_replaced: bool) -> Response:
         """Answer for an entry that was copied or moved to this path."""
         response = Response(status_code=204 if has_replaced else 201)
         if dav.has_app_prefix:
-            with suppress(Missing):  # another request has taken it away
+            # Another request may have taken the entry away.
+            with suppress(Missing):
                 written = await self._resources.written(dav.person, await self._resources.id_at(dav))
                 response.headers.update(_id_header(dav, written))
         return response
@@ -230,7 +239,8 @@ class Methods:
     async def proppatch(self, request: Request, dav: DavRequest) -> Response:
         changes = bodies.changes_in(await xml_of(request))
         patch = properties.patch_of(dav, changes)
-        allowed = properties.Patch() if patch.refused else patch  # the empty one still reports locks and permissions
+        # The empty patch is still applied, so that the errors of locks and permissions are reported.
+        allowed = properties.Patch() if patch.refused else patch
         try:
             await self._resources.patch(dav, allowed.dead, allowed.modified_ns, allowed.is_favourite)
         except PropertiesTooLarge:

@@ -35,7 +35,8 @@ def files_of(user: str) -> Mount:
     return Mount(f"/remote.php/dav/files/{user}".rstrip("/"), unquote(user))
 
 
-@lru_cache(256)  # a request asks several times
+# The cache helps, because each request asks several times.
+@lru_cache(256)
 def split(path: str) -> tuple[Mount, str] | None:
     """Return the mount of an encoded path and the rest of the path, or None if it is under none."""
     found = _PREFIX.match(path)

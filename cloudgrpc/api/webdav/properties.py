@@ -57,7 +57,8 @@ def patch_of(dav: DavRequest, changes: Mapping[str, Element | None]) -> Patch:
             if patch.modified_ns is None:
                 patch.refused[name] = 409
         elif name == CHECKSUMS:
-            continue  # rclone repeats them with each new time, because ownCloud would forget them
+            # Checksums are ignored. rclone repeats them with each new time, because ownCloud would forget them.
+            continue
         elif dav.has_app_prefix and name == app_properties.FAVOURITE:
             patch.is_favourite = value is not None and (value.text or "").strip() in {"1", "true"}
         elif name in PROTECTED or name in TIMES or (dav.has_app_prefix and name in _PROTECTED_FOR_APPS):
@@ -78,7 +79,8 @@ def describe(dav: DavRequest, resource: Resource, wanted: Wanted) -> str:
     missing = []
     live = _LIVE
     dead = resource.dead
-    if dav.has_app_prefix:  # a stored `oc:id` or `oc:permissions` would mislead them
+    # A stored `oc:id` or `oc:permissions` would mislead the apps.
+    if dav.has_app_prefix:
         live = _FOR_APPS
         dead = {name: xml for name, xml in dead.items() if not name.startswith((OC, NC))}
     for name in dict.fromkeys((*live, *dead, *wanted.names)) if wanted.is_all else wanted.names:

@@ -21,14 +21,25 @@ WHOLE = re.compile(r"([0-9]{1,15})(\.0+)?")
 DECIMAL = re.compile(r"[0-9]{1,15}(\.[0-9]{1,20})?")
 PROVIDERS = {"mtn": "mtn_momo", "orange": "orange_money"}
 CODE = re.compile(r"(?<![A-Za-z0-9])ER(101|102|201|301)(?![A-Za-z0-9])", re.IGNORECASE)
-LONG_NUMBER = re.compile(r"\+?[0-9](?:[ .-]?[0-9]){7,}")  # eight digits or more: perhaps a phone number
+
+# A number with eight digits or more may be a phone number.
+LONG_NUMBER = re.compile(r"\+?[0-9](?:[ .-]?[0-9]){7,}")
+
 OUR_ID = re.compile(r"(?<![\w-])[0-9a-f]{32}(?![\w-])")
 RATE_LIMIT = re.compile(r"rate.?limit|too many|throttled", re.IGNORECASE)
-NOTHING = frozenset({"none", "null"})  # Campay sends missing values as text
+
+# Campay sends missing values as these texts.
+NOTHING = frozenset({"none", "null"})
+
 LETTERS = 160
-MAX_DIGITS = 15  # otherwise 1e999999999 would become an integer of a billion digits
+
+# Without this limit, 1e999999999 would become an integer of a billion digits.
+MAX_DIGITS = 15
+
 MAX_DEPTH = 20
-SAYING = ("message", "detail", "error", "reason", "non_field_errors")  # fields with messages, by preference
+
+# These fields may hold a message. The preferred one comes first.
+SAYING = ("message", "detail", "error", "reason", "non_field_errors")
 
 
 @dataclass(frozen=True)

@@ -37,7 +37,10 @@ T = TypeVar("T")
 
 THREADS = 4
 AT_ONCE = THREADS + 32
-EARLY_S = 60.0  # a token is renewed this long before it ends, or in the last tenth of its life if that is shorter
+
+# A token is renewed this long before it ends, or in the last tenth of its life if that is shorter.
+EARLY_S = 60.0
+
 DEFAULT_LIFE_S = 60.0
 LONGEST_LIFE_S = 86400.0
 TOKEN = re.compile(r"[!-~]{1,4096}")
@@ -113,7 +116,8 @@ class Campay:
     async def transaction(self, reference: str) -> Record | None:
         """Return Campay's own record of a transaction, or None if Campay does not know it. Raises: CampayDown."""
         answer = await self._query("GET", f"/transaction/{quote(reference, safe='')}/")
-        if answer.status == 404 and isinstance(answer.body, dict):  # a 404 without JSON comes from a wrong URL
+        # A 404 without JSON comes from a wrong URL, and says nothing about the transaction.
+        if answer.status == 404 and isinstance(answer.body, dict):
             return None
         return _readable(answers.record_in(self._body_of(answer)))
 
@@ -209,7 +213,8 @@ class CallThreads:
         asked_at = time.monotonic()
         try:
             task = self._threads.submit(lambda: self._in_time(asked_at, work))
-        except RuntimeError:  # closed
+        except RuntimeError:
+            # The pool of threads is closed.
             self._slots.release()
             raise Unanswered("the gateway is stopping", was_sent=False) from None
         task.add_done_callback(lambda _: self._slots.release())
@@ -252,7 +257,8 @@ class Token:
         with self._lock:
             if self.now and self.now != refused and time.monotonic() < self._until:
                 return self.now
-            if self._failed_at >= asked_at:  # another thread just failed; a retry would take as long again
+            # Another thread has just failed, and a retry would take as long again.
+            if self._failed_at >= asked_at:
                 raise Unanswered(self._failure, was_sent=False)
             try:
                 self.now, self._until = self._renew()
@@ -270,7 +276,8 @@ class Token:
         if answer.status != 200:
             raise Unanswered(self._refusal(answer), was_sent=True)
         if not isinstance(token, str) or not TOKEN.fullmatch(token):
-            raise Unanswered("the answer holds none", was_sent=True)  # not quoted: it may contain a token
+            # The answer is not quoted, because it may contain a token.
+            raise Unanswered("the answer holds none", was_sent=True)
         life_s = min(float(answers.floor_xaf(body.get("expires_in")) or DEFAULT_LIFE_S), LONGEST_LIFE_S)
         return token, started + life_s - min(EARLY_S, life_s / 10)
 

@@ -34,7 +34,9 @@ if TYPE_CHECKING:
 
     from cloudgrpc.config import Campay as Settings
 
-MAX_BYTES = 1 << 20  # the longest answer; a month's history has some hundred KiB
+# This is the longest answer that is read. A month's history has some hundred KiB.
+MAX_BYTES = 1 << 20
+
 READ_BYTES = 1 << 16
 
 
@@ -53,7 +55,8 @@ class Http:
         self._connections: set[Connection] = set()
         self._lock = threading.Lock()
         self._is_closed = False
-        self.date = ""  # the Date header of the newest answer
+        # This is the Date header of the newest answer.
+        self.date = ""
 
     def exchange(self, method: str, path: str, token: str = "", body: Mapping[str, str] | None = None) -> Answer:
         """Send one request and return the answer. A redirect is returned as an answer, not followed.
@@ -119,7 +122,8 @@ class Http:
 class Connection(CancellableSocket):
     """The connection of one exchange."""
 
-    is_connected = False  # true once TLS and any proxy are ready; no request is sent earlier
+    # This becomes true once TLS and any proxy are ready. No request is sent before that.
+    is_connected = False
 
     def reason(self, error: BaseException) -> str:
         """Return in words why the exchange failed.
@@ -141,7 +145,8 @@ class _Adapter(HTTPAdapter):
     """An HTTP adapter that uses the connection of its exchange and sends nothing twice."""
 
     def __init__(self, connection: Connection) -> None:
-        self._connection = connection  # set first, because the constructor creates the pools
+        # This is set first, because the base class's constructor creates the pools.
+        self._connection = connection
         super().__init__(pool_connections=1, pool_maxsize=1, max_retries=0)
 
     def init_poolmanager(self, *args: Any, **kwargs: Any) -> None:

@@ -34,7 +34,10 @@ if TYPE_CHECKING:
     Handler = Callable[[Request], Awaitable[Response]]
 
 MAX_XAF = 1_000_000
-LATE_S = 60.0  # longer than any client's timeout
+
+# A late answer takes longer than any client's timeout.
+LATE_S = 60.0
+
 TOKEN_S = 3600
 WEBHOOK_S = 5.0
 SIGNED_FOR_S = 300
@@ -134,7 +137,8 @@ class Sandbox:
             if number <= transaction.steps_done:
                 continue
             await asyncio.sleep(max(0.0, transaction.made_at + step.after_s * self._pace - time.time()))
-            if number <= transaction.steps_done:  # settled by hand meanwhile
+            # Somebody has settled the transaction by hand meanwhile.
+            if number <= transaction.steps_done:
                 return
             transaction.steps_done = number
             self._become(transaction, step.status)
@@ -295,7 +299,8 @@ async def _cut(request: Request) -> Response:
     """End the connection without an answer. ASGI cannot do that, so `HttpListener` offers it."""
     request.scope["cloudgrpc.abort"]()
     await _until_gone(request, 1.0)
-    return Response()  # never sent
+    # This response is never sent.
+    return Response()
 
 
 def _throttled() -> Response:

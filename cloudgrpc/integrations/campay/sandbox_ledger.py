@@ -111,7 +111,8 @@ class Ledger:
             try:
                 transaction = Transaction(**json.loads(line))
             except (ValueError, TypeError):
-                continue  # an incomplete line of a sandbox that was killed
+                # A sandbox that was killed may have left an incomplete line.
+                continue
             self.transactions[transaction.reference] = transaction
         if text and not text.endswith("\n"):
             with journal.open("a", encoding="utf-8") as torn:

@@ -5,7 +5,9 @@ from __future__ import annotations
 from dataclasses import dataclass
 from enum import StrEnum
 
-MTN_NUMBERS = "2376700000"  # how the test numbers begin; two digits follow
+# The test numbers begin like this, and two digits follow.
+MTN_NUMBERS = "2376700000"
+
 ORANGE_NUMBERS = "2376900000"
 SUCCESSFUL = "SUCCESSFUL"
 FAILED = "FAILED"
@@ -16,11 +18,16 @@ class Reply(StrEnum):
     """How /collect/ is answered."""
 
     TOLD = "told"
-    LATE = "late"  # after the client's timeout
-    ERROR = "error"  # HTTP 500
-    CUT = "cut"  # the connection ends without an answer
-    REFUSED = "refused"  # ER301
-    THROTTLED = "throttled"  # HTTP 400 without a code
+    # The answer comes after the client's timeout.
+    LATE = "late"
+    # The answer is HTTP 500.
+    ERROR = "error"
+    # The connection ends without an answer.
+    CUT = "cut"
+    # The answer has Campay's code ER301.
+    REFUSED = "refused"
+    # The answer is HTTP 400 without a code.
+    THROTTLED = "throttled"
 
 
 @dataclass(frozen=True)

@@ -12,7 +12,9 @@ if TYPE_CHECKING:
 # No other algorithm is accepted. If the caller could choose it, anybody could sign: with "none", or with an algorithm
 # that takes our key for a public key.
 ALGORITHM = "HS256"
-BLOCK_BYTES = 64  # the block size of SHA-256
+
+# This is the block size of SHA-256.
+BLOCK_BYTES = 64
 
 
 def is_signed(signature: str, key: str) -> bool:
@@ -28,7 +30,8 @@ def is_signed(signature: str, key: str) -> bool:
     options: Any = dict.fromkeys(["verify_aud", "verify_iat", "verify_nbf", "verify_sub", "verify_jti"], False)
     try:
         jwt.decode(signature, _padded(key), algorithms=[ALGORITHM], options=options)
-    except (jwt.PyJWTError, ValueError, TypeError, RecursionError):  # RecursionError: a header with endless nesting
+    except (jwt.PyJWTError, ValueError, TypeError, RecursionError):
+        # A header with endless nesting raises RecursionError.
         return False
     return True
 

@@ -57,7 +57,8 @@ def is_live(name: str) -> bool:
 
 def end_session(session_id: str) -> None:
     """Record a sign-out from the console, and forget those whose cookies have expired."""
-    is_old = ConsoleSignOut.ended_at < confirmed_now() - 2 * CONSOLE_SESSION_S * 1_000_000  # gateways' clocks differ
+    # A sign-out is kept for twice the length of a session, because the gateways' clocks may differ.
+    is_old = ConsoleSignOut.ended_at < confirmed_now() - 2 * CONSOLE_SESSION_S * 1_000_000
     ConsoleSignOut.delete().where(is_old).execute()
     ConsoleSignOut.insert(session_id=session_id, ended_at=now()).on_conflict_ignore().execute()
 

@@ -22,8 +22,13 @@ from cloudgrpc.meta.sharing import sharing
 from cloudgrpc.meta.transfers.models import Original
 
 Row = dict[str, Any]
-After = Any  # the position after which a page begins; None for the first page
-Page = tuple[list[Row], After]  # the rows, and the `After` of the next page; None if this is the last page
+
+# A page begins after this position, which is None for the first page.
+After = Any
+
+# A page is its rows and the `After` of the next page, which is None after the last one.
+Page = tuple[list[Row], After]
+
 Section = Callable[[Person, After, int], Page]
 
 

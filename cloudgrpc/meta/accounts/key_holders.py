@@ -54,14 +54,16 @@ def touch(digest: str, visitor: Visitor) -> None:
     if AccessKey.update(use).where(is_it, ~is_new).execute():
         return
     if key := _by_digest(digest):
-        tree.lock([key.account_id])  # before the key's row, as when a key is ended
+        # The account is locked before the key's row, in the same order as when a key is ended.
+        tree.lock([key.account_id])
         if AccessKey.update(use | {AccessKey.until_at: None}).where(is_it, is_new).execute():
             notices.add(key.email, DeviceAdded(device=key.name, added_at=now()))
 
 
 def _holder(row: _KeyRow | None) -> Caller:
     if row is None:
-        if restore_mode.awaits_backup():  # the key may come back, but an app that hears "wrong" signs out
+        # The key may come back with the backup, but an app signs out when it hears that its key is wrong.
+        if restore_mode.awaits_backup():
             raise DatabaseUnavailable(reason="it waits for the restore of a backup")
         raise AccessKeyWrong
     moment = now()

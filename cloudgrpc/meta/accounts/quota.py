@@ -45,9 +45,11 @@ class Claim:
     name: str
     size_bytes: int
     credit_bytes: int
-    is_by_owner: bool  # only the owner may overdraw, and learn what trash and versions hold
+    # Only the owner may overdraw the quota, and learn what the trash and the versions hold.
+    is_by_owner: bool
     has_credit_ended: bool = False
-    file_id: str | None = None  # the file that gets a new version
+    # This is the file that gets a new version.
+    file_id: str | None = None
 
 
 @dataclass(frozen=True)
@@ -57,7 +59,8 @@ class Addition:
     owner_id: str
     items: Items
     pushes_out: bool = False
-    actor_id: str = ""  # who makes the change, if that is known
+    # This is the account that makes the change, if that is known.
+    actor_id: str = ""
 
 
 def balance_of(owner_id: str) -> Balance:
@@ -239,7 +242,8 @@ def _may_overdraw(balance: Balance, claim: Claim, size_bytes: int, credit_bytes:
     if not claim.is_by_owner:
         return False
     newest_bytes, all_bytes = past.replaceable(claim.file_id)
-    is_bounded = balance.reserved_bytes + size_bytes <= balance.quota_bytes  # or uploads to one file could pile up
+    # Without this bound, uploads to one file could pile up.
+    is_bounded = balance.reserved_bytes + size_bytes <= balance.quota_bytes
     if is_bounded and balance.may_replace(size_bytes + credit_bytes, all_bytes):
         return True
     return balance.auto_free and past.holds(claim.owner_id, balance.lacking_bytes(size_bytes) - newest_bytes)

@@ -24,10 +24,12 @@ def take(rules: Sequence[RateLimit]) -> int:
     """
     dues = {}
     wait = 0
-    for rule in sorted(rules, key=lambda rule: rule.name):  # always in the same order, to avoid deadlocks
+    # The limits are always locked in the same order, to avoid deadlocks.
+    for rule in sorted(rules, key=lambda rule: rule.name):
         _lock(rule.name)
         last_due_at = _due_at(rule.name)
-        dues[rule.name], rule_wait = take_turn(rule, last_due_at, now())  # read after the wait for the lock
+        # The time is read after the wait for the lock.
+        dues[rule.name], rule_wait = take_turn(rule, last_due_at, now())
         wait = max(wait, rule_wait)
     if not wait:
         for name, due_at in dues.items():

@@ -18,7 +18,8 @@ if TYPE_CHECKING:
 
     from cloudgrpc.core.accounts.site import SiteSettings
 
-PICTURE = "picture"  # a row of its own, so that reading the settings does not read the logo
+# The logo has a row of its own, so that reading the settings does not read it.
+PICTURE = "picture"
 
 
 def overrides() -> dict[str, Any]:
@@ -40,7 +41,8 @@ def change(configured: SiteSettings, values: Mapping[str, Any], reset: Sequence[
 
     Raises: InvalidField.
     """
-    overcommit.take_turn()  # enrolling takes it too, so nobody joins by the old rule afterwards
+    # Enrolling takes this lock too, so nobody joins by the old rule afterwards.
+    overcommit.take_turn()
     before = overrides()
     picture = values.get("logo", b"")
     after = {name: value for name, value in before.items() if name not in reset} | dict(values)

@@ -25,13 +25,23 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.files.descriptions import File
     from cloudgrpc.meta.files.storage_use import Usage
 
-USERS_AT_ONCE = 1000  # how many accounts a search reads per query
-FILES_AT_ONCE = 1000  # how many files are read per query, to find those outside the trash
-FILES_LOOKED_AT = 20_000  # how many files are read at most to find an account's newest ones
-Place = tuple[int, str]  # creation time and ID of the last account on a page, after which the next page begins
+# A search reads so many accounts with one query.
+USERS_AT_ONCE = 1000
+
+# One query reads so many files, to find those outside the trash.
+FILES_AT_ONCE = 1000
+
+# At most so many files are read to find an account's newest ones.
+FILES_LOOKED_AT = 20_000
+
+# A place is the creation time and the ID of the last account on a page. The next page begins after it.
+Place = tuple[int, str]
+
 # This must be written exactly as in the partial index of files. Otherwise SQLite would read every entry.
 IS_FILE = SQL("kind = 'file'")
-IS_NOT_REMOVED = Account.root_id != ""  # false for a removed account whose rows are still being deleted
+
+# This is false for a removed account whose rows are still being deleted.
+IS_NOT_REMOVED = Account.root_id != ""
 
 
 @dataclass(frozen=True)
@@ -39,7 +49,8 @@ class User:
     """An account as operators see it."""
 
     account: Account
-    files: int  # number of files outside the trash
+    # Files in the trash do not count.
+    files: int
     sessions: int
 
 
@@ -86,7 +97,8 @@ def page(search: str, after: Place | None, limit: int) -> tuple[list[User], Plac
 def find(user: str) -> Account:
     """Return the account with this ID or e-mail address. Raises: UserUnknown."""
     wanted = tree.sound(user.strip())
-    for is_it in (Account.account_id == wanted, Account.email == wanted.lower()):  # two queries: each uses an index
+    # These are two queries, so that each can use an index.
+    for is_it in (Account.account_id == wanted, Account.email == wanted.lower()):
         account = Account.get_or_none(IS_NOT_REMOVED & is_it)
         if account is not None:
             return account

@@ -23,7 +23,8 @@ if TYPE_CHECKING:
 
     from cloudgrpc.meta.clock.moments import Moments
 
-CONFIRMING_US = 10 * MINUTE_US  # how long an operator may take to confirm a time
+# An operator may take this long to confirm a time.
+CONFIRMING_US = 10 * MINUTE_US
 
 
 @prepared.exists
@@ -66,11 +67,13 @@ def _lock() -> ClockState:
 
 
 def _follow_jump(before: ClockState, reading: Reading, jump_us: int, moments: Moments) -> None:
-    if reading.elapsed_us is not None:  # no node was silent during the skipped time
+    # The heartbeats move with the clock, because no node was silent during the skipped time.
+    if reading.elapsed_us is not None:
         heard_before = Node.is_online & (Node.last_heartbeat_at <= reading.now - jump_us + TOLERANCE_US)
         Node.update(last_heartbeat_at=Node.last_heartbeat_at + jump_us).where(heard_before).execute()
     if before.ahead_us < 0:
-        margin_us = TOLERANCE_US + (reading.elapsed_us or 0)  # the jumps happened between two checks
+        # The margin is needed, because the jumps happened at some time between two checks.
+        margin_us = TOLERANCE_US + (reading.elapsed_us or 0)
         moments.postpone(before.lowest_at - margin_us, before.seen_at + margin_us, min(jump_us, -before.ahead_us))
 
 

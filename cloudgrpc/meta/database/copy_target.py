@@ -27,10 +27,16 @@ if TYPE_CHECKING:
     from cloudgrpc import config
     from cloudgrpc.meta.database.sqlite_source import Heading, Row, Source
 
-BATCH = 10_000  # how many rows are in memory at once
-WIDE_BATCH = 200  # of thumbnails and pages of tails, which have up to 44 kB
-TURN_WAIT = "15s"  # how long to wait for the lock, which the connection of a killed command may still hold
-# the kinds of rows in `database_copy`
+# So many rows are in memory at once.
+BATCH = 10_000
+
+# Thumbnails and the pages of tails have smaller batches, because each has up to 44 kB.
+WIDE_BATCH = 200
+
+# The copy waits this long for the lock, which the connection of a killed command may still hold.
+TURN_WAIT = "15s"
+
+# These are the kinds of rows in the table `database_copy`.
 SOURCE = "source"
 TABLE = "table"
 LATER = "later"
@@ -58,7 +64,8 @@ FOREIGN_KEYS = """
 @dataclass(frozen=True)
 class Begun:
     is_new: bool
-    rows: dict[str, int]  # number of rows that were already copied, by table
+    # This counts the rows of each table that were already copied.
+    rows: dict[str, int]
 
 
 @contextmanager
@@ -141,7 +148,8 @@ def finish(source: Source) -> None:
             _set_sequences(heading)
         _do(f"DROP TABLE {schema.COPYING}")
     with told():
-        for heading in source.headings:  # PostgreSQL plans queries by these statistics
+        # PostgreSQL needs these statistics to plan its queries.
+        for heading in source.headings:
             _do(f"ANALYZE {heading.table}")
 
 
@@ -163,7 +171,8 @@ def told() -> Iterator[None]:
         yield
     except (peewee.OperationalError, peewee.InterfaceError) as error:
         raise DatabaseUnavailable(reason=_first_line(error)) from error
-    except (peewee.ProgrammingError, peewee.InternalError) as error:  # such as missing permissions, a read-only server
+    except (peewee.ProgrammingError, peewee.InternalError) as error:
+        # Examples are missing permissions, and a read-only server.
         raise DatabaseUnfit(database=f"PostgreSQL {DATABASE.obj.database}", reason=_first_line(error)) from error
 
 
@@ -226,7 +235,8 @@ def _copy_in(heading: Heading, rows: list[Row]) -> None:
         # SQLite accepts values that PostgreSQL refuses: a NUL in a text, or a number too large for its column.
         cause = getattr(error, "orig", None)
         context = cause.diag.context or "" if isinstance(cause, psycopg2.Error) else ""
-        match = re.search(r"(?m)^\D*COPY\D*(\d+)", context)  # the line, in whatever language
+        # This finds the number of the failed line, whatever the server's language is.
+        match = re.search(r"(?m)^\D*COPY\D*(\d+)", context)
         key = key_words(heading, rows[int(match[1]) - 1]) if match else "unknown"
         raise RowNotCopied(table=heading.table, key=key, reason=_first_line(error)) from error
 

@@ -24,7 +24,10 @@ if TYPE_CHECKING:
 
 CONNECT_S = 5
 STATEMENT_MS = 5_000
-PROGRESS_STEPS = 100_000  # SQLite checks the time limit after this many instructions, which take some milliseconds
+
+# SQLite checks the time limit after so many instructions, which take some milliseconds.
+PROGRESS_STEPS = 100_000
+
 STEPS = "SELECT name FROM schema_step ORDER BY name"
 FIGURES = """
 SELECT current_setting('server_version_num')::int / 10000,
@@ -197,7 +200,9 @@ def _postgres(settings: config.Database, connect_s: int) -> Iterator[Any]:
             **parameters(settings, "doctor") | {"connect_timeout": connect_s},
             dbname=settings.name,
         )
-        connection.readonly = True  # only now, because a read-only session does not count as read-write
+        # This is set only after connecting, because a read-only session would not pass the search for a writable
+        # server.
+        connection.readonly = True
         with contextlib.closing(connection), connection.cursor() as cursor:
             cursor.execute(f"SET LOCAL statement_timeout = {STATEMENT_MS}")
             yield cursor

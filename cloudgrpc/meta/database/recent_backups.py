@@ -14,7 +14,9 @@ from cloudgrpc.meta.db import now
 from cloudgrpc.meta.models import new_id
 from cloudgrpc.meta.replication.models import Chunk
 
-SNAPSHOT_US = 10 * MINUTE_US  # a running backup has taken its snapshot by this long after it began
+# A running backup has taken its snapshot at most this long after it began.
+SNAPSHOT_US = 10 * MINUTE_US
+
 _MADE_AT = fn.COALESCE(Backup.made_at, Backup.began_at + SNAPSHOT_US)
 
 
@@ -45,7 +47,8 @@ def refers_to_chunk(grace_us: int) -> Any:
 
 
 def was_used_in_backup() -> Any:
-    existed = (Chunk.created_at <= _MADE_AT) | (Chunk.created_at > Chunk.unreferenced_at)  # by a clock that was ahead
+    # A chunk that seems to be created after its last use was dated by a clock that was ahead.
+    existed = (Chunk.created_at <= _MADE_AT) | (Chunk.created_at > Chunk.unreferenced_at)
     # Encryption replaces chunks of live files. The snapshot may have missed a replacement that began just before it.
     was_used = Chunk.unreferenced_at + Case(None, [(Chunk.is_sealed, 0)], MINUTE_US) >= Backup.began_at
     return existed & was_used

@@ -27,11 +27,14 @@ OURS = [*(name_of(table) for table in TABLES), "schema_step", schema.COPYING]
 class Holdings:
     accounts: int
     files: int
-    file_bytes: int  # of all versions
+    # This is the size of all versions.
+    file_bytes: int
     payments: int
-    live_payments: int  # completed payments with real money
+    # This counts the completed payments with real money.
+    live_payments: int
     nodes: int
-    far_nodes: list[str]  # nodes that are online on other machines
+    # These nodes are online on other machines.
+    far_nodes: list[str]
 
     @property
     def is_empty(self) -> bool:

@@ -38,7 +38,8 @@ LOOK_BACK_US = 30 * 24 * 3600 * 1_000_000
 @dataclass(frozen=True)
 class RestoreState:
     cluster_id: str
-    restored_at: int | None  # None if the database accepts writes
+    # This is None if the database accepts writes.
+    restored_at: int | None
     backup_made_at: int | None
     generation: int
     is_stopped: bool
@@ -49,16 +50,22 @@ class RestoreState:
 class Reconciliation:
     """The progress of checking the database against the nodes and Campay after a restore."""
 
-    restored_at: int | None  # None if the database accepts writes again
+    # This is None if the database accepts writes again.
+    restored_at: int | None
     backup_made_at: int
     nodes_waiting: list[str]
     lost: consistency.Lost
-    payments_waiting: int  # payments that Campay has not finished
-    payments_attention: int  # payments that wait for an operator
-    is_compared: bool  # Campay's list of payments was compared with this database
-    sells: bool  # the gateway has a Campay account, which it needs to compare payments
+    # Campay has not finished so many payments.
+    payments_waiting: int
+    # So many payments wait for an operator.
+    payments_attention: int
+    # Campay's list of payments was compared with this database.
+    is_compared: bool
+    # The gateway has a Campay account, which it needs to compare payments.
+    sells: bool
     payments_unknown: list[str]
-    files_unknown: int  # files on nodes that were stored after the backup
+    # So many files on the nodes were stored after the backup.
+    files_unknown: int
 
     def waiting(self) -> str:
         """Describe what must still be checked, or return "" if everything was checked."""
@@ -193,7 +200,8 @@ def doubtful(backup_made_at: int) -> Any:
     """Return the condition for payments whose state at Campay may differ from the backup."""
     is_recent = Payment.created_at > backup_made_at - LOOK_BACK_US
     has_traces = Payment.is_unclear | Payment.reference.is_null(False)
-    is_settled = (Payment.account_id == "") & Payment.look_at.is_null()  # a rebuilt one that an operator has closed
+    # This matches a rebuilt payment that an operator has closed.
+    is_settled = (Payment.account_id == "") & Payment.look_at.is_null()
     return (Payment.state == State.PROCESSING) | (Payment.state.in_(CREDITABLE) & is_recent & has_traces & ~is_settled)
 
 

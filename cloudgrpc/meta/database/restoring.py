@@ -51,8 +51,10 @@ SKIPPED_PER_S = 200
 @dataclass(frozen=True)
 class Restored:
     cluster_id: str
-    made_at: int  # when the backup was made
-    rows: dict[str, int]  # number of rows by table
+    # The backup was made at this time.
+    made_at: int
+    # This counts the rows of each table.
+    rows: dict[str, int]
 
 
 def check_empty() -> None:
@@ -73,7 +75,8 @@ def restore(file: BinaryIO, operator: str, *, with_keys: bool = False, is_move: 
     _lock_tables()
     check_empty()
     own_keys = [name for (name,) in rows(AdminKey.select(AdminKey.name))]
-    for table in (Event, Cluster, Node, Certificate):  # from the gateway's first start, and from nodes that wait
+    # An empty database still has rows from the gateway's first start, and from nodes that wait.
+    for table in (Event, Cluster, Node, Certificate):
         table.delete().execute()
     try:
         with bulk.keeping_stamps():
@@ -190,7 +193,8 @@ def _begin_anew(header: Header) -> str:
         replaced_by=0,
         last_backup="",
         repair_asked_at=0,
-        master_key_id="",  # keys may have been rotated since the backup, so this gateway records its own
+        # The keys may have been rotated since the backup, so this gateway records its own.
+        master_key_id="",
         digest_key_id="",
         last_event_number=Cluster.last_event_number + NUMBERS_PASSED_OVER,
     ).execute()

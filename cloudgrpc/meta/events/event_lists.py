@@ -19,7 +19,9 @@ from cloudgrpc.meta.prepared import records
 if TYPE_CHECKING:
     from collections.abc import Collection
 
-WINDOW = 10_000  # how many events one query reads; this takes 5 ms if none of them matches (measured)
+# One query reads so many events. That was measured to take 5 ms if none of them matches.
+WINDOW = 10_000
+
 # The order of numbers can differ from the order of times, because events get their numbers after the commit. Two events
 # in the wrong order are at most this far apart, which is longer than any transaction.
 DISORDER_US = 600_000_000
@@ -131,7 +133,8 @@ def _to_record(
 ) -> EventRecord:
     details = json.loads(packed)
     by = details.pop("by", email or "")
-    details.pop("seen", None)  # the message for a person who may see fewer details
+    # These details hold the message for a person who may see less than an operator.
+    details.pop("seen", None)
     details.pop("seen_facts", None)
     if not code:
         code, facts = old_sentences.event(kind, message)

@@ -27,11 +27,17 @@ if TYPE_CHECKING:
 log = logging.getLogger(__name__)
 
 CHANNEL = "cloudgrpc_events"
-GAP_S = 0.1  # shortest time between two NOTIFY, and between two checks for those of other gateways
-RETRY_S = 2.0
-POOLED_POLL_MS = 500  # between two checks for events behind a pooler, which does not deliver notifications
 
-_THREAD = threading.local()  # whether this thread's current transaction recorded an event
+# Two NOTIFY commands are at least this far apart, and so are two checks for those of other gateways.
+GAP_S = 0.1
+
+RETRY_S = 2.0
+
+# Behind a connection pooler, which delivers no notifications, the checks for events are this far apart.
+POOLED_POLL_MS = 500
+
+# This notes whether the thread's current transaction has recorded an event.
+_THREAD = threading.local()
 
 
 def mark() -> None:
@@ -79,7 +85,8 @@ class PostgresNotifier(EventNotifier):
         self._connect = connect
         self._is_open = False
         self._is_closed = threading.Event()
-        self._must_notify = False  # other gateways were not notified of the latest events yet
+        # This is true while the other gateways were not notified of the latest events.
+        self._must_notify = False
         self._lock = threading.Lock()
         self._wake_sender, self._wake_receiver = socket.socketpair()
         self._wake_sender.setblocking(False)
@@ -112,7 +119,8 @@ class PostgresNotifier(EventNotifier):
                 self._thread.start()
 
     def _wake(self) -> None:
-        with contextlib.suppress(OSError):  # if the socket is full, the thread wakes anyway; if closed, it has ended
+        # If the socket is full, the thread wakes anyway. If it is closed, the thread has ended.
+        with contextlib.suppress(OSError):
             self._wake_sender.send(b"!")
 
     def _loop(self) -> None:
@@ -123,7 +131,8 @@ class PostgresNotifier(EventNotifier):
                     is_logged = False
                     self._serve(database)
             except psycopg2.Error as error:
-                if not is_logged:  # one warning is enough, however long the database is unavailable
+                # One warning is enough, however long the database is unavailable.
+                if not is_logged:
                     log.warning("events of other gateways are delayed, because PostgreSQL does not answer: %s", error)
                 is_logged = True
                 self._is_closed.wait(RETRY_S)
@@ -132,11 +141,15 @@ class PostgresNotifier(EventNotifier):
         database.autocommit = True
         with database.cursor() as cursor:
             cursor.execute("SELECT pg_backend_pid()")
-            is_pooled = cursor.fetchone() != (database.info.backend_pid,)  # a pooler makes up the ID that it reports
-            if not is_pooled:  # it would stay on a session that the pooler lends to others
+            # A pooler makes up the process ID that it reports, so the two IDs differ.
+            is_pooled = cursor.fetchone() != (database.info.backend_pid,)
+            # Behind a pooler, LISTEN would stay active in a session that is lent to others.
+            if not is_pooled:
                 cursor.execute(f"LISTEN {CHANNEL}")
-            super().ring()  # notifications from before LISTEN are lost, so check for events now
-            poller = select.poll()  # select() fails for descriptors above 1023, which a busy gateway has
+            # Notifications from before LISTEN are lost, so the listeners check for events now.
+            super().ring()
+            # select() would fail for descriptors above 1023, which a busy gateway has.
+            poller = select.poll()
             for source in (database, self._wake_receiver):
                 poller.register(source, select.POLLIN)
             while not self._is_closed.is_set():

@@ -19,7 +19,8 @@ if TYPE_CHECKING:
     from cloudgrpc.core.files.folder_history import Change
     from cloudgrpc.core.nodes.peers import Visitor
 
-OPERATOR = "operator"  # the value of `by` for all operators, so that users do not see which one it was
+# All operators get this value of `by`, so that users do not see which one it was.
+OPERATOR = "operator"
 
 
 @prepared.change

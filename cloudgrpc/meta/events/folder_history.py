@@ -25,7 +25,8 @@ if TYPE_CHECKING:
 
     from cloudgrpc.meta.files.tree import Person, Reached
 
-SEARCHED_AT_ONCE = 20_000  # events of the owner's drive, few of which may be about this folder
+# One call searches so many events of the owner's drive, of which few may be about this folder.
+SEARCHED_AT_ONCE = 20_000
 
 
 @dataclass(frozen=True)
@@ -35,7 +36,8 @@ class _Row:
     kind: str
     change: str
     details: str
-    email: str | None  # the author's present address; None after their account was removed
+    # This is the author's present address, or None after that account was removed.
+    email: str | None
 
     @property
     def entry_id(self) -> str:

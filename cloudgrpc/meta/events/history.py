@@ -18,10 +18,14 @@ from cloudgrpc.meta.events.models import Event
 if TYPE_CHECKING:
     from cloudgrpc.meta.files.tree import Person
 
-NEWEST = (1 << 63) - 1  # above any event's id
-OF_THE_CALLER = ("from", "client", "operator")  # details about the caller, which only the caller may see
+# This is higher than the ID of any event.
+NEWEST = (1 << 63) - 1
 
-_Row = tuple[int, int, str, str, str, str, str, str]  # the columns of `_newest`
+# These details describe the caller, and only the caller may see them.
+OF_THE_CALLER = ("from", "client", "operator")
+
+# These are the columns of `_newest`.
+_Row = tuple[int, int, str, str, str, str, str, str]
 
 
 @dataclass(frozen=True)
@@ -33,8 +37,10 @@ class Happening:
     kind: str
     message: str
     details: dict[str, Any]
-    by_email: str  # who caused it; "" for the cluster itself
-    code: str  # "" if it is unknown
+    # This is who caused the event, or "" for the cluster itself.
+    by_email: str
+    # The code is "" if it is unknown.
+    code: str
 
 
 def happenings(person: Person, before: int, limit: int) -> tuple[list[Happening], int | None]:

@@ -15,7 +15,8 @@ class Ancestry:
     """A cache of entries and the folders above them. Use it only within one transaction."""
 
     def __init__(self) -> None:
-        self._known: dict[str, tuple[str, str | None, bool]] = {}  # by ID: name, parent's ID, is purged
+        # For each ID, this holds the name, the parent's ID, and whether the entry is purged.
+        self._known: dict[str, tuple[str, str | None, bool]] = {}
 
     def learn(self, entry_ids: Iterable[str]) -> None:
         """Read these entries and all folders above them."""

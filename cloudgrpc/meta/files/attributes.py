@@ -31,6 +31,7 @@ def set_attributes(person: Person, entry_id: str, wanted: Attributes, expected_v
     if entry.version_id:
         dating.redate(entry.version_id)
     if entry.is_folder and after.mode == before.mode:
-        return  # the time of a folder follows its contents, which have their own events
+        # A folder's new time needs no event. It follows the folder's contents, which have their own events.
+        return
     changed = kinds.AttributesChanged(path=entry.owner_path, entry_id=entry.entry_id)
     record(changed, person, entry.owner_id, entry.seen_path)

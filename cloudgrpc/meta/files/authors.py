@@ -11,7 +11,8 @@ from cloudgrpc.meta.files.models import Entry, Version
 if TYPE_CHECKING:
     from cloudgrpc.meta.files.tree import Person
 
-REMOVED = "removed"  # unlike "", it does not count as the owner's work
+# This stands for the author whose account was removed. Unlike "", it does not count as the owner's work.
+REMOVED = "removed"
 
 
 def shown(made_by: str | None, person: Person | None) -> str:

@@ -40,7 +40,8 @@ def make_way(owner_id: str, file_id: str) -> None:
         return versions[: bisect_left(list(accumulate(size for _, size in versions)), balance.overdraft_bytes) + 1]
 
     older = [(version_id, size) for version_id, size, is_newest in past.of_file(file_id) if not is_newest]
-    if chosen := enough(enough(older)[::-1]):  # if a large one has to go, the small ones before it may stay
+    # The second pass goes backwards. If a large version has to go anyway, the small ones before it may stay.
+    if chosen := enough(enough(older)[::-1]):
         size = changes.discard(owner_id, [version_id for version_id, _ in chosen])
         dropped = kinds.VersionsDropped(
             path=tree.visible_path(file_id), file_id=file_id, versions=len(chosen), bytes=size
@@ -55,7 +56,8 @@ def repay(person: Person, owner_id: str, path: str) -> None:
         return
     items = past.oldest(owner_id, balance.overdraft_bytes)
     size = sum(item.size_bytes for item in items)
-    if size < balance.overdraft_bytes:  # the quota was lowered, and the change needed no storage
+    # The past cannot cover the overdraft if the quota was lowered. Then the change itself needed no storage.
+    if size < balance.overdraft_bytes:
         return
     by_file = defaultdict[str, list[str]](list)
     for item in items:

@@ -16,14 +16,16 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.files.descriptions import Folder
     from cloudgrpc.meta.files.tree import Person
 
-BriefFile = tuple[str, str, int, int, int | None, str, int]  # the columns of `_files`
+# These are the columns of `_files`.
+BriefFile = tuple[str, str, int, int, int | None, str, int]
 
 
 @dataclass(frozen=True)
 class BriefPage:
     folders: list[Folder]
     files: list[BriefFile]
-    last: tuple[str, str, str] | None  # this and the next are as in `folder_lists.Page`
+    # This field and the next mean the same as in `folder_lists.Page`.
+    last: tuple[str, str, str] | None
     rename_count: int = 0
 
 

@@ -39,7 +39,8 @@ class Piece:
     length: int
     checksum: str
     holders: tuple[Holder, ...]
-    seal: Seal | None = field(default=None, repr=False, compare=False)  # None if the chunk is not encrypted
+    # The seal is None if the chunk is not encrypted.
+    seal: Seal | None = field(default=None, repr=False, compare=False)
 
 
 def pieces(version_id: str, after: int, limit: int, seal: Seal | None = None) -> list[Piece]:

@@ -43,8 +43,10 @@ class Holder:
     claimed_by: str
     checksums: str
     is_newest: bool
-    is_lost: bool  # a chunk has no good copy
-    is_unreachable: bool  # a chunk has no good copy on an online node
+    # One of the version's chunks has no good copy.
+    is_lost: bool
+    # One of the version's chunks has no good copy on an online node.
+    is_unreachable: bool
     is_live: bool = False
 
 

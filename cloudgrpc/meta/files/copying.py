@@ -30,22 +30,28 @@ if TYPE_CHECKING:
     from cloudgrpc.core.encryption.sealing import AccountKey
     from cloudgrpc.meta.files.tree import Child, Limits, Person, Reached
 
-MAX_ENTRIES = 100_000  # how many files and folders a copied folder may contain
+# A folder that is copied may contain so many files and folders.
+MAX_ENTRIES = 100_000
 
 
 @dataclass(frozen=True)
 class CopyTo:
     """The target of a copy."""
 
-    folder_id: str  # "" is the root folder
-    name: str = ""  # "" keeps the name
-    replace: bool = False  # if a file of that name exists, it gets the content as a new version
-    expected_version: int | None = None  # the existing file's newest version; 0 if no file may exist, None for any
+    # The ID "" stands for the root folder.
+    folder_id: str
+    # With "", the copy keeps the name.
+    name: str = ""
+    # If a file of that name exists, it gets the content as a new version.
+    replace: bool = False
+    # This must be the existing file's newest version. With 0 no file may exist, and None accepts any.
+    expected_version: int | None = None
 
 
 @dataclass(frozen=True)
 class Copied:
-    entry_id: str  # of the copy
+    # This is the ID of the copy.
+    entry_id: str
     files: int
     folders: int
     size_bytes: int
@@ -57,7 +63,8 @@ class _Descendant:
 
     entry_id: str
     parent_id: str
-    version_id: str | None  # None for a folder, which has no bytes and no key
+    # A folder has None, because it has no bytes and no key.
+    version_id: str | None
     size_bytes: int
     wrapped_key: str
 
@@ -208,7 +215,8 @@ def _copy_folder(person: Person, source: Reached, target: Reached, name: str) ->
     files = sum(one.version_id is not None for one in descendants)
     quota.add(target.owner_id, items.Items(entries=len(descendants) + 1, versions=files), actor_id=person.account_id)
     quota.charge(person, target.owner_id, name, size)
-    purging.sweep_for_copy(target.owner_id, 2 * (len(descendants) + 1))  # a folder is handled twice
+    # The number is doubled, because the sweep handles a folder twice.
+    purging.sweep_for_copy(target.owner_id, 2 * (len(descendants) + 1))
     top_id = _make_top(source, target, name)
     twins = _twins(source.entry_id, top_id, descendants, _Rewrapping(source.owner_id, target.owner_id))
     add_copies(twins, target.owner_id, person.email, now(), is_foreign=_is_foreign(source, target))

@@ -31,23 +31,26 @@ if TYPE_CHECKING:
     from cloudgrpc.core.photos.media import MediaInfo
     from cloudgrpc.meta.files.tree import Person, Reached
 
-
-MODIFIED_NS = fn.COALESCE(Version.modified_ns, Entry.modified_ns)  # of a file or a folder
+# This expression gives the time of change of either a file or a folder.
+MODIFIED_NS = fn.COALESCE(Version.modified_ns, Entry.modified_ns)
 
 
 IS_NEWEST = Entry.version_id == Version.version_id
 
 
-@dataclass(slots=True)  # frozen, it would take five times as long to create, which long lists notice
+# A frozen class would take five times as long to create, which long lists would notice.
+@dataclass(slots=True)
 class File:
     """A file with its newest version or the requested one. Times are microseconds since 1970."""
 
     file_id: str
-    parent_id: str  # "" if the person may not see the parent
+    # This is "" if the person may not see the parent.
+    parent_id: str
     name: str
     size_bytes: int
     mime_type: str
-    digest: str  # "" if the person must not rely on it
+    # This is "" if the person must not rely on the digest.
+    digest: str
     version: int
     created_at: int
     modified_at: int
@@ -55,20 +58,25 @@ class File:
     is_shared: bool
     version_id: str
     chunk_count: int = 0
-    seal: Seal | None = field(default=None, repr=False, compare=False)  # None if not encrypted or not needed
+    # The seal is None if the file is not encrypted, or if the caller does not need it.
+    seal: Seal | None = field(default=None, repr=False, compare=False)
     attributes: Attributes = NO_ATTRIBUTES
-    claimed_digest: str = ""  # in place of `digest`: another person's claim, which can only make a download fail
+    # Another person's unverified claim stands here instead of in `digest`. It can only make a download fail.
+    claimed_digest: str = ""
     is_favourite: bool = False
-    media: MediaInfo | None = None  # of a picture, video or PDF
+    # Only a picture, a video or a PDF has these details.
+    media: MediaInfo | None = None
     entry_number: int = 0
-    made_by: str = ""  # see `authors.shown`
+    # `authors.shown` decides what appears here.
+    made_by: str = ""
     owner_id: str = ""
 
 
 @dataclass(frozen=True)
 class Folder:
     folder_id: str
-    parent_id: str  # "" for the root folder, or if the person may not see the parent
+    # This is "" for the root folder, and if the person may not see the parent.
+    parent_id: str
     name: str
     created_at: int
     modified_at: int
@@ -79,8 +87,10 @@ class Folder:
     is_favourite: bool = False
     attributes: Attributes = NO_ATTRIBUTES
     entry_number: int = 0
-    size_bytes: int = 0  # of the newest versions of all files below it
-    stamp: str = ""  # changes with anything in or below it
+    # This is the size of the newest versions of all files below the folder.
+    size_bytes: int = 0
+    # The stamp changes with anything in or below the folder.
+    stamp: str = ""
 
 
 class Listed(media.Columns):
@@ -108,13 +118,16 @@ class Listed(media.Columns):
     made_by: str
     is_foreign: bool
     owner_id: str
-    digest: NotRequired[str]  # this and the next three come only `with_digests`
+    # This column and the next three are present only with `with_digests`.
+    digest: NotRequired[str]
     claimed_by: NotRequired[str]
     wrapped_key: NotRequired[str]
     owners_key: NotRequired[str]
-    name_key: NotRequired[str]  # this or the next is the order of a page
+    # A page is ordered by this column or by the next.
+    name_key: NotRequired[str]
     sort_key: NotRequired[str]
-    is_favourite: NotRequired[bool]  # added by `mark_favourites`
+    # `mark_favourites` adds this key.
+    is_favourite: NotRequired[bool]
 
 
 def listed(*, with_digests: bool = True) -> Any:

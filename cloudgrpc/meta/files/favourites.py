@@ -40,13 +40,15 @@ def _after(account_id: str, after: str, limit: int) -> Any:
 def mark(person: Person, entry_id: str, *, is_favourite: bool) -> None:
     """Set or remove the person's mark. The permission to read is enough. Raises: Missing."""
     tree.lock([person.account_id, tree.reach(person, entry_id).owner_id])
-    entry = tree.reach(person, entry_id)  # it may have been deleted before the lock was taken
+    # The entry is looked up again, because it may have been deleted before the lock was taken.
+    entry = tree.reach(person, entry_id)
     (_add if is_favourite else _remove)(person.account_id, entry.entry_id)
 
 
 def among(person: Person | None, entry_ids: Sequence[str]) -> set[str]:
     """Return the IDs of those entries that the person has marked."""
-    if person is None or not person.email:  # the visitor of a link has the owner's ID, but no address
+    # The visitor of a link has the owner's ID, but no address, and must not see the owner's marks.
+    if person is None or not person.email:
         return set()
     return set(_among(person.account_id, entry_ids))
 

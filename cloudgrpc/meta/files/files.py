@@ -98,7 +98,8 @@ def locate(reached: Reached, person: Person) -> LocatedEntry:
     descriptions.mark_favourites([row], person)
     if reached.is_folder:
         if reached.path == "/":
-            row["name"] = ""  # the folder of an access key looks like any root folder
+            # The folder of an access key looks like any root folder, which has no name.
+            row["name"] = ""
         counts = descriptions.child_counts([reached.entry_id])
         return LocatedEntry(descriptions.folder_of(row, counts, shared, person, is_top=reached.is_top), reached)
     count = descriptions.count_chunks(row["version_id"])

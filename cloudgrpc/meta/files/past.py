@@ -22,7 +22,10 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
 FIRST_ITEMS = 1000
-FIRST_VERSIONS = 64  # each further read of older versions takes eight times as many
+
+# The first read takes so many older versions. Each further read takes eight times as many.
+FIRST_VERSIONS = 64
+
 # Each new version sets modified_at. The second condition makes SQLite choose the index that has only such entries.
 WAS_REPLACED = (Entry.modified_at != Entry.created_at) & (Entry.version_id > "")
 
@@ -31,7 +34,8 @@ WAS_REPLACED = (Entry.modified_at != Entry.created_at) & (Entry.version_id > "")
 class Past:
     trash_bytes: int
     version_bytes: int
-    held_trash_bytes: int  # makes no room during a hold, but its owner can delete it
+    # During a hold this trash is not deleted to free storage, but its owner can delete it.
+    held_trash_bytes: int
 
     @property
     def total_bytes(self) -> int:
@@ -42,9 +46,11 @@ class Past:
 class Item:
     """An entry of the trash, or an older version of a file."""
 
-    ended_at: int  # when it was deleted or replaced
+    # The item was deleted or replaced at this time.
+    ended_at: int
     entry_id: str
-    version_id: str  # "" for an entry of the trash
+    # This is "" for an entry of the trash.
+    version_id: str
     size_bytes: int
 
 
@@ -95,7 +101,8 @@ def oldest(owner_id: str, needed_bytes: int) -> list[Item]:
         item = next(items, None)
         if not item:
             break
-        found.append(item)  # an empty one too, or every later call would read it again
+        # An empty item is returned, too. Otherwise every later call would read it again.
+        found.append(item)
         needed_bytes -= item.size_bytes
     return found
 

@@ -22,9 +22,11 @@ if TYPE_CHECKING:
 
     from cloudgrpc.meta.prepared import Row
 
-    _Extent = tuple[str, int, str, str]  # version, position, chunk, owner
+    # These are the version's ID, the position, the chunk's ID and the owner's ID.
+    _Extent = tuple[str, int, str, str]
 
-MAX_ROWS = 1000  # of one step
+# One step handles at most so many rows.
+MAX_ROWS = 1000
 
 
 def sweep(limit: int, owner_id: str = "") -> int:

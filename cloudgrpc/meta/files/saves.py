@@ -48,16 +48,20 @@ if TYPE_CHECKING:
 
     from cloudgrpc.meta.files.tree import Limits, Person, Reached
 
-_UNLIMITED = tree.Limits(tree.MAX_STEPS, 1 << 30)  # for a path that existed until now
+# A path that existed until now need not meet the limits again.
+_UNLIMITED = tree.Limits(tree.MAX_STEPS, 1 << 30)
 
 
 @dataclass(frozen=True)
 class Writing:
     """How a version came into being."""
 
-    began_at: int | None = None  # of its upload; None for now
-    is_placeholder: bool = False  # it only holds a new name
-    only_if_changed: bool = False  # it is no version of its own if the file had this content already
+    # The version's upload began at this time. None stands for now.
+    began_at: int | None = None
+    # The version is empty, and only reserves a new name.
+    is_placeholder: bool = False
+    # If the file had this content already, no new version remains.
+    only_if_changed: bool = False
 
 
 def settle(person: Person, owner_id: str, file_id: str, how: Writing) -> tuple[str, int]:
@@ -66,7 +70,8 @@ def settle(person: Person, owner_id: str, file_id: str, how: Writing) -> tuple[s
     The caller must have locked the drive, and calls `prune` next.
     """
     if owner_id != person.account_id:
-        vacated_names.forget(file_id)  # see `webdav.shared_files`
+        # `webdav.shared_files` explains why.
+        vacated_names.forget(file_id)
     if rules.is_plain_version(_sizes(file_id)):
         return file_id, versions.newest_number(file_id)
     file = Entry.get_by_id(file_id)
@@ -109,7 +114,8 @@ def move(person: Person, entry_id: str, to: changes.Move, limits: Limits, *, onl
             _finish(person, file_id, limits, Writing(only_if_changed=only_if_changed))
     elif not is_temporary(moved.name) and not tree.keeps_no_past(person, moved.owner_id):
         if is_written:
-            scratch_files.unmark(entry_id)  # no new name makes a document a leftover
+            # A renamed document must not count as a leftover, whatever its new name is.
+            scratch_files.unmark(entry_id)
         vacated_names.add(person, entry_id, moved.parent_id or "", moved.name)
     return path
 
@@ -275,7 +281,8 @@ def _drop_repeated(person: Person, owner_id: str, file_id: str) -> None:
                 earlier.mode = found[0].mode
                 earlier.is_foreign = found[0].is_foreign
             if count > 1:
-                earlier.number = found[0].number  # others may have seen the truncation's
+                # The number must not go back, because others may have seen that of the truncation.
+                earlier.number = found[0].number
             changes.discard(owner_id, [one.version_id for one in found[:count]])
             earlier.save(only=earlier.dirty_fields)
             Entry.update(version_id=earlier.version_id).where(Entry.entry_id == file_id).execute()

@@ -20,7 +20,8 @@ if TYPE_CHECKING:
 
     from cloudgrpc.meta.files.tree import Person, Reached
 
-MAX_COMPARED = 100  # versions, for one deleted file
+# At most so many versions are compared with one deleted file.
+MAX_COMPARED = 100
 
 
 def mark(person: Person, file_id: str, name: str, placeholder_id: str = "") -> None:

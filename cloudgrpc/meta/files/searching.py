@@ -21,8 +21,11 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.files.descriptions import File, Folder
     from cloudgrpc.meta.files.tree import Person, Reached
 
-Dated = tuple[int, str, str, str]  # a moment, the ID, the parent and the name
-LOOKED_AT = 5000  # how many entries one call reads at most, besides those that an index rules out by their names
+# These are a moment, the entry's ID, its parent's ID and its name.
+Dated = tuple[int, str, str, str]
+
+# One call reads at most so many entries, besides those that an index rules out by their names.
+LOOKED_AT = 5000
 
 
 @dataclass(frozen=True)
@@ -30,8 +33,10 @@ class SearchFilter:
     """The conditions of a search. None and "" match everything."""
 
     name: NamePattern | None
-    kind: str  # "file" or "folder"
-    mime_type: str  # the beginning of the MIME type, in lower case
+    # The kind is "file" or "folder".
+    kind: str
+    # The MIME type must begin with this text, which is in lower case.
+    mime_type: str
     larger_than: int | None  # bytes
     newer_than: int | None  # microseconds since 1970
 
@@ -39,9 +44,12 @@ class SearchFilter:
 @dataclass(frozen=True)
 class Found:
     entry: File | Folder
-    path: str  # as the person sees it
-    permission: str = ""  # only for favourites, which come from several drives
-    motions: Sequence[File] = ()  # the video of a Live Photo
+    # This is the path as the person sees it.
+    path: str
+    # Only favourites have a permission here, because they come from several drives.
+    permission: str = ""
+    # This holds the video of a Live Photo.
+    motions: Sequence[File] = ()
 
 
 def search(person: Person, folder_id: str, wanted: SearchFilter, after: str, limit: int) -> tuple[list[Found], str]:
@@ -221,7 +229,8 @@ def _named_like(owner_id: str, after: str, like: str, limit: int) -> Any:
     return (
         Entry.select(Entry.entry_id)
         .where(Entry.account == owner_id, Entry.entry_id > after)
-        .where(NodeList([Entry.sort_key, SQL("LIKE"), like]))  # peewee's own `like` is GLOB on SQLite
+        # The operator is written out, because peewee's own `like` becomes GLOB on SQLite.
+        .where(NodeList([Entry.sort_key, SQL("LIKE"), like]))
         .order_by(Entry.entry_id)
         .limit(limit)
     )

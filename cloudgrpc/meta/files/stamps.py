@@ -27,7 +27,9 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.files.tree import Person
 
 FINGERPRINT = Cluster.select(Cluster.fingerprint)
-SHARED_NUMBER = 1  # of the virtual folder with all shares; no entry has it
+
+# The virtual folder with all shares has this number, which no entry has.
+SHARED_NUMBER = 1
 
 
 @dataclass(slots=True)
@@ -40,7 +42,8 @@ class Received:
     share_name: str
     permission: str
     owner_email: str
-    owner_number: int  # of the owner's root folder, which the person never sees
+    # This is the number of the owner's root folder, which the person never sees.
+    owner_number: int
     stamp: int
     size_bytes: int
 

@@ -22,9 +22,11 @@ class StorageUsage:
     """An account's quota, and how much of it is used."""
 
     allocated_bytes: int
-    used_bytes: int  # including what open uploads have reserved
+    # This includes what open uploads have reserved.
+    used_bytes: int
     auto_free: bool = False
-    freeable_bytes: int = 0  # the part of used_bytes that the owner's uploads may take; 0 without auto_free
+    # The owner's uploads may take this part of `used_bytes`. It is 0 without `auto_free`.
+    freeable_bytes: int = 0
 
     @property
     def kept_bytes(self) -> int:
@@ -36,12 +38,16 @@ class StorageUsage:
 class Usage:
     """The use of an account's storage. Live files and folders are those outside the trash."""
 
-    by_type: dict[str, int]  # bytes by MIME type
-    total_files: int  # only live files
-    total_folders: int  # only live folders, without the root folder
+    # This counts the bytes of each MIME type.
+    by_type: dict[str, int]
+    # Only live files count.
+    total_files: int
+    # Only live folders count, without the root folder.
+    total_folders: int
     live_bytes: int
     trash_bytes: int
-    version_bytes: int  # older versions of live files
+    # This is the size of the older versions of live files.
+    version_bytes: int
     reserved_bytes: int
 
 
@@ -70,7 +76,8 @@ def usage(person: Person) -> Usage:
     return Usage(
         by_type={name: everything.sizes[totals.TYPE, name] for name in everything.names(totals.TYPE)},
         total_files=live[totals.ENTRY, "file"],
-        total_folders=max(0, live[totals.ENTRY, "folder"] - 1),  # the root folder does not count
+        # The root folder does not count.
+        total_folders=max(0, live[totals.ENTRY, "folder"] - 1),
         live_bytes=live_bytes,
         trash_bytes=trash.size_bytes,
         version_bytes=everything.size_bytes - trash.size_bytes - live_bytes,

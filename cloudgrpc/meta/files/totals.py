@@ -27,7 +27,10 @@ if TYPE_CHECKING:
 ENTRY = "entry"
 TYPE = "type"
 MONTH = "month"
-_FIRST_DAY = date(1, 1, 1)  # days count from here, because SQL rounds a negative quotient up
+
+# Days count from this early date, because SQL rounds a negative quotient up.
+_FIRST_DAY = date(1, 1, 1)
+
 DAY = (Media.taken_at + (date(1970, 1, 1) - _FIRST_DAY).days * DAY_US) / DAY_US
 
 

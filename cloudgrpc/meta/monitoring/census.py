@@ -20,22 +20,32 @@ from cloudgrpc.meta.replication import spread, tallies
 class Count:
     """The totals. `counted_at` is when their oldest part was counted, in microseconds by the database's clock."""
 
-    whole: int  # chunks that files need and that have all wanted copies on trusted online nodes
-    together: int  # those of them whose copies are in fewer zones than they could be
-    missing: int  # needed chunks with fewer copies
-    unreachable: int  # those of them whose good copies are all on offline nodes
-    lost: int  # needed chunks without a good copy on any node
+    # So many chunks are needed by files, and have all wanted copies on trusted online nodes.
+    whole: int
+    # So many of the whole chunks have their copies in fewer zones than they could.
+    together: int
+    # So many needed chunks have fewer copies than wanted.
+    missing: int
+    # So many of those have all their good copies on offline nodes.
+    unreachable: int
+    # So many needed chunks have no good copy on any node.
+    lost: int
     copies_missing: int
     bytes_missing: int
     copies_wanted: int
-    unsealed: int  # chunks that files need and that are not encrypted
+    # So many needed chunks are not encrypted.
+    unsealed: int
     bytes_unsealed: int
-    files: int  # without those in the trash
-    payments: dict[str, int]  # by status
-    revenue_xaf: int  # from completed payments
+    # Files in the trash do not count.
+    files: int
+    # This counts the payments of each status.
+    payments: dict[str, int]
+    # Only completed payments count as revenue.
+    revenue_xaf: int
     counted_at: int
     disk: DiskUse
-    saved_bytes: int  # by compression, of all copies that files need
+    # Compression saves so many bytes in all copies that files need.
+    saved_bytes: int
 
     @property
     def chunks(self) -> int:

@@ -36,14 +36,19 @@ class Overview:
     asked_at: int
     capacity_bytes: int
     allocated_bytes: int
-    used_bytes: int  # by all accounts; copies on several nodes count once
-    promised_bytes: int  # all quotas, and the storage of open payments
+    # All accounts together use so many bytes. Copies on several nodes count once.
+    used_bytes: int
+    # This is the sum of all quotas, and of the storage that open payments would add.
+    promised_bytes: int
     users: int
     disabled_users: int
     sessions: int
-    uploads: int  # running ones
-    payments_today: dict[str, int]  # payments that began today (UTC), by status
-    revenue_today_xaf: int  # from payments that were completed today
+    # So many uploads are running.
+    uploads: int
+    # This counts the payments that began today (UTC), for each status.
+    payments_today: dict[str, int]
+    # This is the revenue from the payments that were completed today.
+    revenue_today_xaf: int
     payments_attention: int
     restored_at: int | None
     last_event_id: int
@@ -60,8 +65,10 @@ class NodeRecord:
 
     row: Node
     state: NodeState
-    copies_left: int  # copies that a draining node still has
-    copies_stuck: int  # how many of these cannot move away
+    # A draining node still has so many copies.
+    copies_left: int
+    # So many of those copies cannot move away.
+    copies_stuck: int
 
 
 def overview() -> Overview:

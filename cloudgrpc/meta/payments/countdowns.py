@@ -28,7 +28,9 @@ from cloudgrpc.meta.sharing.models import Share
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-WARNING_DAYS = (30, 14, 3)  # before the deletion
+# The owner is warned so many days before the deletion.
+WARNING_DAYS = (30, 14, 3)
+
 IN_USE_US = 30 * DAY_US
 FILES_AT_ONCE = 200
 
@@ -46,7 +48,8 @@ def candidates(days: Mapping[str, float], free_bytes: int) -> list[tuple[str, st
 
 def advance(account_id: str, kind: str, days: float, free_bytes: int) -> bool:
     """Take the next step if it is due. Return whether there is more to delete at once."""
-    overcommit.take_turn()  # no payment begins or completes meanwhile
+    # While this lock is held, no payment begins or completes.
+    overcommit.take_turn()
     tree.lock([account_id])
     if not (moment := confirmed_now()):
         return False
@@ -62,7 +65,8 @@ def advance(account_id: str, kind: str, days: float, free_bytes: int) -> bool:
     wait_us = (left_days[countdown.warnings] - left_days[countdown.warnings + 1]) * DAY_US
     is_paying = Payment.select().where(Payment.account_id == account_id, Payment.state.in_(OPEN)).exists()
     if Notice.select().where(Notice.email == account.email, Notice.kind == kind).exists():
-        Countdown.update(stepped_at=moment).where(its).execute()  # the time counts from the mail
+        # A warning still waits to be mailed, and the time until the next step counts only from that mail.
+        Countdown.update(stepped_at=moment).where(its).execute()
     elif moment - countdown.stepped_at < wait_us or is_paying:
         pass
     elif countdown.warnings < len(WARNING_DAYS):
@@ -75,7 +79,8 @@ def advance(account_id: str, kind: str, days: float, free_bytes: int) -> bool:
         closed_accounts.erase(account, by="")
     elif _is_unused(account_id) or (countdown.seen_at or moment) <= moment - WARNING_DAYS[-1] * DAY_US:
         return _delete_excess(account)
-    elif countdown.seen_at is None:  # repeat the last warning, with a new date
+    elif countdown.seen_at is None:
+        # The last warning is repeated, with a new date.
         Countdown.update(warnings=len(WARNING_DAYS) - 1).where(its).execute()
     return False
 
@@ -85,7 +90,8 @@ def _is_unused(account_id: str) -> bool:
 
 
 def _condition(kind: str, days: float, free_bytes: int) -> Any:
-    is_open = (Account.root_id != "") & Account.closes_at.is_null() & Account.disabled_at.is_null()  # can sign in
+    # An account is open if its owner can sign in.
+    is_open = (Account.root_id != "") & Account.closes_at.is_null() & Account.disabled_at.is_null()
     if kind == OVER_QUOTA:
         return is_open & (Account.used_bytes > Account.quota_bytes)
     is_empty = (Account.entry_count == 0) & (Account.reserved_bytes == 0)
@@ -103,7 +109,8 @@ def _delete_excess(account: Account) -> bool:
     """Delete a part of what is over the quota: trash and older versions first, then the files that came last."""
     account_id = account.account_id
     excess_bytes = account.used_bytes - account.quota_bytes
-    holds.end(account_id)  # or current files would go before older versions
+    # With a hold, current files would be deleted before older versions.
+    holds.end(account_id)
     if items := past.oldest(account_id, excess_bytes)[:FILES_AT_ONCE]:
         freed = sum(changes.discard(account_id, [item.version_id]) for item in items if item.version_id)
         entry_ids = [item.entry_id for item in items if not item.version_id]

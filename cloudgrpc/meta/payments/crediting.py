@@ -17,7 +17,8 @@ from cloudgrpc.meta.payments.payment_changes import change
 
 def complete(payment_id: str, account_id: str) -> bool:
     """Return False if the storage was added before, or if the account was deleted."""
-    overcommit.take_turn()  # for the receipt's number
+    # This lock is needed to give the receipt its number.
+    overcommit.take_turn()
     # Lock the account, so that it cannot be removed between the changes of the payment and of the quota.
     account = locked(Account.select().where(Account.account_id == account_id, Account.root_id != "")).first()
     if account is None or not change(
@@ -47,7 +48,8 @@ def complete(payment_id: str, account_id: str) -> bool:
         payment.until_at = period.until_at
     else:
         plans.add_quota(account_id, payment.storage_bytes)
-        if account.quota_bytes + payment.storage_bytes > account.used_bytes:  # it replaces what ran out
+        # If the purchase brings the account back into its quota, it replaces the plan that ran out.
+        if account.quota_bytes + payment.storage_bytes > account.used_bytes:
             Plan.update(ended_at=None).where(Plan.account == account_id).execute()
     Countdown.delete().where(Countdown.account == account_id).execute()
     if payment.amount_xaf and payment.mode in REAL_MODES:

@@ -14,7 +14,9 @@ from cloudgrpc.meta.db import rows
 from cloudgrpc.meta.payments.models import JoinedRequest, Payment
 
 DAY_US = 86_400_000_000
-Place = tuple[int, str]  # creation time and ID of the last payment on a page, after which the next one begins
+
+# A place is the creation time and the ID of the last payment on a page. The next page begins after it.
+Place = tuple[int, str]
 
 
 @dataclass(frozen=True)
@@ -22,13 +24,15 @@ class Filter:
     """The conditions for payments in a list. None and empty values match all. Times are microseconds since 1970."""
 
     account_id: str = ""
-    user: str = ""  # an account ID, or the e-mail address that the buyer had at the time
+    # This is an account ID, or the e-mail address that the buyer had at the time.
+    user: str = ""
     state: str = ""
     since: int | None = None
     until: int | None = None
     only_attention: bool = False
     id_begins: str = ""
-    reference: str = ""  # Campay's, or the mobile operator's
+    # This is Campay's reference, or that of the mobile operator.
+    reference: str = ""
 
     def condition(self) -> Any:
         wanted = Payment.payment_id != ""
@@ -45,7 +49,8 @@ class Filter:
         if self.until is not None:
             wanted &= Payment.created_at < self.until
         if self.only_attention:
-            wanted &= SQL("attention <> ''")  # written as in the partial index, or SQLite would not use it
+            # The condition is written as in the partial index. Otherwise SQLite would not use the index.
+            wanted &= SQL("attention <> ''")
         if self.id_begins:
             wanted &= (Payment.payment_id >= self.id_begins) & (Payment.payment_id < self.id_begins + "g")
         if self.reference:
@@ -67,7 +72,8 @@ class Totals:
     revenue_xaf: int
     refunded_xaf: int
     sold_bytes: int
-    by_mode: dict[str, tuple[int, int]]  # what was paid in XAF, also if it was refunded, and its fees in cents
+    # For each mode, this holds the XAF that were paid, including refunded payments, and their fees in cents.
+    by_mode: dict[str, tuple[int, int]]
     days: dict[int, tuple[int, int]]
 
 
@@ -112,7 +118,8 @@ def totals(wanted: Filter) -> Totals:
 def _days(condition: Any) -> dict[int, tuple[int, int]]:
     """Return the revenue and the number of completed payments for each day, without refunded payments."""
     completed = condition & (Payment.state == State.COMPLETED)
-    day = Payment.completed_at / DAY_US * DAY_US  # integer division rounds down to the day; peewee's % would mean LIKE
+    # Integer division rounds down to the day. The operator % is avoided, because peewee takes it for LIKE.
+    day = Payment.completed_at / DAY_US * DAY_US
     query = Payment.select(day, fn.SUM(Payment.amount_xaf), fn.COUNT(Payment.payment_id)).where(completed)
     return {int(first): (int(amount), count) for first, amount, count in rows(query.group_by(day).order_by(day))}
 

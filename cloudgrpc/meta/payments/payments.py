@@ -38,9 +38,13 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.accounts.accounts import Caller
     from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
 
-MAX_JOINED = 100  # requests that are remembered for one payment besides its own
+# One payment remembers so many requests besides its own.
+MAX_JOINED = 100
+
 JOINED_WAIT_S = 60
-MAX_QUOTA = 1 << 60  # largest quota in bytes, well below the limit of the column
+
+# This is the largest quota in bytes, which is well below the limit of the column.
+MAX_QUOTA = 1 << 60
 
 
 @dataclass(frozen=True)

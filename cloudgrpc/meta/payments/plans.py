@@ -98,7 +98,8 @@ def settle(account_id: str) -> list[Period]:
         plan.ended_at = None
     plan.storage_bytes = storage_bytes
     plan.settled_at = at
-    plan.check_at = now() + DAY_US  # also after the end, which a wrong clock may have brought
+    # A plan is checked daily even after its end, because a wrong clock may have caused that end.
+    plan.check_at = now() + DAY_US
     if period:
         moments = plans.reminders_at(period)
         passed = sum(moment <= at for moment in moments)

@@ -17,7 +17,10 @@ from cloudgrpc.meta.db import now, rows
 from cloudgrpc.meta.payments.models import Payment, Plan
 
 SOON_US = 14 * DAY_US
-RENEWAL_US = 30 * DAY_US  # a purchase within this time after an end still counts as a renewal
+
+# A purchase within this time after the end of a plan still counts as a renewal.
+RENEWAL_US = 30 * DAY_US
+
 YEAR_US = 365 * DAY_US
 MAX_ENDING = 200
 

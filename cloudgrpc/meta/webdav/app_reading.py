@@ -67,7 +67,8 @@ def written(person: Caller, entry_id: str) -> Written:
 
 def id_by_number(person: Caller, number: int) -> str:
     """Return the ID of an entry that the person reaches, or has in the trash. Raises: Missing."""
-    with suppress(Missing):  # its message would tell the ID of another person's entry
+    # The error is replaced, because its message would reveal the ID of another person's entry.
+    with suppress(Missing):
         for entry_id in _id_of(number):
             if tree.trashed_top(person, entry_id) or tree.reach(person, entry_id):
                 return entry_id

@@ -22,7 +22,8 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.files.descriptions import Folder
     from cloudgrpc.meta.webdav.places import DavRequest, Place
 
-APP_TIMES_S = range(1, (1 << 32) - 1)  # the desktop app refuses a file with another time
+# The desktop app refuses a file whose time lies outside this range.
+APP_TIMES_S = range(1, (1 << 32) - 1)
 
 
 def check_conditions(request: DavRequest, place: Place, *others: Place) -> None:
@@ -32,7 +33,8 @@ def check_conditions(request: DavRequest, place: Place, *others: Place) -> None:
 
     @cache
     def state_of(names: Names | None) -> State:
-        if names == place.names:  # clients also send the token of a destination without its address
+        # The other places count here too, because clients also send the token of a destination without its address.
+        if names == place.names:
             return _state(request, place, *others)
         return State() if names is None else _state(request, locate(request.person, names))
 

@@ -18,7 +18,8 @@ from cloudgrpc.meta.webdav.models import DavLock
 if TYPE_CHECKING:
     from cloudgrpc.meta.webdav.places import Place
 
-MAX_OVERLAPPING = 100  # shared locks on one path, because a list repeats them for every entry
+# One path may have only so many shared locks, because a list repeats them for every entry.
+MAX_OVERLAPPING = 100
 
 
 def near(place: Place, *, below: bool = True) -> list[Lock]:

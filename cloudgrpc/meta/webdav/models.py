@@ -18,9 +18,12 @@ class DavLock(Table):
     """A client's lock on a path. An expired one has no effect, and the next lock in its drive deletes it."""
 
     token = TextField(primary_key=True)
-    account = ForeignKeyField(Account, on_delete="CASCADE")  # owner of the drive
-    holder_id = TextField()  # the account that took the lock
-    path = TextField()  # core.webdav.locks.lock_path
+    # This account owns the drive.
+    account = ForeignKeyField(Account, on_delete="CASCADE")
+    # This account took the lock.
+    holder_id = TextField()
+    # The path has the form of `core.webdav.locks.lock_path`.
+    path = TextField()
     is_exclusive = BooleanField()
     is_deep = BooleanField()
     owner_xml = TextField()
@@ -31,4 +34,5 @@ class DavProperties(Table):
     """The dead properties of an entry: those that clients store and the gateway does not interpret."""
 
     entry = ForeignKeyField(Entry, primary_key=True, on_delete="CASCADE")
-    content = TextField()  # JSON: the XML element of each property by its "{namespace}name"
+    # This JSON object holds the XML element of each property, by its "{namespace}name".
+    content = TextField()

@@ -36,10 +36,14 @@ class DavRequest:
     person: Caller
     names: Names
     conditions: Conditions = NO_CONDITIONS
-    root: str = ""  # the prefix of the addresses in the reply
-    is_by_app: bool = False  # a sync app, which deletes on its disk what a list lacks
-    makes_parents: bool = False  # an upload creates the missing folders of its path
-    has_app_prefix: bool = False  # the reply has the apps' properties and headers; nothing else depends on the prefix
+    # The addresses in the reply begin with this prefix.
+    root: str = ""
+    # The client is a sync app, which deletes from its disk whatever a list lacks.
+    is_by_app: bool = False
+    # An upload creates the missing folders of its path.
+    makes_parents: bool = False
+    # The reply has the apps' properties and headers. Nothing else depends on the prefix.
+    has_app_prefix: bool = False
     is_by_android: bool = False
 
     @property
@@ -76,12 +80,16 @@ class Place:
 
     names: Names
     entry: Reached | None = None
-    folder: Reached | None = None  # only if there is no entry: the folder in which it could be created
-    members: Members | None = None  # only for a virtual folder
+    # If there is no entry, this is the folder in which one could be created.
+    folder: Reached | None = None
+    # Only a virtual folder has members here.
+    members: Members | None = None
     is_in_virtual: bool = False
     # The next two are explained in `shared_files`.
-    documents: tuple[str, ...] = ()  # only for an editor's file in shared/OWNER: the IDs of the files beside it
-    is_hidden: bool = False  # the entry is there, but looks absent
+    # For an editor's temporary file in shared/OWNER, these are the IDs of the files beside it.
+    documents: tuple[str, ...] = ()
+    # The entry exists, but looks absent.
+    is_hidden: bool = False
 
     @property
     def path(self) -> str:

@@ -18,7 +18,8 @@ from cloudgrpc.meta.webdav.models import DavProperties
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-MAX_BYTES = 8 << 10  # for one entry
+# The properties of one entry may have this size.
+MAX_BYTES = 8 << 10
 
 
 def of(entry_id: str) -> dict[str, str]:

@@ -34,7 +34,8 @@ ENTRIES_PER_PAGE = 1000
 @dataclass(frozen=True)
 class ShownLock:
     lock: Lock
-    root: Names  # the locked path, or the highest folder below it that the person sees
+    # This is the locked path, or the highest folder below it that the person sees.
+    root: Names
 
 
 @dataclass(slots=True)
@@ -42,18 +43,28 @@ class Resource:
     """A file or folder with its properties."""
 
     names: Names
-    entry: File | Folder | None = None  # None for a virtual folder
+    # A virtual folder has no entry.
+    entry: File | Folder | None = None
     dead: Mapping[str, str] = field(default_factory=dict)
     locks: Sequence[ShownLock] = ()
-    usage: StorageUsage | None = None  # only for folders of the person's own drive, and only on request
-    checksums: str = ""  # only for files, and only on request
-    is_favourite: bool = False  # only on request, like the next
+    # Only folders of the person's own drive have this, and only on request.
+    usage: StorageUsage | None = None
+    # Only files have checksums, and only on request.
+    checksums: str = ""
+    # This field and the next are set only on request.
+    is_favourite: bool = False
     has_link: bool = False
-    permission: str = ""  # as in `Reached`; "" for a virtual folder
-    number: int = 0  # see `Entry.entry_number`; virtual folders have one, too
-    size_bytes: int = 0  # of a folder: of all files below it; the root folder's is without shares
-    stamp: str = ""  # only for folders; changes with anything below, in the root folder also with the shares
-    fingerprint: str = ""  # only for the root folder; each restore of a backup changes it
+    # The permission is as in `Reached`, or "" for a virtual folder.
+    permission: str = ""
+    # This is `Entry.entry_number`. Virtual folders have a number, too.
+    number: int = 0
+    # For a folder, this is the size of all files below it. That of the root folder leaves the shares out.
+    size_bytes: int = 0
+    # Only a folder has a stamp. It changes with anything below the folder, and that of the root folder also with the
+    # shares.
+    stamp: str = ""
+    # Only the root folder has a fingerprint. Each restore of a backup changes it.
+    fingerprint: str = ""
 
 
 @dataclass(frozen=True)
@@ -71,7 +82,8 @@ class Listing:
 
 @dataclass(frozen=True)
 class UploadTarget:
-    parent_id: str  # a folder, or the file to replace
+    # This is a folder, or the file to replace.
+    parent_id: str
     drive_id: str
     is_new: bool
     expected_version: int | None
@@ -144,7 +156,8 @@ def upload_limit(person: Caller, target: UploadTarget, keep: int) -> int:
 def shown(lock: Lock, place: Place) -> ShownLock:
     """Return a lock that covers the place, with its root as the person sees it."""
     levels_up = place.lock_path.count("/") - lock.path.count("/")
-    top = 3 if place.entry and not place.entry.is_own else 0  # shared/OWNER/NAME
+    # In another person's drive, the highest visible path is shared/OWNER/NAME, which has three names.
+    top = 3 if place.entry and not place.entry.is_own else 0
     return ShownLock(lock, place.names[: max(top, len(place.names) - levels_up)])
 
 

@@ -34,15 +34,18 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.webdav.places import DavRequest, Place
     from cloudgrpc.meta.webdav.reading import ShownLock, UploadTarget
 
-EMPTY_LEASE_US = 60_000_000  # of an upload that begins and ends in one transaction
+# This lease is for an upload that begins and ends in one transaction.
+EMPTY_LEASE_US = 60_000_000
 
 
 @dataclass(frozen=True)
 class Destination:
     names: Names
     may_replace: bool
-    mime_type: str  # by its name
-    is_deep: bool = True  # a folder is copied with its contents
+    # This is the type that the destination's name suggests.
+    mime_type: str
+    # A folder is copied with its contents.
+    is_deep: bool = True
 
 
 def make_folder(request: DavRequest, attributes: Attributes, limits: Limits) -> Written:
@@ -110,7 +113,8 @@ def move(request: DavRequest, to: Destination, limits: Limits) -> bool:
     An app's move out of a share is only a copy. An app moves a whole share file by file, which would empty it.
     """
     source, target = _locate_to_create(request, limits, to.names)
-    if request.is_by_app and source.entry == target.entry and target.is_respelled:  # as the app on a Mac asks
+    # The app on a Mac asks to move an entry to another spelling of its own name.
+    if request.is_by_app and source.entry == target.entry and target.is_respelled:
         check_conditions(request, source)
         changes.move(request.person, _release(request, source).entry_id, changes.Move(None, target.name), limits)
         return False
@@ -120,7 +124,8 @@ def move(request: DavRequest, to: Destination, limits: Limits) -> bool:
         _copy(request, source, target, to, limits)
     elif request.is_by_app and _leaves_share(source, target):
         _copy(request, source, target, to, limits)
-        stamps.touch(source.existing().entry_id)  # so that the app fetches the original again
+        # The new stamp makes the app fetch the original again.
+        stamps.touch(source.existing().entry_id)
     elif _becomes_version(source, target):
         saves.overwrite(request.person, _release(request, source), target.writable(), limits, is_move=True)
     elif source.drive_id != target.drive_id:
@@ -142,7 +147,8 @@ def patch(
     if is_favourite is not None:
         entry_id = locate(request.person, request.names).existing().entry_id
         favourites.mark(request.person, entry_id, is_favourite=is_favourite)
-        if not dead and modified_ns is None:  # the mark needs no permission to write
+        # Setting only the mark needs no permission to write.
+        if not dead and modified_ns is None:
             return
     (place,) = locate_to_change(request.person, request.names)
     entry = place.existing().check_writable()
@@ -183,7 +189,8 @@ def unlock(request: DavRequest, token: str) -> None:
     found = next((one for one in locks.near(place) if one.token == token and one.covers(place.lock_path)), None)
     if found is None:
         raise LockUnknown(path=place.path)
-    is_above_root = place.lock_path.count("/") - found.path.count("/") > len(place.names)  # for a key with a folder
+    # The lock can lie above the root of an access key that is confined to a folder.
+    is_above_root = place.lock_path.count("/") - found.path.count("/") > len(place.names)
     if is_above_root or request.person.account_id not in {found.holder_id, place.drive_id}:
         raise PathLocked(path=place.path)
     locks.remove(token)

@@ -22,7 +22,8 @@ ENDED = (State.COMPLETED, State.FAILED, State.CANCELLED)
 @dataclass(kw_only=True)
 class AdminPayments:
     payment_admin: PaymentAdmin
-    mode: str  # of the Campay account, as in config.Campay.mode
+    # This is the mode of the Campay account, as in `config.Campay.mode`.
+    mode: str
 
     async def ListPayments(self, request: pb.ListPaymentsRequest, _operator: Operator) -> pb.ListPaymentsResponse:
         wanted = filter_of(

@@ -29,7 +29,8 @@ class AdminSite:
     async def SetSite(self, request: pb.SetSiteRequest, operator: Operator) -> pb.SetSiteResponse:
         days = {tier.tier_id: tier.days for tier in (await self.site.read())[0].tiers}
         for tier in request.settings.tiers:
-            if not tier.HasField("days"):  # a client that knows no durations must not make a tier last for ever
+            # A client that knows no durations must not make a tier last forever.
+            if not tier.HasField("days"):
                 tier.days = days.get(tier.tier_id, 0)
         await self.site.change(_values(request.settings), list(request.change), list(request.reset), operator)
         return pb.SetSiteResponse(success=True, site=await self._site_response())

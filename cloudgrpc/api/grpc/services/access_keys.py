@@ -18,7 +18,8 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.accounts.accounts import Caller
     from cloudgrpc.meta.accounts.devices import Backup
 
-SHOWN_MISSING = 20  # files of one device
+# The list shows so many missing files of one device.
+SHOWN_MISSING = 20
 
 
 class AccessKeyCalls:

@@ -24,7 +24,8 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.accounts.accounts import Caller
     from cloudgrpc.network.rpc import Tls
 
-MAX_NODES = 1000  # further entries in a request's list of nodes are ignored
+# Further entries in a request's list of nodes are ignored.
+MAX_NODES = 1000
 
 
 Tickets = TypeVar("Tickets", pb.GetDownloadTicketsResponse, pb.GetUploadTicketsResponse)

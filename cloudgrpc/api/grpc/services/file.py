@@ -216,7 +216,8 @@ class FileService:
             request.only_favourites,
             joins_live_photos=request.join_live_photos,
         )
-        stamp = await self._files.stamp(caller, wanted.folder_id)  # first, as in ListFiles
+        # As in ListFiles, the stamp is read first, so that it is never newer than the list.
+        stamp = await self._files.stamp(caller, wanted.folder_id)
         months = await self._searching.photo_months(caller, wanted)
         return pb.ListPhotoMonthsResponse(
             success=True, stamp=stamp, months=[pb.PhotoMonth(month=month, count=count) for month, count in months]

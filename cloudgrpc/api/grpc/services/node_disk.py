@@ -30,7 +30,9 @@ if TYPE_CHECKING:
 SERVICE = "cloudstorage.NodeService"
 
 Context = grpc.aio.ServicerContext[Any, Any]
-Handler = Any  # grpc.RpcMethodHandler, whose attributes have no types
+
+# This stands for grpc.RpcMethodHandler, whose attributes have no types.
+Handler = Any
 
 
 class NodeDiskService(NodeServiceServicer):
@@ -47,16 +49,20 @@ class NodeDiskService(NodeServiceServicer):
         self._count_scrubbed = meters.scrubbed_bytes.inc
 
     async def RegisterNode(self, request: pb.RegisterNodeRequest, context: Context) -> NoReturn:
-        raise NotImplementedError  # the gateway's half
+        # Only the gateway serves this method.
+        raise NotImplementedError
 
     async def Heartbeat(self, request: pb.HeartbeatRequest, context: Context) -> NoReturn:
-        raise NotImplementedError  # the gateway's half
+        # Only the gateway serves this method.
+        raise NotImplementedError
 
     async def RenewCertificate(self, request: pb.RenewCertificateRequest, context: Context) -> NoReturn:
-        raise NotImplementedError  # the gateway's half
+        # Only the gateway serves this method.
+        raise NotImplementedError
 
     def Tunnel(self, _requests: object, context: Context) -> NoReturn:
-        raise NotImplementedError  # the gateway's half
+        # Only the gateway serves this method.
+        raise NotImplementedError
 
     async def StoreChunk(self, request: Any, context: Context) -> pb.StoreChunkResponse:
         """Store a chunk. `request` is a Chunk, which `add_node_disk` takes from the message without a copy."""
@@ -204,4 +210,5 @@ def _refusing(error: NodeUnavailable) -> Handler:
     async def refuse(_request: object, _context: Context) -> NoReturn:
         raise error
 
-    return grpc.unary_unary_rpc_method_handler(refuse)  # it also fits a stream
+    # A unary handler can also refuse a stream.
+    return grpc.unary_unary_rpc_method_handler(refuse)

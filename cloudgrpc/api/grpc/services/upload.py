@@ -23,7 +23,10 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.transfers.upload_sessions import Session
 
 FINGERPRINT_BYTES = 128
-MAX_FILES = 500  # that one call asks about
+
+# One call may ask about so many files.
+MAX_FILES = 500
+
 CHECKSUM = re.compile(r"(blake3:[0-9a-f]{64})?\Z")
 
 

@@ -63,7 +63,8 @@ class MessageStream:
         """
         while (packed := await self._read()) is not None:
             data, rest = split_data(packed)
-            if rest:  # there are other fields, which protobuf parses
+            # The message has other fields besides the bytes, so protobuf must parse it.
+            if rest:
                 message = self._parse(packed)
                 if message.WhichOneof("data") == self._head:
                     raise InvalidField(field=self._head, reason="must come only once")

@@ -140,7 +140,8 @@ class ConsoleApp:
         raise AdminKeyWrong
 
     async def _sign_in(self, request: Request) -> Response:
-        message = await json_calls.message_in(request, pb.SystemStatusRequest)  # which has only the key
+        # This type of request serves here, because its only field is the admin key.
+        message = await json_calls.message_in(request, pb.SystemStatusRequest)
         response = await self._operator(message.admin_key)
         self._cookie.set(response, message.admin_key)
         return response

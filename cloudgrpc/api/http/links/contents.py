@@ -30,7 +30,8 @@ if TYPE_CHECKING:
     from cloudgrpc.core.photos.media import Size
     from cloudgrpc.meta.files.descriptions import Folder
 
-VERSION_DIGITS = 8  # of its ID, as the templates write them
+# The templates write so many digits of a version's ID.
+VERSION_DIGITS = 8
 
 
 class LinkContents:
@@ -79,7 +80,8 @@ class LinkContents:
         if not (isinstance(visit.entry, File) and has_tile(visit, visit.entry)):
             raise Missing(what=f"The {size}")
         picture = await self._previews.of(visit.entry, size, conditional.is_settled(request))
-        if not picture.tag:  # the gateway's own have no metadata
+        # A picture that the gateway has made itself has no metadata. Any other must be cleaned.
+        if not picture.tag:
             picture = replace(picture, content=await clean_jpeg(picture.content))
         is_open = not visit.link.terms.password_hash
         names_version = is_open and request.query_params.get("v") == visit.entry.version_id[:VERSION_DIGITS]

@@ -24,11 +24,14 @@ if TYPE_CHECKING:
 
     from cloudgrpc.actions.links.visits import Visit, Visits
 
-    Event: TypeAlias = MultipartSegment | bytes | bytearray | None  # the head of a part, its bytes, or its end
+    # An event is the head of a part, some of its bytes, or None for its end.
+    Event: TypeAlias = MultipartSegment | bytes | bytearray | None
 
 MAX_PARTS = 1000
 FIELD_BYTES = 1 << 10
-SPOOLED_BYTES = 1 << 30  # for all links of one account together
+
+# All links of one account may spool so many bytes together.
+SPOOLED_BYTES = 1 << 30
 
 
 class Receiver:
@@ -38,7 +41,8 @@ class Receiver:
         self._visits = visits
         self._folder = folder
         self._silence_s = silence_s
-        self._spooled_bytes: Counter[str] = Counter()  # by account
+        # The keys are account IDs.
+        self._spooled_bytes: Counter[str] = Counter()
 
     async def body(self, request: Request, visit: Visit) -> None:
         size = length_of(request)

@@ -156,7 +156,8 @@ class LinkPages:
 
     @functools.cached_property
     def _templates(self) -> Environment:
-        from jinja2 import Environment, FileSystemLoader, StrictUndefined  # takes time, and many gateways need none
+        # Importing Jinja takes time, and many gateways never need it.
+        from jinja2 import Environment, FileSystemLoader, StrictUndefined
 
         loader = FileSystemLoader(STATIC.with_name("templates"))
         templates = Environment(

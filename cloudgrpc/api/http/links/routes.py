@@ -52,11 +52,13 @@ if TYPE_CHECKING:
     from cloudgrpc.core.photos.media import Size
     from cloudgrpc.meta.links.visits import OpenLink
 
-# names of cookies
+# These are the names of cookies.
 BROWSER = "visitor"
 PROOF = "unlocked"
 FORM_BYTES = 8 << 10
-PATIENCE_S = 30.0  # for a password or a report to arrive
+
+# A password or a report must arrive within this time.
+PATIENCE_S = 30.0
 
 
 class LinkRoutes:
@@ -86,7 +88,8 @@ class LinkRoutes:
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         request = Request(scope, receive, send)
-        request.state.site = await self._site.for_pages()  # the page of a failure needs it too
+        # The site is read first, because the page of a failure needs it, too.
+        request.state.site = await self._site.for_pages()
         method, endpoint = self._choose(request)
         request.state.payer = None
 
@@ -132,7 +135,8 @@ class LinkRoutes:
             raise Missing(what="The file")
         tags = {request.headers.get(name) for name in ("if-range", "if-match")}
         has_tag = not isinstance(entry, Folder) and not tags.isdisjoint(etags_of(visit, entry))
-        await self._visits.check_may_download(visit, has_tag=has_tag)  # before anything about the file is told
+        # This check comes before anything about the file is revealed.
+        await self._visits.check_may_download(visit, has_tag=has_tag)
         response = await self._contents.download(request, visit)
         if request.method == "GET" and response.status_code in {200, 206}:
             portion = ARCHIVE if isinstance(entry, Folder) else _portion(response)
@@ -141,7 +145,8 @@ class LinkRoutes:
             if isinstance(response, StreamedResponse):
                 response.check = check
         elif visit.link.terms.max_downloads:
-            del response.headers["ETag"]  # it lets a visitor resume the download of another
+            # With the entity tag, a visitor could resume the download of another, and so pass the limit.
+            del response.headers["ETag"]
         return response
 
     async def _picture(self, size: Size, request: Request) -> Response:
@@ -167,7 +172,8 @@ class LinkRoutes:
             note = await _field(request, "note")
             await self._visits.report(request.path_params["token"], path, f"{note} (/{path})" if path else note)
         else:
-            with suppress(LinkEnded):  # an invitation has no other page here
+            # An invitation has no other page here, but may still be reported.
+            with suppress(LinkEnded):
                 await self._find(request)
         return self._pages.report(request)
 
@@ -177,7 +183,8 @@ class LinkRoutes:
 
     async def _post(self, request: Request) -> Response:
         visit = await self._enter(request)
-        request.state.arrived = []  # a failure lists them, so that they are not sent again
+        # The page of a failure lists the files that have arrived, so that they are not sent again.
+        request.state.arrived = []
         async for name in self._receiver.form(request, visit):
             request.state.arrived.append(name)
         if not request.state.arrived:
