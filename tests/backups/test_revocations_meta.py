@@ -14,15 +14,18 @@ from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.database.revocations import stricter_terms
 from cloudgrpc.core.files.link_terms import LinkPolicy, LinkTerms
 from cloudgrpc.meta.accounts import account_admin, accounts, closed_accounts, invitations
-from cloudgrpc.meta.database import journal, journal_changes, money_replay, revocation_replay
+from cloudgrpc.meta.database import journal, journal_changes, money_replay, restoring, revocation_replay
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.links import albums, links, reports
 from cloudgrpc.meta.links.models import Report, TakenDown
 from cloudgrpc.meta.nodes import certificates
 from cloudgrpc.meta.nodes.models import Certificate
+from cloudgrpc.meta.payments import vouchers
 from cloudgrpc.meta.sharing import sharing
 from support.metadata.backups import another, back_up, faults_of, restore
 from support.metadata.meta_database import visitor
+from support.metadata.payments import PLENTY
+from support.metadata.purchases import MONTH
 
 pytestmark = pytest.mark.quick
 
@@ -60,20 +63,20 @@ def journal_of(database):
 
 
 @pytest.fixture
-def restoring(database, request, tmp_path):
+def restored_from(database, request, tmp_path):
     """Return a context manager that restores a backup into a new database of the same engine."""
 
     @contextmanager
-    def restored_from(data):
+    def restore_into_new(data):
         with another(request, "postgres" if database.is_postgres else "sqlite", tmp_path / "restored") as restored:
             restore(restored, data)
             yield restored
 
-    return restored_from
+    return restore_into_new
 
 
 @pytest.mark.parametrize("source", ["journal", "later backup"])
-def test_a_replay_revokes_every_kind_again_whatever_the_order_of_the_files(database, restoring, source):
+def test_a_replay_revokes_every_kind_again_whatever_the_order_of_the_files(database, restored_from, source):
     database.add_node("pool")
     alice, bob, disabled, closed, reopened, moved = (database.enroll() for _ in range(6))
     ended, locked, cleared = (link_folder(database, alice, name) for name in ("ended", "locked", "cleared"))
@@ -118,7 +121,7 @@ def test_a_replay_revokes_every_kind_again_whatever_the_order_of_the_files(datab
     )
     wanted = [database.rows(query) for query in queries]
     later = journal_of(database) if source == "journal" else journal.read(io.BytesIO(back_up(database)))
-    with restoring(data) as restored:
+    with restored_from(data) as restored:
         for records in (later, stale, later):
             restored.run(revocation_replay.replay, records)
             assert [restored.rows(query) for query in queries] == wanted
@@ -128,30 +131,30 @@ def test_a_replay_revokes_every_kind_again_whatever_the_order_of_the_files(datab
         assert not faults_of(restored)
 
 
-def test_a_decision_after_the_restore_is_not_undone_by_a_node_that_comes_late(database, restoring):
+def test_a_decision_after_the_restore_is_not_undone_by_a_node_that_comes_late(database, restored_from):
     link_id = link_folder(database, database.enroll(), "all")
     data = back_up_on_nodes(database)
     decide(database, link_id, "suspend")
     decide(database, link_id, "resume")
     on_a_late_node = journal_of(database)
-    with restoring(data) as restored:
+    with restored_from(data) as restored:
         decide(restored, link_id, "suspend")
         restored.run(revocation_replay.replay, on_a_late_node)
         assert restored.rows("SELECT 1 FROM account WHERE are_links_suspended")
 
 
-def test_an_account_that_was_removed_after_the_backup_comes_back_disabled(database, restoring):
+def test_an_account_that_was_removed_after_the_backup_comes_back_disabled(database, restored_from):
     alice = database.enroll()
     data = back_up_on_nodes(database)
     database.run(account_admin.remove, alice.email, alice.email, "boss", visitor())
     records = journal_of(database)
-    with restoring(data) as restored:
+    with restored_from(data) as restored:
         restored.run(revocation_replay.replay, records)
         disabled = restored.rows("SELECT email, disabled_reason FROM account WHERE disabled_at IS NOT NULL")
         assert disabled == [(alice.email, revocation_replay.REMOVED)]
 
 
-def test_a_journal_that_does_not_fit_changes_nothing_and_lets_the_restore_go_on(database, restoring):
+def test_a_journal_that_does_not_fit_changes_nothing_and_lets_the_restore_go_on(database, restored_from):
     alice = database.enroll()
     first, second = link_folder(database, alice, "first"), link_folder(database, alice, "second")
     data = back_up_on_nodes(database)
@@ -162,7 +165,7 @@ def test_a_journal_that_does_not_fit_changes_nothing_and_lets_the_restore_go_on(
     unfit = journal_of(database)
     for report in unfit.rows[Report].values():
         report["name"] = None
-    with restoring(data) as restored:
+    with restored_from(data) as restored:
         restored.run(revocation_replay.replay_within_restore, [unfit, fitting])
         assert restored.rows("SELECT link_id FROM link") == [(second,)]
 
@@ -196,11 +199,25 @@ def test_a_restored_link_allows_only_what_its_earlier_and_later_terms_both_allow
     assert terms == (wanted and replace(OPEN_TERMS, **wanted))
 
 
-def test_a_journal_of_the_last_release_is_replayed_and_its_invited_members_are_recognized(restoring):
+def test_a_journal_of_the_last_release_is_replayed_and_its_invited_members_are_recognized(restored_from):
     records = journal.read(io.BytesIO((RELEASED / "0.4.0.journal").read_bytes()))
-    with restoring((RELEASED / "0.4.0.backup").read_bytes()) as restored:
+    with restored_from((RELEASED / "0.4.0.backup").read_bytes()) as restored:
         restored.run(revocation_replay.replay, records)
         restored.run(money_replay.replay, records)
         assert restored.rows("SELECT state FROM payment") == [("completed",)]
         ((link_id,),) = restored.rows("SELECT link_id FROM link")
         assert restored.rows("SELECT link_id FROM share ORDER BY created_at") == [(link_id,), ("",)]
+
+
+def test_the_last_release_can_replay_todays_journal_after_going_back(database):
+    def layout(file):
+        """Return the schema that a journal demands, and the columns of the tables that a replay stores whole."""
+        parts = list(restoring.parts_of(file))
+        columns = {part.heading.table: set(part.heading.columns) for part in parts[1:]}
+        return parts[0].schema, [columns[table] for table in ("payment", "storage_grant", "voucher")]
+
+    database.run(vouchers.add, ["a" * 64], MONTH, "", "boss")
+    database.run(vouchers.redeem, database.enroll(100), "a" * 64, PLENTY, "")
+    todays = io.BytesIO()
+    database.read(journal.write, todays, "test")
+    assert layout(todays) == layout(io.BytesIO((RELEASED / "0.4.0.journal").read_bytes()))

@@ -111,11 +111,11 @@ def write(file: BinaryIO, program: str, *, with_keys: bool = False, is_last: boo
     tables = WITH_KEYS if with_keys else KEPT
     if is_last:
         tables = tables + MOVED
-    return write_rows(file, program, {table: _query(table) for table in tables})
+    return write_rows(file, program, {table: _query(table) for table in tables}, schema.steps())
 
 
-def write_rows(file: BinaryIO, program: str, queries: dict[type[Table], Any]) -> Made:
-    """Do as `write`, with the rows that these queries select."""
+def write_rows(file: BinaryIO, program: str, queries: dict[type[Table], Any], steps: list[str]) -> Made:
+    """Do as `write`, with the rows that these queries select. A reader must know the migrations in `steps`."""
     lift_timeouts()
     file.seek(0)  # after a lost connection, this function is called again with the same file
     file.truncate()
@@ -124,7 +124,7 @@ def write_rows(file: BinaryIO, program: str, queries: dict[type[Table], Any]) ->
     header = Header(
         cloudgrpc_backup=FORMAT,
         program=program,
-        schema=schema.steps(),
+        schema=steps,
         cluster_id=Cluster.get().cluster_id,
         made_at=now(),
         engine="postgres" if is_postgres() else "sqlite",

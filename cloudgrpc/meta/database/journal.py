@@ -11,6 +11,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.core.database.backup_format import Header
+from cloudgrpc.meta import schema
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.database import backup, restoring
 from cloudgrpc.meta.database.models import JournalChange, Revocation
@@ -27,6 +28,10 @@ if TYPE_CHECKING:
 
 # A row of a file, by the names of its columns. The file of an earlier release lacks the later columns.
 Row = dict[str, Any]
+
+# A release can replay the money of a journal if it knows this migration, because it ignores unknown tables. So going
+# back to it after an upgrade still opens the drive. Raise this when payments, grants or vouchers get a column.
+LAST_NEEDED_STEP = "0018_bad_days"
 
 # These are the journal's tables, each with the columns that identify a row. A journal of 0.4.0 has the first five.
 KEY_COLUMNS: dict[type[Table], tuple[str, ...]] = {
@@ -77,7 +82,8 @@ def write(file: BinaryIO, program: str) -> backup.Made:
         Certificate: Certificate.serial.in_(changed),
     }
     queries = {table: table.select().where(condition) for table, condition in conditions.items()}
-    return backup.write_rows(file, program, queries)
+    needed_steps = [step for step in schema.steps() if step <= LAST_NEEDED_STEP]
+    return backup.write_rows(file, program, queries, needed_steps)
 
 
 def read(file: BinaryIO) -> Records:
