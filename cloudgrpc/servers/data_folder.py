@@ -16,6 +16,9 @@ if TYPE_CHECKING:
 LOCK_FILE = "gateway.lock"
 ON_TRIAL = "on-trial"  # exists while `upgrade` may still put the database back, so nothing else may change
 
+# `upgrade` keeps its copies of the database in this folder. It lies in the services' working folder, not in this one.
+UPGRADE_BACKUPS = "before-upgrade"
+
 
 @contextlib.contextmanager
 def held(folder: Path, *, is_shared: bool = False) -> Iterator[None]:

@@ -81,7 +81,9 @@ def _add_later_commands(roles: argparse._SubParsersAction[argparse.ArgumentParse
         "release", metavar="RELEASE", nargs="?", type=Path, help="its .tar.gz or wheel (default: this program)"
     )
     choice.add_argument("--back", action="store_true", help="return to the earlier release; shows what would be lost")
-    choice.add_argument("--resume", action="store_true", help=argparse.SUPPRESS)  # for cloudgrpc-upgrade.service
+    # Only the program itself passes these two: the first from cloudgrpc-upgrade.service, the second from `setup`.
+    choice.add_argument("--resume", action="store_true", help=argparse.SUPPRESS)
+    upgrade.add_argument("--revive-gateway", action="store_true", help=argparse.SUPPRESS)
     uninstall = roles.add_parser(
         "uninstall",
         help="remove the services and the program, and keep all data",

@@ -1,43 +1,77 @@
-"""Run a release while customers cannot reach it, and check that it serves. So going back loses no write of theirs."""
+"""Run a release while customers cannot reach it, and check that it serves: a smoke test before the drive opens.
+
+Customers write nothing during the trial, so going back after a failure loses nothing of theirs. The trial demands only
+what the drive could do before the upgrade. A drive that is sold out, full or short of nodes can still be upgraded.
+"""
 
 from __future__ import annotations
 
 import json
 import os
 import secrets
-from contextlib import suppress
 from functools import partial
 from http import HTTPStatus
 from typing import TYPE_CHECKING, Any
 
 import requests
 
+from cloudgrpc.core.accounts import trial_account
 from cloudgrpc.errors import SetupFailed
 from cloudgrpc.servers.data_folder import ON_TRIAL
-from cloudgrpc.setup import gateways, machine
+from cloudgrpc.setup import gateways, machine, recovery
 from cloudgrpc.setup.service_user import PROGRAM, as_user, process_options
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
-
     from cloudgrpc.config import Config
 
-PORTS = {"CLOUDGRPC_GATEWAY_PORT": "19051", "CLOUDGRPC_WEB_PORT": "19052", "CLOUDGRPC_HTTP_PORT": "19053"}
+# The proxy does not know these ports, so no customer reaches a gateway that listens on them.
+WEB_PORT = 19052
+PORTS = {"CLOUDGRPC_GATEWAY_PORT": "19051", "CLOUDGRPC_WEB_PORT": str(WEB_PORT), "CLOUDGRPC_HTTP_PORT": "19053"}
 DROP_INS = [machine.UNITS / f"{unit}.d/trial.conf" for unit in (gateways.FIRST, gateways.FURTHER)]
+
+# The nodes have this long to connect to the restarted gateway.
 NODES_S = 120
+REQUEST_S = 30.0
+FILE_BYTES = 10_000
+
+
+def takes_files(config: Config) -> bool:
+    """Return whether the running drive stores files now, so that the trial may demand it of the new release."""
+    _wait_until_nodes_are_known(config)
+    status = recovery.status()
+    return status.get("mode") == "open" and bool(status.get("can_write"))
+
+
+def _wait_until_nodes_are_known(config: Config) -> None:
+    """Wait until each node has sent a new heartbeat or is offline. One that has just died still counts as online."""
+    earlier = _heartbeats_of_online_nodes()
+
+    def have_all_reported() -> bool:
+        return not earlier.items() & _heartbeats_of_online_nodes().items()
+
+    # A gateway that has just started waits for `offline_after_s` once more.
+    patience_s = 2 * (config.cluster.offline_after_s + config.upkeep.round_s)
+    machine.wait_for("a heartbeat of each node", have_all_reported, min(patience_s, NODES_S))
+
+
+def _heartbeats_of_online_nodes() -> dict[str, str]:
+    listing = json.loads(machine.ask_own("admin", "--nodes", "--json") or "[]")
+    return {node["node_id"]: node["last_heartbeat"] for node in listing if node["status"] != "offline"}
 
 
 def close(config: Config) -> None:
-    """From their next start on, the gateways use ports that the proxy does not know. Nodes keep theirs."""
+    """From their next start on, let the gateways use ports that the proxy does not know. The port for nodes stays."""
     host, port = config.cluster_place
-    values = {**PORTS, "CLOUDGRPC_WEB_HOST": "127.0.0.1", "CLOUDGRPC_CLUSTER_LISTEN": f"{host}:{port}"}
+    variables = {**PORTS, "CLOUDGRPC_WEB_HOST": "127.0.0.1", "CLOUDGRPC_CLUSTER_LISTEN": f"{host}:{port}"}
+    assignments = " ".join(f"{name}={value}" for name, value in variables.items())
     for path in DROP_INS:
-        machine.write(path, f"[Service]\nEnvironment={' '.join(map('='.join, values.items()))}\n".encode())
+        machine.write(path, f"[Service]\nEnvironment={assignments}\n".encode())
     with as_user():
         machine.write(config.data_folder / ON_TRIAL, b"")
 
 
 def end(config: Config) -> None:
+    """From their next start on, let the gateways serve customers again."""
     with as_user():
         (config.data_folder / ON_TRIAL).unlink(missing_ok=True)
     for path in DROP_INS:
@@ -47,48 +81,64 @@ def end(config: Config) -> None:
 def admin(*words: str) -> str:
     """Run a subcommand of `admin` with the gateway on trial. Raises: SetupFailed."""
     options = process_options()
-    return machine.run(str(PROGRAM), "admin", *words, **options | {"env": options["env"] | PORTS})
+    options["env"] |= PORTS
+    return machine.run(str(PROGRAM), "admin", *words, **options)
 
 
 def start_gateways(config: Config, patience_s: float) -> None:
     """Start each gateway once the one before serves the page. The first one migrates. Raises: SetupFailed."""
-    for service, host in zip([gateways.FIRST, *gateways.further(config)], config.gateway.hosts, strict=True):
+    services = [gateways.FIRST, *gateways.further(config)]
+    for service, host in zip(services, config.gateway.hosts, strict=True):
         machine.run("systemctl", "start", service)
         if not machine.wait_for_service(service, partial(_has_page, host), patience_s):
             raise SetupFailed(reason=f"{service} does not serve the page; read why with: journalctl -u {service}")
 
 
-def check_files(config: Config, before: dict[str, Any]) -> None:
-    """Store a file through each gateway, and read it back. `before`: the earlier status. Raises: SetupFailed."""
-    if not before.get("can_write"):
-        print("The drive took no files before, so only its page is checked.")
-        return
-    email = f"check-{secrets.token_hex(4)}@upgrade.invalid"
+def check_files(config: Config) -> None:
+    """Store a file of a temporary account through each gateway, and read it back. Raises: SetupFailed."""
+    email = f"check-{secrets.token_hex(4)}@{trial_account.DOMAIN}"
     admin("user", "add", email, "Check of an upgrade", "--quota", "1MB", "--no-mail", "--yes")
-    auth = email, json.loads(admin("access-key", "add", email, "check", "--json"))["key"]
+    key = json.loads(admin("access-key", "add", email, "check", "--json"))["key"]
     for host in config.gateway.hosts:
-        ask = partial(_ask, host=host, path=f"/dav/{host}", auth=auth)
-        content = os.urandom(10_000)
-        status = machine.wait_for("the nodes", partial(_stored, ask, content), NODES_S + config.cluster.offline_after_s)
-        if status != HTTPStatus.INSUFFICIENT_STORAGE and ask("GET").content != content:
-            raise SetupFailed(reason="the drive does not store a file and return it")
+        _check_gateway(config, host, credentials=(email, key))
     admin("user", "remove", email, "--yes")
 
 
-def _stored(ask: Callable[..., requests.Response], content: bytes) -> int:
-    """Return the status of an upload, or 0 while the nodes are away."""
-    status = ask("PUT", data=content).status_code
-    return 0 if status == HTTPStatus.SERVICE_UNAVAILABLE else status
+def _check_gateway(config: Config, host: str, credentials: tuple[str, str]) -> None:
+    path = f"/dav/{host}"
+    content = os.urandom(FILE_BYTES)
+    # Before a gateway reports full nodes, it waits for deleted chunks to free storage, at most for about this long.
+    freeing_s = config.drive.silence_s + 5 * config.cluster.heartbeat_s
+
+    def upload() -> int | None:
+        """Return the status of an upload, or None while the nodes are away."""
+        response = _request("PUT", host, path, timeout_s=REQUEST_S + freeing_s, auth=credentials, data=content)
+        if response is None or response.status_code == HTTPStatus.SERVICE_UNAVAILABLE:
+            return None
+        return response.status_code
+
+    status = machine.wait_for("the nodes", upload, NODES_S + config.cluster.offline_after_s)
+    if status == HTTPStatus.INSUFFICIENT_STORAGE:
+        print("The nodes are full, so no file is checked.")
+        return
+    download = _request("GET", host, path, auth=credentials)
+    if download is None or download.content != content:
+        raise SetupFailed(reason="the drive does not store a file and return it")
 
 
 def _has_page(host: str) -> bool:
-    return _ask("GET", host, "/").ok
+    response = _request("GET", host, "/")
+    return response is not None and response.ok
 
 
-def _ask(method: str, host: str, path: str, **options: Any) -> requests.Response:
-    with requests.Session() as session, suppress(requests.RequestException):
+def _request(
+    method: str, host: str, path: str, timeout_s: float = REQUEST_S, **options: Any
+) -> requests.Response | None:
+    """Send a request to a gateway on trial. Return None if it does not answer."""
+    with requests.Session() as session:
+        # A proxy in the environment could not reach the loopback address.
         session.trust_env = False
-        return session.request(method, f"http://{host}:{PORTS['CLOUDGRPC_WEB_PORT']}{path}", timeout=30, **options)
-    failed = requests.Response()
-    failed.status_code = HTTPStatus.SERVICE_UNAVAILABLE
-    return failed
+        try:
+            return session.request(method, f"http://{host}:{WEB_PORT}{path}", timeout=timeout_s, **options)
+        except requests.RequestException:
+            return None

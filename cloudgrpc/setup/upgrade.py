@@ -1,28 +1,39 @@
 """Bring all services of this machine to another release, or else leave them as they were.
 
-Deleting JOURNAL is the one step that decides. Until then customers cannot write, and `_settle` undoes everything. The
-service GUARD calls it if this process is killed, and after a power failure.
+An upgrade is a transaction with an undo journal:
+
+1. `_prepare` closes the drive, saves a snapshot of the database, and writes JOURNAL.
+2. `_try` starts the other release out of the customers' reach, and checks it.
+3. Deleting JOURNAL commits the upgrade.
+4. `_settle` rolls everything back if JOURNAL still exists, and opens the drive in either case.
+
+The service GUARD runs `_settle` if this process is killed, and after a power failure. Releases call each other with
+`upgrade --yes --dry-run` and `version --json`, and read each other's JOURNAL and LEFT_FILES, so these never change.
 """
 
 from __future__ import annotations
 
 import fcntl
 import json
+import math
 import os
 import shutil
 import subprocess
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager
+from dataclasses import dataclass
 from datetime import datetime
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.admin.commands import backup_file
+from cloudgrpc.core.clock import SECOND_US
+from cloudgrpc.core.database.node_backups import retention_s
 from cloudgrpc.doctor.checks_ports import holder
 from cloudgrpc.errors import CloudError, DatabaseInUse, SetupFailed, UpgradeUndone
 from cloudgrpc.meta import schema
 from cloudgrpc.meta.database import resetting, snapshots
-from cloudgrpc.servers.data_folder import held
+from cloudgrpc.servers.data_folder import UPGRADE_BACKUPS, held
 from cloudgrpc.setup import drive, gateways, machine, node, recovery, settings_file, trial
 from cloudgrpc.setup.machine import RELEASES, UNITS
 from cloudgrpc.setup.releases import NAME
@@ -36,254 +47,442 @@ if TYPE_CHECKING:
 
     from cloudgrpc.config import Config
 
-BACKUPS = HOME / "before-upgrade"
+# A backup in this folder serves `--back`, until the gateway deletes it. The snapshot exists only during an upgrade.
+BACKUPS = HOME / UPGRADE_BACKUPS
 SNAPSHOT = BACKUPS / "snapshot"
+KEPT_BACKUPS = 2
+
 JOURNAL = RECORDS.parent / "upgrade.json"
 GUARD = UNITS / "cloudgrpc-upgrade.service"
-OF_A_RELEASE = [UNITS / gateways.FIRST, UNITS / gateways.FURTHER, UNITS / node.UNIT, drive.SITE]
-WANTS_GATEWAY = "_CLOUDGRPC_WANTS_GATEWAY"  # tells the upgrade that `setup` brings an uninstalled gateway back
-MIGRATED_BYTES_S = 200_000  # at least, on a small server
+
+# Each release writes its own form of these files. When a release is left, LEFT_FILES in its folder keeps their text.
+RELEASE_FILES = [UNITS / gateways.FIRST, UNITS / gateways.FURTHER, UNITS / node.UNIT, drive.SITE]
+LEFT_FILES = "left.json"
+
+# A small server migrates at least this fast.
+MIGRATED_BYTES_S = 200_000
+# The database's connections of a stopped gateway end within this time.
+DISCONNECT_S = 15
+DAY_S = 86_400
+
+
+@dataclass(frozen=True)
+class Switch:
+    """A planned change from the release in the folder `earlier` to that in `target`."""
+
+    earlier: Path
+    target: Path
+    is_back: bool
+    has_gateway: bool
+    # This is the last migration that the database has now, or "" without a database.
+    schema_step: str = ""
+    # The target is older than the database, and needs this backup instead. None keeps the database.
+    backup_to_restore: Path | None = None
+
+    @property
+    def new_backup(self) -> Path:
+        """Return where the database is backed up before the switch."""
+        return _backup_of(self.schema_step)
+
+
+@dataclass(frozen=True)
+class Baseline:
+    """What worked before the switch. An upgrade goes back only if the other release does less."""
+
+    takes_files: bool
+    running_nodes: list[str]
 
 
 def run(args: argparse.Namespace) -> int | None:
     """Run `cloudgrpc upgrade`. Raises: SetupFailed, UpgradeUndone."""
-    if not (_has_gateway() or machine.nodes()):
+    revives_gateway = args.revive_gateway
+    if not (_has_gateway(revives_gateway=revives_gateway) or machine.nodes()):
         raise SetupFailed(reason="this machine has no service of CloudGrpc; begin with: cloudgrpc setup")
-    is_own = args.back or args.resume or not args.release
-    source = machine.own_release() if is_own else args.release.resolve(strict=True)
-    if not (args.back or args.resume or source.is_relative_to(RELEASES.root / "releases")):
-        return _hand_over(source, args)
-    os.chdir(HOME)  # the settings name files from here
-    with _alone():
+
+    if args.back or args.resume:
+        source = machine.own_release()
+    else:
+        source = args.release.resolve(strict=True) if args.release else machine.own_release()
+        is_installed_release = source.is_relative_to(RELEASES.root / "releases")
+        if not is_installed_release:
+            return _hand_over(source, args, revives_gateway=revives_gateway)
+
+    # The settings name their files relative to this folder.
+    os.chdir(HOME)
+    with _upgrade_lock():
+        # An earlier upgrade may have been interrupted.
         _settle()
         if not args.resume:
-            _switch(RELEASES.linked("previous") if args.back else RELEASES.folder_for(source), args)
+            target = RELEASES.linked("previous") if args.back else RELEASES.folder_for(source)
+            _switch_to(target, args)
     return None
 
 
 def before_setup(args: argparse.Namespace) -> bool:
     """Upgrade if `setup` would change the release or the schema of running services. Return whether it may go on."""
-    if not args.part:
-        os.environ[WANTS_GATEWAY] = "1"
-    if not _is_due():
+    # `setup` brings a gateway back that was uninstalled, and `setup node` does not.
+    revives_gateway = not args.part
+    if not _is_due(revives_gateway=revives_gateway):
         return True
     if args.dry_run:
         print("This would first do as: cloudgrpc upgrade")
         return True
-    if _hand_over(machine.own_release(), args):
+    exit_code = _hand_over(machine.own_release(), args, revives_gateway=revives_gateway)
+    if exit_code:
         raise SetupFailed(reason="the services cannot be brought to this release; the lines above say why")
-    return not _is_due()
+    # The upgrade is still due if the operator has declined it.
+    return not _is_due(revives_gateway=revives_gateway)
 
 
-def _is_due() -> bool:
-    if not _has_gateway():
+def _is_due(*, revives_gateway: bool) -> bool:
+    """Return whether the services run another release than this program, or their database needs a migration."""
+    if not _has_gateway(revives_gateway=revives_gateway):
         return bool(machine.nodes()) and not machine.is_installed()
-    return GUARD.exists() or not machine.is_installed() or _schema(PROGRAM).get("here") in schema.known_steps()[:-1]
+    if GUARD.exists() or not machine.is_installed():
+        return True
+    earlier_steps = schema.known_steps()[:-1]
+    return _schema_facts(PROGRAM).get("here") in earlier_steps
 
 
-def _hand_over(source: Path, args: argparse.Namespace) -> int:
-    """Let the new release upgrade, because only it knows both schemas, and its own services."""
-    with _alone():
+def _hand_over(source: Path, args: argparse.Namespace, *, revives_gateway: bool) -> int:
+    """Install a release and let it upgrade, because only it knows both schemas. Return its exit code."""
+    with _upgrade_lock():
         program = machine.add_release(source) / NAME
+    # This fails with a clear reason if the release does not run on this machine, or lacks the command.
     machine.run(str(program), "upgrade", "--help")
-    return subprocess.call([program, "upgrade", *["--yes"] * args.yes, *["--dry-run"] * args.dry_run])  # noqa: S603 - the operator has named it
+
+    command = [str(program), "upgrade"]
+    if args.yes:
+        command.append("--yes")
+    if args.dry_run:
+        command.append("--dry-run")
+    # Release 0.4.0 lacks this flag. It never gets it, because `setup` hands over only to a copy of its own release.
+    if revives_gateway:
+        command.append("--revive-gateway")
+    return subprocess.call(command)  # noqa: S603 - the operator has named the release
 
 
-def _switch(target: Path | None, args: argparse.Namespace) -> None:
+def _switch_to(target: Path | None, args: argparse.Namespace) -> None:
+    """Plan a switch, ask the operator, and carry it out."""
     if target is None:
         raise SetupFailed(reason="this machine has no earlier release")
     earlier = machine.adopt_program(target)
-    has_gateway = _has_gateway()
-    if not (args.back or _is_due() or target != earlier):
+    if not args.back and target == earlier and not _is_due(revives_gateway=args.revive_gateway):
         print("This release is installed already.")
         return
-    lines, backup, step = _consequences(target, is_back=args.back) if has_gateway else ([], None, "")
-    old, new = (machine.attempt(str(one / NAME), "--version").stdout.strip() for one in (earlier, target))
-    lines.insert(0, f"restart every service with {new}, instead of {old}")
-    if earlier == target:
-        lines.append("have no way back, because pip or uninstall has removed the earlier release")
-    elif has_gateway and not (args.back or recovery.status()):
-        lines.append("have no way back from a migration that works: the gateway is down, and `--back` needs its backup")
-    if not machine.Plan().confirm(args, lines):
-        return
-    if has_gateway and not (UNITS / gateways.FIRST).exists():  # or GUARD would not know of the gateway
-        machine.write(UNITS / gateways.FIRST, (machine.FILES / gateways.FIRST).read_bytes())
-    before = recovery.status() if has_gateway else {}
-    if before:
-        with as_user():
-            BACKUPS.mkdir(mode=0o700, exist_ok=True)
-        machine.own("admin", "backup", "--force", str(BACKUPS / f"{step}.backup"))
-    running = [name for name, port in machine.nodes().items() if holder(port)]
-    runner = RELEASES.folder_for(machine.own_release()) / NAME
-    machine.write(GUARD, machine.read(machine.FILES / GUARD.name).replace("$program", str(runner)).encode())
-    try:
-        for words in (["daemon-reload"], ["enable", GUARD.name], ["restart", GUARD.name]):
-            machine.run("systemctl", *words)
-        os.sync()
-        _prepare(earlier)
-        _try(target, earlier, running, before, backup, is_back=args.back)
-        private_files.forget(JOURNAL)
-    except (CloudError, OSError) as error:
-        print(f"Going back, because: {render.printable(str(vars(error).get('reason', error)))}", flush=True)
-        raise UpgradeUndone(release=old) from error
-    finally:
-        _settle()
-    _conclude(new, is_restored=bool(backup), is_back=args.back)
+
+    if _has_gateway(revives_gateway=args.revive_gateway):
+        switch = _plan_with_gateway(earlier, target, is_back=args.back)
+    else:
+        switch = Switch(earlier, target, is_back=args.back, has_gateway=False)
+    if machine.Plan().confirm(args, _consequences(switch)):
+        _carry_out(switch)
+        _conclude(switch)
 
 
-def _consequences(target: Path, *, is_back: bool) -> tuple[list[str], Path | None, str]:
-    """Return what to tell the operator, the backup that the release needs if any, and the database's schema."""
-    config = settings_file.installed()
-    facts = _schema(target / NAME)
+def _plan_with_gateway(earlier: Path, target: Path, *, is_back: bool) -> Switch:
+    """Check that the target can serve this drive, and find the backup that it needs. Raises: SetupFailed."""
+    facts = _schema_facts(target / NAME)
     if "fault" in facts:
         raise SetupFailed(reason=f"that release cannot work here: {facts['fault'].rstrip('.')}")
+    config = settings_file.installed()
     if not (config.data_folder / "certs").is_dir():
         raise SetupFailed(reason="the nodes of this drive have no certificates yet; begin with: cloudgrpc certs init")
+
     step = facts["here"] or ""
-    lines = [f"back the database up in {BACKUPS}, and close the drive for about a minute"]
     if step <= facts["known"]:
-        return [*lines, "keep all files, accounts and keys"], None, step
-    backup = BACKUPS / f"{facts['known']}.backup"
-    if not (is_back and backup.exists()):
-        way = f"{BACKUPS} has no backup for it" if is_back else "go back with: cloudgrpc upgrade --back"
-        raise SetupFailed(reason=f"that release is older than the database; {way}")
-    if recovery.status().get("mode") == "moving":  # the backup would let a second server accept changes
+        return Switch(earlier, target, is_back=is_back, has_gateway=True, schema_step=step)
+
+    if not is_back:
+        raise SetupFailed(reason="that release is older than the database; go back with: cloudgrpc upgrade --back")
+    backup = _backup_of(facts["known"])
+    if not backup.exists():
+        raise SetupFailed(
+            reason=f"that release is older than the database; {BACKUPS} has no backup for it,"
+            f" and keeps one for only {_retention_days(config)} days"
+        )
+    # The backup knows nothing of the move, so two servers would accept changes.
+    if recovery.status().get("mode") == "moving":
         raise SetupFailed(reason="this drive is moving, or has moved; to keep it here: cloudgrpc move --cancel")
-    with _database():
+    return Switch(earlier, target, is_back=True, has_gateway=True, schema_step=step, backup_to_restore=backup)
+
+
+def _consequences(switch: Switch) -> list[str]:
+    """Return the lines that tell the operator what a switch will do."""
+    lines = [f"restart every service with {_version_of(switch.target)}, instead of {_version_of(switch.earlier)}"]
+    if switch.has_gateway:
+        lines.append(f"back the database up in {BACKUPS}, and close the drive for about a minute")
+        if switch.backup_to_restore:
+            lines += _losses_by_restoring(switch.backup_to_restore)
+        else:
+            lines.append("keep all files, accounts and keys")
+
+    if switch.earlier == switch.target:
+        lines.append("have no way back, because pip or uninstall has removed the earlier release")
+    elif switch.has_gateway and not switch.is_back and not recovery.status():
+        lines.append("have no way back from a migration that works: the gateway is down, and `--back` needs its backup")
+    return lines
+
+
+def _losses_by_restoring(backup: Path) -> list[str]:
+    with _database() as config:
         made_at = backup_file.read(backup).made_at
-        files, accounts, payments = snapshots.created_since(int(datetime.fromisoformat(made_at).timestamp() * 1e6))
-    lines += [
+        made_at_us = int(datetime.fromisoformat(made_at).timestamp() * SECOND_US)
+        files, accounts, payments = snapshots.created_since(made_at_us)
+    return [
         f"put the drive back to {render.local_time(made_at)}, and LOSE every change since then:",
         f"  uploaded files: {files:,}; new accounts: {accounts:,}; completed payments: {payments:,}",
-        f"  deleted files return, but without their contents after {config.upkeep.grace_s / 86400:g} days",
+        f"  deleted files return, but without their contents after {config.upkeep.grace_s / DAY_S:g} days",
         "  ended links, shares and accounts work again",
         "keep the keys of devices, and end all sessions and named admin keys",
     ]
-    return lines, backup, step
 
 
-def _prepare(earlier: Path) -> None:
-    """Close the drive, and save all that `_settle` needs."""
-    if _has_gateway():
+def _carry_out(switch: Switch) -> None:
+    """Switch to the target, or end with the earlier release. Raises: UpgradeUndone."""
+    # From here on, every process knows of a revived gateway by its unit. That includes GUARD.
+    if switch.has_gateway and not (UNITS / gateways.FIRST).exists():
+        machine.write(UNITS / gateways.FIRST, (machine.FILES / gateways.FIRST).read_bytes())
+
+    takes_files = False
+    if switch.has_gateway and recovery.status():
+        takes_files = trial.takes_files(settings_file.installed())
+        with as_user():
+            BACKUPS.mkdir(mode=0o700, exist_ok=True)
+        machine.own("admin", "backup", "--force", str(switch.new_backup))
+    running_nodes = [service for service, port in machine.nodes().items() if holder(port)]
+
+    try:
+        _start_guard()
+        _prepare(switch)
+        _try(switch, Baseline(takes_files, running_nodes))
+        private_files.forget(JOURNAL)
+    except (CloudError, OSError) as error:
+        reason = vars(error).get("reason", error)
+        print(f"Going back, because: {render.printable(str(reason))}", flush=True)
+        raise UpgradeUndone(release=_version_of(switch.earlier)) from error
+    finally:
+        _settle()
+
+
+def _start_guard() -> None:
+    """Start the service that settles the upgrade as soon as this process has released the lock."""
+    program = RELEASES.folder_for(machine.own_release()) / NAME
+    unit = machine.read(machine.FILES / GUARD.name).replace("$program", str(program))
+    machine.write(GUARD, unit.encode())
+    machine.run("systemctl", "daemon-reload")
+    machine.run("systemctl", "enable", GUARD.name)
+    machine.run("systemctl", "restart", GUARD.name)
+    os.sync()
+
+
+def _prepare(switch: Switch) -> None:
+    """Close the drive, and save all that `_settle` needs to roll back."""
+    if switch.has_gateway:
         trial.close(settings_file.installed())
         gateways.stop_all()
-        machine.wait_for("the database to be unused", _is_unused, 15)
-        with _database() as config, held(config.data_folder):
-            resetting.check_unused("PostgreSQL")
-            shutil.rmtree(SNAPSHOT, ignore_errors=True)
-            SNAPSHOT.mkdir(mode=0o700, parents=True)
-            try:
-                snapshots.save(SNAPSHOT)
-                if shutil.disk_usage(SNAPSHOT).free < 2 * _snapshot_bytes():  # for migrating, and for going back
-                    raise SetupFailed(reason=f"the disk of {HOME} needs three times the database's size free")
-            except BaseException:
-                shutil.rmtree(SNAPSHOT)
-                raise
-    files = {str(path): machine.read(path) for path in OF_A_RELEASE if path.exists()}
-    machine.write(earlier / "left.json", json.dumps(files).encode())
+        _save_snapshot()
+    texts = {str(path): machine.read(path) for path in RELEASE_FILES if path.exists()}
+    machine.write(switch.earlier / LEFT_FILES, json.dumps(texts).encode())
+
+    # The journal must not reach the disk before what it refers to.
     os.sync()
-    machine.write(JOURNAL, json.dumps([str(earlier), str(RELEASES.linked("previous") or earlier)]).encode())
+    previous = RELEASES.linked("previous") or switch.earlier
+    machine.write(JOURNAL, json.dumps([str(switch.earlier), str(previous)]).encode())
 
 
-def _try(
-    target: Path, earlier: Path, running: list[str], before: dict[str, Any], backup: Path | None, *, is_back: bool
-) -> None:
-    RELEASES.switch(target, earlier)
-    plan = machine.Plan()
-    if _has_gateway():
-        gateways.add_units(plan, settings_file.installed())
+def _save_snapshot() -> None:
+    """Copy the database exactly. Raises: SetupFailed, DatabaseInUse."""
+    machine.wait_for("the database to be unused", _is_database_unused, DISCONNECT_S)
+    _delete_snapshot()
+    with _database() as config, held(config.data_folder):
+        resetting.check_unused("PostgreSQL")
+        SNAPSHOT.mkdir(mode=0o700, parents=True)
+        snapshots.save(SNAPSHOT)
+        # Migrating may need the database's size once more, and so may rolling back.
+        if shutil.disk_usage(SNAPSHOT).free < 2 * _snapshot_bytes():
+            raise SetupFailed(reason=f"the disk of {HOME} needs three times the database's size free")
+
+
+def _try(switch: Switch, baseline: Baseline) -> None:
+    """Start every service with the target, and check that it does what it did before. Raises: SetupFailed."""
+    RELEASES.switch(switch.target, previous=switch.earlier)
+    units = machine.Plan()
+    if switch.has_gateway:
+        gateways.add_units(units, settings_file.installed())
     if machine.nodes():
-        plan.unit(node.UNIT)
-    plan.apply()
-    _start_with_files(target if is_back else None)
-    if _has_gateway():
-        if backup:
-            with _database():
-                keys = snapshots.read_keys()
-                resetting.reset("PostgreSQL")
-        trial.start_gateways(settings_file.installed(), gateways.START_S + _snapshot_bytes() / MIGRATED_BYTES_S)
-        if backup:
-            trial.admin("restore", str(backup), "--yes")
-            with _database():
-                snapshots.add_keys(keys)
+        units.unit(node.UNIT)
+    units.apply()
+    if switch.is_back:
+        _put_back_files_of(switch.target)
+    _restart_nodes()
+
+    if switch.backup_to_restore:
+        _start_gateways_from(switch.backup_to_restore)
+    elif switch.has_gateway:
+        _start_gateways()
+        if baseline.takes_files:
+            trial.check_files(settings_file.installed())
         else:
-            trial.check_files(settings_file.installed(), before)
+            print("The drive took no files before, so only its page is checked.")
+
     for service, port in machine.nodes().items():
-        if service not in running:
+        if service not in baseline.running_nodes:
             print(f"{service} did not run before, so it is not checked.")
         elif not machine.wait_for_service(service, partial(holder, port), node.JOIN_S):
             raise SetupFailed(reason=f"{service} does not start; read why with: journalctl -u {service}")
 
 
-def _start_with_files(release: Path | None) -> None:
-    """Put back the units and Caddy's site that a release had when it was left. Restart the nodes."""
-    for path, text in json.loads(machine.read(release / "left.json") if release else "{}").items():
-        if text != machine.read(Path(path)):
-            machine.write(Path(path), text.encode())
-            if Path(path) == drive.SITE:
-                (RECORDS / "caddy.service").unlink(missing_ok=True)
-                machine.attempt("systemctl", "reload-or-restart", "caddy.service")
+def _start_gateways() -> None:
+    migration_s = _snapshot_bytes() / MIGRATED_BYTES_S
+    trial.start_gateways(settings_file.installed(), gateways.START_S + migration_s)
+
+
+def _start_gateways_from(backup: Path) -> None:
+    """Replace the database by a backup, but keep the present keys, which a backup in a file lacks."""
+    with _database():
+        keys = snapshots.read_keys()
+        resetting.reset("PostgreSQL")
+    _start_gateways()
+    trial.admin("restore", str(backup), "--yes")
+    with _database():
+        snapshots.add_keys(keys)
+
+
+def _put_back_files_of(release: Path) -> None:
+    """Put back the units and Caddy's site that a release had when it was left."""
+    texts = json.loads(machine.read(release / LEFT_FILES) or "{}")
+    for name, text in texts.items():
+        path = Path(name)
+        if text == machine.read(path):
+            continue
+        machine.write(path, text.encode())
+        if path == drive.SITE:
+            # Without its record, the next `setup` reloads Caddy too.
+            (RECORDS / "caddy.service").unlink(missing_ok=True)
+            machine.attempt("systemctl", "reload-or-restart", "caddy.service")
+
+
+def _restart_nodes() -> None:
     machine.run("systemctl", "daemon-reload")
     for service in machine.nodes():
         machine.attempt("systemctl", "restart", service)
 
 
 def _settle() -> None:
-    """Undo a switch that was not decided, and open the drive. This can be repeated after a crash."""
+    """Roll back a switch that was not committed, and open the drive. This can be repeated after a crash."""
     if not GUARD.exists():
         return
-    if _has_gateway():
+    has_gateway = _has_gateway()
+    if has_gateway:
         gateways.stop_all()
     if JOURNAL.exists():
-        earlier, previous = map(Path, json.loads(machine.read(JOURNAL)))
-        if _has_gateway():
-            with _database() as config, held(config.data_folder):
-                snapshots.put_back(SNAPSHOT)
-        RELEASES.switch(earlier, previous)
-        _start_with_files(earlier)
-        private_files.forget(JOURNAL)
-    if _has_gateway():
-        trial.end(settings_file.installed())
-        os.sync()
-        machine.run("systemctl", "daemon-reload")
-        try:
-            gateways.start_in_turn(settings_file.installed(), settings_file.PATH, drive.DOTENV)
-        except SetupFailed as error:  # another attempt would not mend it
-            print(error)
+        _roll_back(has_gateway=has_gateway)
+    if has_gateway:
+        # The snapshot holds every account, so it must not outlive its use.
+        _delete_snapshot()
+        _open_drive()
     machine.run("systemctl", "disable", GUARD.name)
     private_files.forget(GUARD)
 
 
-def _conclude(release: str, *, is_restored: bool, is_back: bool) -> None:
+def _roll_back(*, has_gateway: bool) -> None:
+    earlier, previous = map(Path, json.loads(machine.read(JOURNAL)))
+    if has_gateway:
+        with _database() as config, held(config.data_folder):
+            snapshots.put_back(SNAPSHOT)
+    RELEASES.switch(earlier, previous)
+    _put_back_files_of(earlier)
+    _restart_nodes()
+    private_files.forget(JOURNAL)
+
+
+def _open_drive() -> None:
+    config = settings_file.installed()
+    trial.end(config)
+    os.sync()
+    machine.run("systemctl", "daemon-reload")
+    try:
+        gateways.start_in_turn(config, settings_file.PATH, drive.DOTENV)
+    except SetupFailed as error:
+        # Raising would make GUARD try again for ever, and another attempt would not mend it.
+        print(error)
+
+
+def _conclude(switch: Switch) -> None:
+    """Tidy up after a committed switch, and tell the operator what is left to do."""
     RELEASES.prune()
     with as_user():
-        for path in sorted(BACKUPS.glob("*.backup"))[:-2]:
+        for path in sorted(BACKUPS.glob("*.backup"))[:-KEPT_BACKUPS]:
             path.unlink()
-    opening = partial(machine.ask_own, "admin", "reconcile", "--open", "--yes", "--json")
-    if is_restored and not machine.wait_for("the nodes to be compared with the backup", opening, recovery.NODES_S):
-        print("The drive is still read-only. See why, and open it, with: cloudgrpc admin reconcile")
-    if drive.SITE.exists() and machine.attempt(str(PROGRAM), "setup", "--yes").returncode:  # it writes Caddy's site
+    if switch.backup_to_restore:
+        _allow_writes_after_restore()
+    # Only the release's own `setup` can write its form of Caddy's site.
+    if drive.SITE.exists() and machine.attempt(str(PROGRAM), "setup", "--yes").returncode:
         print("The proxy may still have its earlier settings. Run: cloudgrpc setup")
-    if _has_gateway():
-        machine.ask_own("admin", "backups", "--now")  # the earlier release cannot read those of the later one
-    print(f"\nEvery service of this machine runs {release}.")
-    if not is_back:
-        print("To go back:  cloudgrpc upgrade --back")
-        if _has_gateway():
-            print("To upgrade the nodes on other machines:  cloudgrpc admin node upgrade")
+    # A release cannot read the backups that a later one has put on the nodes, so it needs one of its own.
+    if switch.has_gateway:
+        machine.ask_own("admin", "backups", "--now")
+
+    print(f"\nEvery service of this machine runs {_version_of(switch.target)}.")
+    for line in _next_steps(switch):
+        print(line)
 
 
-def _has_gateway() -> bool:
-    is_wanted = (UNITS / gateways.FIRST).exists() or WANTS_GATEWAY in os.environ
-    return (gateways.has_run() and is_wanted) or machine.is_enabled(gateways.FIRST)
+def _allow_writes_after_restore() -> None:
+    allow_writes = partial(machine.ask_own, "admin", "reconcile", "--open", "--yes", "--json")
+    if not machine.wait_for("the nodes to be compared with the backup", allow_writes, recovery.NODES_S):
+        print("The drive is still read-only. See why, and open it, with: cloudgrpc admin reconcile")
 
 
-def _schema(program: Path) -> dict[str, Any]:
-    return dict(json.loads(machine.run(str(program), "version", "--json", **process_options()))["schema"])
+def _next_steps(switch: Switch) -> list[str]:
+    if not switch.has_gateway:
+        return [] if switch.is_back else ["To go back:  cloudgrpc upgrade --back"]
+    config = settings_file.installed()
+    if switch.backup_to_restore:
+        return [
+            f"What was dropped can be regained for {config.upkeep.grace_s / DAY_S:g} days from {switch.new_backup}.",
+            f"The manual's Installing and upgrading says how. After that time, delete the backups in {BACKUPS}.",
+        ]
+    if switch.is_back:
+        return []
+    return [
+        f"To go back, within {_retention_days(config)} days:  cloudgrpc upgrade --back",
+        "To upgrade the nodes on other machines:  cloudgrpc admin node upgrade",
+    ]
+
+
+def _has_gateway(*, revives_gateway: bool = False) -> bool:
+    """Return whether this machine serves a drive. `revives_gateway`: a gateway that was uninstalled counts too."""
+    if machine.is_enabled(gateways.FIRST):
+        return True
+    return gateways.has_run() and (revives_gateway or (UNITS / gateways.FIRST).exists())
+
+
+def _version_of(release: Path) -> str:
+    return machine.attempt(str(release / NAME), "--version").stdout.strip()
+
+
+def _schema_facts(program: Path) -> dict[str, Any]:
+    """Ask a release about the database.
+
+    "here" is the database's last migration, and "known" the release's. "fault" says why it cannot read the database.
+    """
+    report = json.loads(machine.run(str(program), "version", "--json", **process_options()))
+    return dict(report["schema"])
+
+
+def _backup_of(schema_step: str) -> Path:
+    return BACKUPS / f"{schema_step}.backup"
+
+
+def _retention_days(config: Config) -> int:
+    return math.floor(retention_s(config.upkeep.backup_s, config.upkeep.grace_s) / DAY_S)
 
 
 @contextmanager
 def _database() -> Iterator[Config]:
+    """Connect this process to the drive's database, as the services' user."""
     config = settings_file.installed()
     with as_user(), resetting.opened(config.database, config.data_folder):
         yield config
@@ -293,15 +492,23 @@ def _snapshot_bytes() -> int:
     return sum(path.stat().st_size for path in SNAPSHOT.iterdir())
 
 
-def _is_unused() -> bool:
-    with suppress(DatabaseInUse), _database():
-        resetting.check_unused("")
-        return True
-    return False
+def _delete_snapshot() -> None:
+    with as_user():
+        shutil.rmtree(SNAPSHOT, ignore_errors=True)
+
+
+def _is_database_unused() -> bool:
+    try:
+        with _database():
+            resetting.check_unused("PostgreSQL")
+    except DatabaseInUse:
+        return False
+    return True
 
 
 @contextmanager
-def _alone() -> Iterator[None]:
+def _upgrade_lock() -> Iterator[None]:
+    """Wait until no other process changes the releases. The kernel frees the lock when its holder is killed."""
     RELEASES.root.mkdir(exist_ok=True)
     lock = os.open(RELEASES.root, os.O_RDONLY)
     try:

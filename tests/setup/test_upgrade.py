@@ -9,16 +9,24 @@ import pytest
 from cloudgrpc import __version__
 from cloudgrpc.meta import schema
 from support.installed import installed
-from support.servers.drive import RELEASED, Drive
+from support.servers.drive import EMAIL, RELEASED, Drive
+from support.servers.machines import PYTHON
+from support.servers.world import DOMAIN
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(1500)]
 
 HOME = "/var/lib/cloudgrpc"
 ITS_STATE, NEW_STATE = ("0.3.0", "0017_office_and_scale"), (__version__, schema.known_steps()[-1])
+RELEASE_0_4_0 = "1df63262"
 STORES_NOTHING = """
 if sys.argv[1:] == ["gateway"]:
     from cloudgrpc.actions.webdav.path_uploads import PathUploads
     PathUploads.__init__ = lambda *_: None
+"""
+CHANGES_DATABASE = f"""
+import sqlite3
+with sqlite3.connect("{HOME}/cloudgrpc-data/metadata.sqlite3", timeout=30) as connection:
+    connection.execute("{{statement}}")
 """
 
 
@@ -96,6 +104,50 @@ def test_several_gateways_survive_a_killed_upgrade_and_go_back_without_a_loss_if
         assert "LOSE" not in server.sh("cloudgrpc upgrade --back --yes")
     assert server.sh("readlink /opt/cloudgrpc/current") == first
     check(drive, NEW_STATE)
+
+
+def test_a_drive_is_upgraded_on_a_bad_day_and_regains_what_going_back_has_dropped(world):
+    drive = open_drive(world, RELEASE_0_4_0, "--set limits.codes_per_day=1")
+    server = drive.server
+    box = drive.box()  # it stays at 0.4.0, and every upload needs it once node one is distrusted
+    box.sh(f"{box.release('first', RELEASE_0_4_0)} setup node --yes --capacity 5 --join -", drive.invite("home"))
+    distrust = "UPDATE node SET distrusted_at = 1, proofs_owed = 100 WHERE node_id = 'one'"
+    server.sh(f"runuser -u cloudgrpc -- {PYTHON} -", CHANGES_DATABASE.format(statement=distrust))
+    server.sh(f"cloudgrpc admin quota {EMAIL} 1TB --yes")  # so nothing is left to sell
+    for name in ("bob", "carol"):  # they use up the mail budget
+        send_code = f"--json '{json.dumps({'email': f'{name}@example.org'})}' https://{DOMAIN}/api/AuthService/SendOTP"
+        drive.customer.sh(f"curl -s -H 'Sec-Fetch-Site: same-origin' {send_code}")
+    drive.wait(lambda: drive.status()["can_write"])
+
+    assert "only its page" not in server.sh("/opt/venv/cloudgrpc upgrade --yes")
+    assert server.sh(f"ls {HOME}/before-upgrade").split() == ["0018_bad_days.backup"]
+    check(drive, NEW_STATE)
+
+    later_backup = f"{HOME}/before-upgrade/{NEW_STATE[1]}.backup"
+    assert later_backup in server.sh("cloudgrpc upgrade --back --yes")
+    assert not drive.names()
+
+    # These are the steps of the manual.
+    server.sh("/opt/venv/cloudgrpc upgrade --yes")
+    server.sh("systemctl stop cloudgrpc-gateway.service; cloudgrpc admin reset-database --force --yes")
+    server.sh("systemctl start cloudgrpc-gateway.service")
+    drive.wait(lambda: server.sh("cloudgrpc admin --status --json || true").startswith("{"))
+    server.sh(f"cloudgrpc admin restore {later_backup} --yes")
+    drive.wait(lambda: server.sh("cloudgrpc admin reconcile --open --yes --json 2>/dev/null || true"))
+    drive.key = drive.device("tablet")
+    check(drive, NEW_STATE)
+
+
+def test_an_upgrade_does_not_go_back_for_a_box_that_has_just_died_or_for_full_nodes(world):
+    drive = open_drive(world, flags="--set cluster.offline_after_s=30")
+    server = drive.server
+    next_release = server.release("next")
+    server.sh("systemctl kill cloudgrpc-node@two.service")  # the gateway still counts it as online
+    assert "only its page is checked" in server.sh(f"{next_release} upgrade --yes")
+
+    drive.wait(lambda: drive.status()["can_write"])
+    server.sh("cloudgrpc admin node limit two 1KB --yes")
+    assert "Every service of this machine runs" in server.sh("cloudgrpc upgrade --back --yes")
 
 
 def test_an_uninstalled_drive_comes_back_with_its_files_but_not_with_its_nodes_alone(world):

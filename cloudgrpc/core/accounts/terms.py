@@ -13,7 +13,7 @@ from urllib.parse import urlsplit
 from cloudgrpc.catalogue import Entry
 from cloudgrpc.config import Config
 from cloudgrpc.core.accounts.site import SiteSettings
-from cloudgrpc.core.database.node_backups import KEPT_OF_EACH, STRIDES
+from cloudgrpc.core.database.node_backups import retention_s
 
 DAY_S = 86_400
 VERSION_DIGITS = 12
@@ -125,5 +125,4 @@ def _outside_services(config: Config) -> str:
 
 def _days_until_erased(config: Config) -> int:
     """Return how long deleted data remains: as chunks in their grace period, or as metadata in the oldest backup."""
-    oldest_backup_age_s = config.upkeep.backup_s * KEPT_OF_EACH * STRIDES[-1]
-    return math.ceil(max(config.upkeep.grace_s, oldest_backup_age_s) / DAY_S)
+    return math.ceil(retention_s(config.upkeep.backup_s, config.upkeep.grace_s) / DAY_S)

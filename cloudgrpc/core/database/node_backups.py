@@ -47,6 +47,11 @@ class Manifest(msgspec.Struct):
     is_last: bool = False
 
 
+def retention_s(backup_s: float, grace_s: float) -> float:
+    """Return for how long deleted data stays on the nodes and in automatic backups. The terms promise this."""
+    return max(grace_s, backup_s * KEPT_OF_EACH * STRIDES[-1])
+
+
 @dataclass(frozen=True)
 class Piece:
     prefix: str

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core import faults
 from cloudgrpc.core.accounts.notices import Created, Removed
+from cloudgrpc.core.accounts.trial_account import is_trial_address
 from cloudgrpc.core.database.revocations import Kind
 from cloudgrpc.core.payments.payment_states import OPEN
 from cloudgrpc.core.units import format_size
@@ -40,7 +41,9 @@ def create(
     """Create an account, and return its ID. Raises: EmailTaken, PoolPromised."""
     overcommit.take_turn()
     addresses.check_free(email)
-    overcommit.check(policy.new_account_bytes, policy, PoolPromised)
+    # A drive that is sold out must still pass the trial of an upgrade, whose account exists only for a moment.
+    if not is_trial_address(email):
+        overcommit.check(policy.new_account_bytes, policy, PoolPromised)
     account_id: str = accounts.create(email, full_name, policy.new_account_bytes).account_id
     events.record(kinds.AccountCreated(email=email), account_id=account_id, operator=operator, visitor=visitor)
     if notify:

@@ -116,7 +116,7 @@ from cloudgrpc.integrations.sms import send_sms
 from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
 from cloudgrpc.meta.encryption import sealing
 from cloudgrpc.network.tunnels import Tunnels
-from cloudgrpc.servers.gateway import callback, offered_release, self_backup
+from cloudgrpc.servers.gateway import callback, offered_release, self_backup, upgrade_backups
 from cloudgrpc.servers.gateway.alerting import Probes, build_alerts
 from cloudgrpc.servers.gateway.join_endpoint import address_for_nodes, build_joining
 from cloudgrpc.servers.gateway.page_address import page_address
@@ -519,6 +519,7 @@ def _build_upkeep(base: Foundation, built: GatewayComponents) -> Upkeep:
             **({"sms": built.people.notices.send_sms} if base.config.sms.url else {}),
             "key rewrapping": KeyRewrapping(database).round,
             "sealing": Sealer(database, cluster.nodes, base.config, built.busy).round,
+            "upgrade backups": partial(upgrade_backups.delete_expired, database, base.config.upkeep),
             "backups": built.database.node_backups.round,
             "journal": built.database.journal.round,
             "shop": sales.shop.round,

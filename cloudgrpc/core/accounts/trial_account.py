@@ -1,0 +1,8 @@
+"""Name the temporary account with which `cloudgrpc upgrade` checks that a new release stores files."""
+
+# RFC 2606 reserves the ending ".invalid", so no customer has such an address, and no mail is sent to it.
+DOMAIN = "upgrade.invalid"
+
+
+def is_trial_address(email: str) -> bool:
+    return email.endswith(f"@{DOMAIN}")

@@ -1,0 +1,46 @@
+"""Delete the backups that `cloudgrpc upgrade` has left, when they are as old as the terms allow any backup to be.
+
+Such a backup lets `upgrade --back` undo a migration. It also holds the accounts that were erased since, so it must not
+stay until the next upgrade.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from cloudgrpc.core.clock import SECOND_US
+from cloudgrpc.core.database.node_backups import retention_s
+from cloudgrpc.errors import LocalFile
+from cloudgrpc.meta.clock.confirmed import confirmed_now
+from cloudgrpc.servers.data_folder import UPGRADE_BACKUPS
+
+if TYPE_CHECKING:
+    from cloudgrpc.config import Upkeep
+    from cloudgrpc.meta.db import Database
+
+log = logging.getLogger(__name__)
+
+
+async def delete_expired(database: Database, settings: Upkeep) -> None:
+    """Delete the expired backups in the gateway's working folder. Raises: LocalFile."""
+    folder = Path(UPGRADE_BACKUPS)
+    try:
+        written_s = await asyncio.to_thread(_backups_in, folder)
+        if not written_s:
+            return
+        # While the clock is in doubt, the confirmed time is 0, and so nothing expires.
+        now_s = await database.read(confirmed_now) / SECOND_US
+        for path, moment_s in written_s.items():
+            if now_s - moment_s > retention_s(settings.backup_s, settings.grace_s):
+                await asyncio.to_thread(path.unlink, missing_ok=True)
+                log.info("deleted %s, which has expired; `upgrade --back` can no longer restore it", path)
+    except OSError as error:
+        raise LocalFile(path=folder, reason=error.strerror or error) from error
+
+
+def _backups_in(folder: Path) -> dict[Path, float]:
+    """Return each backup with the time when it was written."""
+    return {path: path.stat().st_mtime for path in folder.glob("*.backup")}

@@ -1,0 +1,34 @@
+"""Test what the gateway does for `upgrade`: it admits the trial's account, and deletes the backups in time."""
+
+from __future__ import annotations
+
+import pytest
+
+from cloudgrpc.errors import PoolPromised
+from support.clients.admin_cli import admin
+from support.cluster import CALM
+
+DAY_S = 86_400
+
+
+@pytest.mark.slow
+def test_a_drive_that_is_sold_out_admits_only_the_account_of_a_trial(make_cluster):
+    cluster = make_cluster(nodes=1, capacity_gb=0.001, **CALM)
+    flags = ["--no-mail", "--yes"]
+    admin(cluster, "user", "add", "anna@example.org", "Anna", *flags, exit_code=PoolPromised.exit_code)
+    admin(cluster, "user", "add", "check-1@upgrade.invalid", "Check", "--quota", "1MB", *flags)
+
+
+@pytest.mark.slow
+def test_the_backup_of_an_upgrade_is_deleted_after_the_eight_days_that_the_terms_promise(make_cluster):
+    cluster = make_cluster(nodes=0, movable=True, **CALM)
+    backup = cluster.logs / "before-upgrade" / "0018_bad_days.backup"  # in the gateway's working folder
+    backup.parent.mkdir()
+    backup.write_text("erased accounts")
+
+    cluster.advance(7.9 * DAY_S)
+    cluster.run_round("upgrade backups")
+    assert backup.exists()
+
+    cluster.advance(0.2 * DAY_S)
+    cluster.wait(lambda: cluster.run_round("upgrade backups") or not backup.exists(), what="the backup deleted")
