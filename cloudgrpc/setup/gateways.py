@@ -1,4 +1,7 @@
-"""Run the gateways of this machine as services, and restart them in turn."""
+"""Run the gateways of this machine as services, and restart them in turn: a rolling restart.
+
+The first gateway has a unit of its own. The further ones are instances of a template unit, numbered from 2.
+"""
 
 from __future__ import annotations
 
@@ -20,28 +23,37 @@ if TYPE_CHECKING:
 
 FIRST = "cloudgrpc-gateway.service"
 FURTHER = "cloudgrpc-gateway@.service"
-MAX_FITTING = 4  # a fifth would use up PostgreSQL's default of 100 connections
+# A fifth gateway would use up PostgreSQL's default of 100 connections.
+MAX_FITTING = 4
+# A gateway has this long to answer, and then that long to reach the nodes.
 START_S = 120
 NODES_S = 45
 
 
 def fitting() -> int:
     """Return how many gateways suit this machine: each gets a core and 1 GB."""
-    return max(1, min(len(os.sched_getaffinity(0)), round(usable_bytes() / GIB), MAX_FITTING))
+    cores = len(os.sched_getaffinity(0))
+    gigabytes = round(usable_bytes() / GIB)
+    return max(1, min(cores, gigabytes, MAX_FITTING))
 
 
 def has_run() -> bool:
+    """Return whether `setup` has ever started a gateway on this machine, even one that was uninstalled since."""
     return (RECORDS / FIRST).exists()
 
 
 def add_units(plan: machine.Plan, config: Config) -> None:
+    """Plan to write the gateways' units, and to stop the gateways that the settings no longer ask for."""
     plan.unit(FIRST)
     if config.gateway.processes > 1:
+        # The template is the first gateway's unit, with the instance's name as its number.
         numbered = "[Service]\nEnvironment=CLOUDGRPC_GATEWAY_NUMBER=%i\n"
-        plan.file(machine.UNITS / FURTHER, machine.read(machine.FILES / FIRST).replace("[Service]\n", numbered))
-    for service in services()[1:]:
-        if service not in further(config):
-            plan.add(f"stop {service}", partial(_remove, RECORDS / service))
+        template = machine.read(machine.FILES / FIRST).replace("[Service]\n", numbered)
+        plan.file(machine.UNITS / FURTHER, template)
+    wanted = [FIRST, *further(config)]
+    for service in services():
+        if service not in wanted:
+            plan.add(f"stop {service}", partial(_remove, service))
 
 
 def start_in_turn(config: Config, *inputs: Path) -> None:
@@ -51,13 +63,15 @@ def start_in_turn(config: Config, *inputs: Path) -> None:
         raise SetupFailed(reason="the gateway does not answer; read why with: journalctl -u cloudgrpc-gateway")
     if further(config):
         _wait_in_service(config, 1)
-    for number, service in enumerate(further(config), 2):
+    for number, service in enumerate(further(config), start=2):
         machine.start(service, *inputs, machine.UNITS / FURTHER)
         _wait_in_service(config, number)
 
 
 def services() -> list[str]:
-    return [FIRST, *sorted(record.name for record in RECORDS.glob(FURTHER.replace("@", "@*")))]
+    """Return the first gateway's service, and the further ones that `setup` has started."""
+    records = RECORDS.glob(_instance("*"))
+    return [FIRST, *sorted(record.name for record in records)]
 
 
 def stop_all() -> None:
@@ -66,14 +80,20 @@ def stop_all() -> None:
 
 
 def _wait_in_service(config: Config, number: int) -> None:
+    """Wait until the proxy sends requests to a gateway. Only warn if it does not, because the others serve."""
     if not machine.wait_for(f"gateway {number}", lambda: number not in idle_gateways(config), NODES_S):
         print(f"Gateway {number} gets no requests yet. See why with: cloudgrpc doctor")
 
 
 def further(config: Config) -> list[str]:
-    return [FURTHER.replace("@", f"@{number}") for number in range(2, config.gateway.processes + 1)]
+    """Return the services of the further gateways that the settings ask for."""
+    return [_instance(str(number)) for number in range(2, config.gateway.processes + 1)]
 
 
-def _remove(record: Path) -> None:
-    machine.run("systemctl", "disable", "--now", record.name)
-    record.unlink()
+def _instance(name: str) -> str:
+    return FURTHER.replace("@", f"@{name}")
+
+
+def _remove(service: str) -> None:
+    machine.run("systemctl", "disable", "--now", service)
+    (RECORDS / service).unlink()

@@ -1,4 +1,7 @@
-"""Find a port of the mail server that the hosting company does not block."""
+"""Find a port of the mail server that the hosting company does not block.
+
+Many companies block the usual ports against spam, so mail relays also listen on unusual ones.
+"""
 
 from __future__ import annotations
 
@@ -9,12 +12,17 @@ from functools import partial
 from cloudgrpc.config.settings import is_this_machine
 from cloudgrpc.errors import SetupFailed
 
-SECURITY = {465: "ssl", 587: "starttls", 2525: "starttls", 2465: "ssl", 2587: "starttls"}  # in the order of choice
+# This is how each port encrypts. If several are open, the first one is chosen.
+SECURITY = {465: "ssl", 587: "starttls", 2525: "starttls", 2465: "ssl", 2587: "starttls"}
+PLAIN_PORT = 25
 CONNECT_S = 6.0
 
 
 def security_of(host: str, port: int) -> str:
-    return "none" if port == 25 and is_this_machine(host) else SECURITY.get(port, "starttls")
+    """Return the value of `[mail] security` for a port. Only mail that stays on this machine goes unencrypted."""
+    if port == PLAIN_PORT and is_this_machine(host):
+        return "none"
+    return SECURITY.get(port, "starttls")
 
 
 def reachable(host: str, port: int) -> int:
@@ -23,13 +31,15 @@ def reachable(host: str, port: int) -> int:
         return port
     others = [other for other in SECURITY if other != port]
     print(f"{host} cannot be reached on port {port}. Hosting companies often block it. Trying others.", flush=True)
+    # A blocked port answers nothing, so all are tried at once.
     with ThreadPoolExecutor(len(others)) as pool:
         for other, is_open in zip(others, pool.map(partial(_is_open, host), others), strict=True):
             if is_open:
                 print(f"Port {other} is open, and is used instead.")
                 return other
+    tried = ", ".join(map(str, [port, *others]))
     raise SetupFailed(
-        reason=f"{host} cannot be reached on the ports {', '.join(map(str, [port, *others]))}; "
+        reason=f"{host} cannot be reached on the ports {tried}; "
         "ask your hosting company to unblock mail, or choose a relay that offers port 2525 or 2465"
     )
 

@@ -1,4 +1,7 @@
-"""`cloudgrpc move`: stop this server's drive, and say how a new server takes it over."""
+"""`cloudgrpc move`: stop this server's drive, and say how a new server takes it over.
+
+The gateway does the work, in `actions/database/moving.py`. This command adds what needs root: a fresh recovery kit.
+"""
 
 from __future__ import annotations
 
@@ -29,16 +32,25 @@ def run(_load: object, args: argparse.Namespace) -> None:
         raise SetupFailed(
             reason="no drive was set up on this machine; a gateway set up by hand has: cloudgrpc admin move"
         )
-    question = (
-        "Accept changes here again?" if args.cancel else "Make the drive read-only until a new server takes over?"
-    )
-    if not (args.yes or terminal.confirm_change(question)):
-        return
     if args.cancel:
-        print(machine.own("admin", "move", "--cancel", "--yes", *["--force"] * args.force), end="")
+        _cancel(args)
+    else:
+        _begin(args)
+
+
+def _begin(args: argparse.Namespace) -> None:
+    if not (args.yes or terminal.confirm_change("Make the drive read-only until a new server takes over?")):
         return
     drive.write_kit()
     names = drive.host_names(settings_file.installed())
-    last = DRAIN if machine.nodes() else UNINSTALL
+    # A server that has nodes of its own still holds chunks after the move.
+    last_step = DRAIN if machine.nodes() else UNINSTALL
     moved = json.loads(machine.own("admin", "move", "--yes", "--json"))
-    print(STEPS.format(kit=drive.KIT, names=names, last=last, **moved))
+    print(STEPS.format(kit=drive.KIT, names=names, backup=moved["backup"], last=last_step))
+
+
+def _cancel(args: argparse.Namespace) -> None:
+    if not (args.yes or terminal.confirm_change("Accept changes here again?")):
+        return
+    force = ["--force"] if args.force else []
+    print(machine.own("admin", "move", "--cancel", "--yes", *force), end="")

@@ -2,6 +2,9 @@
 
 The service always starts the program that root installed, which hands over to the release that the node has kept.
 Such releases belong to the services' user, and nothing else starts them.
+
+A new release is tried as a child process. If it ends without being kept, or the machine loses power, the earlier
+release runs again. `core.nodes.upgrades` explains the orders and reports.
 """
 
 from __future__ import annotations
@@ -30,35 +33,60 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-# Variables with which one release starts another, so they can never change.
+# One release starts another with these environment variables, so they can never change.
+# This is set for the release that the node has kept, so that it does not hand over again.
 KEPT = "NODE_KEPT"
+# This is the folder of the release on trial, and is set only for that release.
 TRIAL = "NODE_TRIAL"
+# This says why the last trial failed, so that the earlier release can report it.
 FAILURE = "NODE_FAILURE"
-NEEDED_MB = 600  # the download, its unpacked copy and the release
+
+# The download, its unpacked copy and the installed release need this much together.
+NEEDED_MB = 600
+MAX_REASON_CHARS = 200
 
 
 def run(config: Config, args: argparse.Namespace) -> None:
+    """Run the node, or hand over to its kept release. Try a new release when the gateway orders it."""
+    # What the server sends must never run as root.
     is_allowed = os.environ[UPGRADES] == "yes" and os.geteuid() != 0
-    kept, trial, failure = (os.environ.pop(name, "") for name in (KEPT, TRIAL, FAILURE))
-    # When root installs another program, the node begins with an empty folder.
+    is_kept_release = bool(os.environ.pop(KEPT, ""))
+    trial_folder = os.environ.pop(TRIAL, "")
+    failure = os.environ.pop(FAILURE, "")
+
+    # The folder is named after the installed program's time. So when root installs another one, no release is kept.
     releases = Releases(HOME / "upgrades" / args.node_id / str(PROGRAM.stat().st_mtime_ns))
-    current = releases.linked() if is_allowed and not (kept or trial) else None
-    if current:
-        with suppress(OSError):  # for example, the system has lost the Python of that release
-            _become(current / NAME, {KEPT: "yes", FAILURE: failure})
+    if is_allowed and not is_kept_release and not trial_folder:
+        _hand_over_to_kept(releases, failure)
+
+    # This import is slow, and a process that hands over does not need it.
     from cloudgrpc.servers.node import role
 
-    if trial:
-        stage = rules.TRYING
-    elif failure:
-        stage = rules.FAILED
-    else:
-        stage = rules.ALLOWED if is_allowed else rules.REFUSED
-    upgrader = NodeUpgrader(releases, Report(stage=stage, reason=failure), Path(trial))
+    stage = _first_stage(is_allowed=is_allowed, is_on_trial=bool(trial_folder), has_failed=bool(failure))
+    upgrader = NodeUpgrader(releases, Report(stage=stage, reason=failure), Path(trial_folder))
     role.run(config, args, upgrader)
+
     if upgrader.may_switch:
-        failure = _try(upgrader.folder, rules.TRIAL_SILENCES * config.cluster.offline_after_s)
-        _become(PROGRAM, {FAILURE: "" if releases.linked() == upgrader.folder else failure})
+        ending = _try(upgrader.folder, rules.TRIAL_SILENCES * config.cluster.offline_after_s)
+        was_kept = releases.linked() == upgrader.folder
+        _become(PROGRAM, {FAILURE: "" if was_kept else ending})
+
+
+def _hand_over_to_kept(releases: Releases, failure: str) -> None:
+    """Replace this process by the kept release. Return if there is none, or if it cannot be started."""
+    kept = releases.linked()
+    if kept is not None:
+        # For example, the system may have lost the Python of that release.
+        with suppress(OSError):
+            _become(kept / NAME, {KEPT: "yes", FAILURE: failure})
+
+
+def _first_stage(*, is_allowed: bool, is_on_trial: bool, has_failed: bool) -> str:
+    if is_on_trial:
+        return rules.TRYING
+    if has_failed:
+        return rules.FAILED
+    return rules.ALLOWED if is_allowed else rules.REFUSED
 
 
 class NodeUpgrader:
@@ -70,68 +98,98 @@ class NodeUpgrader:
         self.may_switch = False
         self._releases = releases
         self._downloads = releases.root.with_name("downloads")
-        self._order = Order("", "", "")
+        self._order = Order(step="", version="", command="")
         self._heard = asyncio.Event()
+        self._fetched_version = ""
+        self._is_tidy = False
 
     def hear(self, order: Order) -> None:
         self._order = order
         self._heard.set()
 
     async def run(self) -> None:
-        fetched = ""
-        is_tidy = False
-        while await self._heard.wait():
+        """Follow each order, and return when the node must stop: before a trial, and at its end."""
+        must_stop = False
+        while not must_stop:
+            await self._heard.wait()
             self._heard.clear()
-            order = self._order
-            stage = self.report.stage
-            if stage == rules.TRYING:
-                if order.step == rules.KEEP:
-                    self._releases.switch(self.folder)
-                if order.step != rules.SWITCH:
-                    return
-            elif not order.step:
-                self.report = Report(stage=stage if stage == rules.REFUSED else rules.ALLOWED)
-                fetched = ""
-                if not is_tidy:
-                    await asyncio.to_thread(self._tidy)
-            elif stage in {rules.ALLOWED, rules.READY} and order.version != fetched:
-                self.report = Report(stage=rules.ALLOWED)
-                fetched = order.version
-                self.report = await self._fetch(order.command)
-            elif stage == rules.READY and order.step == rules.SWITCH:
-                self.may_switch = True
-                return
-            is_tidy = not order.step
+            if self.report.stage == rules.TRYING:
+                must_stop = self._follow_on_trial(self._order)
+            elif self._order.step:
+                must_stop = await self._follow(self._order)
+            else:
+                await self._rest()
+
+    def _follow_on_trial(self, order: Order) -> bool:
+        """Return whether the trial is over. It goes on while the gateway repeats its order to switch."""
+        if order.step == rules.KEEP:
+            self._releases.switch(self.folder)
+        return order.step != rules.SWITCH
+
+    async def _follow(self, order: Order) -> bool:
+        """Fetch the ordered version if that is not done yet. Return whether to stop and try it."""
+        self._is_tidy = False
+        stage = self.report.stage
+        if stage in {rules.ALLOWED, rules.READY} and order.version != self._fetched_version:
+            # Heartbeats go on during the download, and must not call the node ready.
+            self.report = Report(stage=rules.ALLOWED)
+            self._fetched_version = order.version
+            self.report = await self._fetch(order.command)
+        elif stage == rules.READY and order.step == rules.SWITCH:
+            self.may_switch = True
+        return self.may_switch
+
+    async def _rest(self) -> None:
+        """Forget the last upgrade, because the gateway orders nothing. It has recorded any failure by now."""
+        is_refused = self.report.stage == rules.REFUSED
+        self.report = Report(stage=rules.REFUSED if is_refused else rules.ALLOWED)
+        self._fetched_version = ""
+        if not self._is_tidy:
+            await asyncio.to_thread(self._tidy)
+            self._is_tidy = True
 
     async def _fetch(self, command: str) -> Report:
+        """Download and install a release, without running it. Return the report of the result."""
         try:
             self._downloads.mkdir(parents=True, exist_ok=True)
             if shutil.disk_usage(self._downloads).free < NEEDED_MB * 1_000_000:
                 return _failed(f"it needs {NEEDED_MB} MB free in {HOME}")
+            # The script verifies what it downloads, and names it by the link "release".
             script = f"{command} && exec sh {SCRIPT} --fetch"
             shell = await asyncio.create_subprocess_shell(script, cwd=self._downloads, stderr=subprocess.PIPE)
-            errors = (await shell.communicate())[1]
+            _, errors = await shell.communicate()
             if shell.returncode:
                 return _failed(_last_line(errors))
             self.folder = await asyncio.to_thread(self._releases.add, (self._downloads / "release").resolve())
+        except SetupFailed as error:
+            return _failed(str(error.facts["reason"]))
         except (OSError, CloudError) as error:
-            return _failed(str(error.facts["reason"] if isinstance(error, SetupFailed) else error))
+            return _failed(str(error))
         return Report(stage=rules.READY)
 
     def _tidy(self) -> None:
-        for folder in set(self._downloads.parent.glob("*")) - {self._releases.root}:
-            shutil.rmtree(folder, ignore_errors=True)
+        """Delete the downloads, the releases from before root installed this program, and those that were not kept."""
+        for folder in self._releases.root.parent.glob("*"):
+            if folder != self._releases.root:
+                shutil.rmtree(folder, ignore_errors=True)
         with suppress(OSError):
             self._releases.prune()
 
 
 def _try(folder: Path, patience_s: float) -> str:
     """Run a release as this node until it ends. Return the reason to report if it was not kept."""
-    command = [folder / NAME, *sys.argv[1:], "--exit-with-parent"]
-    (line, _) = os.pipe()
+    command = [str(folder / NAME), *sys.argv[1:], "--exit-with-parent"]
+    # The child stops when its input ends. The pipe's other end stays open for as long as this program runs.
+    lifeline, _ = os.pipe()
     try:
-        options = {"env": _environment({TRIAL: str(folder)}), "stdin": line, "stderr": subprocess.PIPE}
-        done = subprocess.run(command, timeout=patience_s, check=False, **options)  # type: ignore[call-overload]  # noqa: S603
+        done = subprocess.run(  # noqa: S603 - the holder has allowed upgrades from the server
+            command,
+            env=_environment({TRIAL: str(folder)}),
+            stdin=lifeline,
+            stderr=subprocess.PIPE,
+            timeout=patience_s,
+            check=False,
+        )
     except subprocess.TimeoutExpired as error:
         return f"the new program did not reach the gateway in {patience_s:.0f} s: {_last_line(error.stderr or b'')}"
     except OSError as error:
@@ -140,11 +198,13 @@ def _try(folder: Path, patience_s: float) -> str:
 
 
 def _become(program: Path, variables: dict[str, str]) -> NoReturn:
+    """Replace this process by another program with the same arguments."""
     sys.stdout.flush()
     os.execve(program, [str(program), *sys.argv[1:]], _environment(variables))  # noqa: S606
 
 
 def _environment(variables: dict[str, str]) -> dict[str, str]:
+    # Without the last variable, another release's executable would use the libraries of this one.
     return {**os.environ, **variables, "PYINSTALLER_RESET_ENVIRONMENT": "1"}
 
 
@@ -154,4 +214,7 @@ def _failed(reason: str) -> Report:
 
 
 def _last_line(output: bytes) -> str:
-    return output.decode(errors="replace").replace("\0", "").strip().rpartition("\n")[2][:200] or "it gave no reason"
+    """Return the end of a program's errors, in a form that fits into a report and into an environment variable."""
+    text = output.decode(errors="replace").replace("\0", "").strip()
+    last_line = text.rpartition("\n")[2]
+    return last_line[:MAX_REASON_CHARS] or "it gave no reason"

@@ -1,13 +1,18 @@
-"""Set what Caddy takes only for a whole machine, and keep all else that an operator wrote in its Caddyfile."""
+"""Add the drive's global options to a Caddyfile, and keep all else that an operator wrote in it.
+
+Caddy takes some options only for the whole machine, so they cannot go into the drive's own site file.
+"""
 
 from __future__ import annotations
 
 import re
 from pathlib import Path
 
+# This drop-in makes systemd restart Caddy after a crash.
 RESTART_FILE = Path("/etc/systemd/system/caddy.service.d/cloudgrpc.conf")
 RESTART = "[Unit]\nStartLimitIntervalSec=0\n\n[Service]\nRestart=always\nRestartSec=5\n"
-# By the words that begin each. One that the Caddyfile has already stays as it is.
+
+# Each key is the words that begin an option, and its value is the rest. An option that the Caddyfile already has stays.
 OPTIONS = {
     "servers": """{
 		# HTTP/3 takes five times the CPU.
@@ -28,12 +33,21 @@ OPTIONS = {
 	}""",
 }
 
+# The block of global options is a bare "{" with only blank lines and comments before it. This matches up to the end of
+# that brace's line.
+GLOBAL_BLOCK_OPENING = re.compile(r"(?:\s|#.*+)*+\{(?=\s).*\n")
+
 
 def with_options(text: str) -> str:
     """Return a Caddyfile with `OPTIONS` in its block of global options, which must come first."""
-    missing = "".join(
-        f"\t{name} {body}\n" for name, body in OPTIONS.items() if not re.search(rf"(?m)^\s*{name}\s", text)
-    )
-    if block := re.match(r"(?:\s|#.*+)*+\{(?=\s).*\n", text):
-        return block[0] + missing + text[block.end() :]
-    return f"{{\n{missing}}}\n{text}" if missing else text
+    missing = "".join(f"\t{name} {body}\n" for name, body in OPTIONS.items() if not _has_option(text, name))
+    if not missing:
+        return text
+    opening = GLOBAL_BLOCK_OPENING.match(text)
+    if opening is None:
+        return "{\n" + missing + "}\n" + text
+    return text[: opening.end()] + missing + text[opening.end() :]
+
+
+def _has_option(text: str, name: str) -> bool:
+    return re.search(rf"^\s*{name}\s", text, re.MULTILINE) is not None

@@ -1,8 +1,11 @@
-"""Keep each release of the program in a folder of its own, and choose one by a link.
+"""Keep each release of the program in a folder of its own, and switch between them by replacing a link atomically.
 
-ROOT/releases/DIGEST/cloudgrpc   a release; complete if this name exists, and on the disk before a link names it
-ROOT/current, ROOT/previous      links to such folders
-ROOT/bin/cloudgrpc               a link to current/cloudgrpc, which the services start
+    ROOT/releases/DIGEST/cloudgrpc   a release, in a folder that is named after its content
+    ROOT/current, ROOT/previous      links to such folders
+    ROOT/bin/cloudgrpc               a link to current/cloudgrpc, which the services start
+
+A folder is complete if it has the file `cloudgrpc`. That name appears last, when all else is on the disk, and is
+deleted first. So a crash never leaves a link to half a release.
 """
 
 from __future__ import annotations
@@ -20,65 +23,51 @@ from cloudgrpc.trust import private_files
 if TYPE_CHECKING:
     from pathlib import Path
 
+# A release has its program under the first name, and the files that boxes fetch in a folder with the second.
 NAME = "cloudgrpc"
 OFFERED = "offered"
 
 
 @dataclass(frozen=True)
 class Releases:
-    """Every method can be repeated after a crash. They raise OSError, LocalFile and SetupFailed."""
+    """The releases under one folder.
+
+    Every method can be repeated after a crash. They raise OSError, LocalFile and SetupFailed.
+    """
 
     root: Path
 
     def linked(self, name: str = "current") -> Path | None:
-        """Return the folder of the current release, or of the "previous" one."""
-        return (self.root / name).readlink() if (self.root / name / NAME).exists() else None
+        """Return the folder of the current release, or of the "previous" one. Return None if there is none."""
+        link = self.root / name
+        return link.readlink() if (link / NAME).exists() else None
 
     def folder_for(self, source: Path) -> Path:
-        """Return where `add` puts a release."""
+        """Return where `add` puts a release, or where it lies if it is installed already."""
         store = self.root / "releases"
         if source.is_relative_to(store):
             return store / source.relative_to(store).parts[0]
-        digest = hashlib.sha256()
-        for path in sorted(source.rglob("*")) if source.is_dir() else [source]:
-            if path.is_file():
-                with path.open("rb") as file:
-                    if file.peek(2).startswith(b"#!") and path == source:  # pip writes the same script for each release
-                        digest.update(str(path.stat().st_mtime_ns).encode())
-                    digest.update(hashlib.file_digest(file, "sha256").digest())
-        return store / digest.hexdigest()[:16]
+        return store / _digest_of(source)
 
     def add(self, source: Path) -> Path:
         """Install a .tar.gz, its unpacked folder, a wheel or a single program. Return the folder. Run none of it."""
         folder = self.folder_for(source)
-        aside = self.root / "releases/.new"
         if (folder / NAME).exists():
             return folder
-        for unfinished in (folder, aside):
+        staging = self.root / "releases/.new"
+        for unfinished in (folder, staging):
             shutil.rmtree(unfinished, ignore_errors=True)
-        aside.mkdir(parents=True)
+        staging.mkdir(parents=True)
         try:
-            if source.suffix == ".whl":  # a venv cannot be moved
-                _run("python3", "-I", "-m", "venv", folder / "venv")  # or root would import from the current folder
-                _run(folder / "venv/bin/python", "-I", "-m", "pip", "install", "--quiet", source)
-                os.sync()
-                _link(folder / NAME, folder / "venv/bin" / NAME)
-                return folder
-            if source.is_dir():
-                shutil.copytree(source, aside, symlinks=True, dirs_exist_ok=True)
-            elif source.name.endswith(".tar.gz"):
-                _run("tar", "-xzf", source, "-C", aside, "--strip-components=1", "--no-same-owner")
+            if source.suffix == ".whl":
+                # A virtual environment cannot be moved, so it is built in its final place.
+                _install_wheel(source, folder)
             else:
-                shutil.copy2(source, aside / NAME)
-            if not (aside / NAME).is_file():
-                raise SetupFailed(reason=f"{source} is no release of CloudGrpc")
-            for path in (aside, aside / NAME):
-                path.chmod(0o755)
-            os.sync()
-            private_files.rename(aside, folder)
-            return folder
+                _unpack(source, staging)
+                private_files.rename(staging, folder)
         finally:
-            shutil.rmtree(aside, ignore_errors=True)
+            shutil.rmtree(staging, ignore_errors=True)
+        return folder
 
     def switch(self, folder: Path, previous: Path | None = None) -> None:
         """Make a release the current one. Running processes keep theirs. `previous`: the one to go back to."""
@@ -89,19 +78,64 @@ class Releases:
 
     def prune(self) -> None:
         """Delete all releases but the current and the previous one."""
-        for folder in set(self.root.glob("releases/*")) - {self.linked(), self.linked("previous")}:
+        kept = {self.linked(), self.linked("previous")}
+        for folder in set(self.root.glob("releases/*")) - kept:
+            # Without its program, a half-deleted folder does not count as a release.
             (folder / NAME).unlink(missing_ok=True)
             shutil.rmtree(folder)
 
 
+def _digest_of(source: Path) -> str:
+    """Return a short digest of a file, or of all files in a folder. Every release must compute the same one."""
+    digest = hashlib.sha256()
+    paths = sorted(source.rglob("*")) if source.is_dir() else [source]
+    for path in paths:
+        if not path.is_file():
+            continue
+        with path.open("rb") as file:
+            # pip writes the same script for each release, so only its time tells two installations apart.
+            is_script = path == source and file.peek(2).startswith(b"#!")
+            if is_script:
+                digest.update(str(path.stat().st_mtime_ns).encode())
+            digest.update(hashlib.file_digest(file, "sha256").digest())
+    return digest.hexdigest()[:16]
+
+
+def _install_wheel(wheel: Path, folder: Path) -> None:
+    # Without -I, root would import modules from the current folder.
+    _run("python3", "-I", "-m", "venv", folder / "venv")
+    _run(folder / "venv/bin/python", "-I", "-m", "pip", "install", "--quiet", wheel)
+    os.sync()
+    _link(folder / NAME, folder / "venv/bin" / NAME)
+
+
+def _unpack(source: Path, folder: Path) -> None:
+    """Put an archive, a folder or a single program into an empty folder, and flush it."""
+    if source.is_dir():
+        shutil.copytree(source, folder, symlinks=True, dirs_exist_ok=True)
+    elif source.name.endswith(".tar.gz"):
+        _run("tar", "-xzf", source, "-C", folder, "--strip-components=1", "--no-same-owner")
+    else:
+        shutil.copy2(source, folder / NAME)
+    if not (folder / NAME).is_file():
+        raise SetupFailed(reason=f"{source} is no release of CloudGrpc")
+    # The services' user must be able to run it.
+    for path in (folder, folder / NAME):
+        path.chmod(0o755)
+    os.sync()
+
+
 def _link(path: Path, target: Path) -> None:
+    """Create or replace a link in one step, by renaming a new one over it."""
     path.parent.mkdir(exist_ok=True)
-    (aside := path.with_name(f".{path.name}.new")).unlink(missing_ok=True)
-    aside.symlink_to(target)
-    private_files.rename(aside, path)
+    new_link = path.with_name(f".{path.name}.new")
+    new_link.unlink(missing_ok=True)
+    new_link.symlink_to(target)
+    private_files.rename(new_link, path)
 
 
 def _run(*words: str | Path) -> None:
     done = subprocess.run(words, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False)  # noqa: S603
     if done.returncode:
-        raise SetupFailed(reason=f"the release cannot be installed: {done.stderr.strip()[-500:].rstrip('.')}")
+        last_words = done.stderr.strip()[-500:].rstrip(".")
+        raise SetupFailed(reason=f"the release cannot be installed: {last_words}")

@@ -1,4 +1,7 @@
-"""Replace the proxy of a machine that was set up by hand. `upgrade` has taken over its program and services."""
+"""Let `setup` take over a machine that was set up by hand, by replacing its nginx with Caddy.
+
+`upgrade` has taken over the machine's program and services before.
+"""
 
 from __future__ import annotations
 
@@ -15,27 +18,29 @@ NGINX_SITE = Path("/etc/nginx/conf.d/drive.conf")
 
 def check() -> None:
     """Refuse a drive that `setup` could neither stop nor back up. Raises: SetupFailed."""
-    has_services = machine.is_enabled(gateways.FIRST) or machine.nodes()
-    if any((HOME / name).exists() for name in ("config.toml", "cloudgrpc-data")) and not (
-        RECORDS.is_dir() or has_services
-    ):
+    has_drive = (HOME / "config.toml").exists() or (HOME / "cloudgrpc-data").exists()
+    is_managed_by_setup = RECORDS.is_dir()
+    has_services = machine.is_enabled(gateways.FIRST) or bool(machine.nodes())
+    if has_drive and not is_managed_by_setup and not has_services:
         raise SetupFailed(reason=f"{HOME} was set up by hand; first enable its units of scripts/deploy/systemd")
 
 
 def has_nginx() -> bool:
-    """Return whether nginx serves the drive, as the manual's way by hand has it."""
+    """Return whether nginx serves the drive, as it does after the manual's steps for a setup by hand."""
     return NGINX_SITE.exists() and holder(443).startswith("nginx ")
 
 
 def replace_nginx(plan: machine.Plan) -> bool:
-    """Return whether the plan now stops nginx."""
-    if is_replaced := has_nginx():
-        words = "stop nginx with ALL its sites, and let Caddy serve the drive"
-        plan.add(words, partial(machine.run, "systemctl", "disable", "--now", "nginx.service"))
-    return is_replaced
+    """Plan to stop nginx if it serves the drive, and return whether it does."""
+    if not has_nginx():
+        return False
+    words = "stop nginx with ALL its sites, and let Caddy serve the drive"
+    plan.add(words, partial(machine.run, "systemctl", "disable", "--now", "nginx.service"))
+    return True
 
 
 def return_to_nginx() -> None:
+    """Undo the replacement, so that the drive stays reachable although Caddy got no certificate."""
     machine.run("systemctl", "disable", "--now", "caddy.service")
     machine.run("systemctl", "enable", "--now", "nginx.service")
     print("nginx serves the drive again.")

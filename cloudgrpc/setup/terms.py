@@ -1,9 +1,10 @@
-"""Ask for what the template of the terms needs."""
+"""Ask the operator for the facts that fill the template of the terms, and save them in `[site]`."""
 
 from collections.abc import Callable
 
 from cloudgrpc.setup.settings_file import SettingsFile
 
+# Each key is both a setting of `[site]` and a flag of `setup`.
 QUESTIONS = {
     "server_countries": "Countries of your servers, to publish template terms that a lawyer must read (- for none)",
     "seller_name": "Your legal name as the seller",
@@ -13,10 +14,12 @@ QUESTIONS = {
 
 
 def ask(answer: Callable[[str, str, str], str], settings: SettingsFile) -> None:
-    """`answer(flag, question, default)` gives each value. Without countries, nothing else is asked."""
+    """Ask each question, with the present setting as its default. `answer(flag, question, default)` gives the value."""
     for key, question in QUESTIONS.items():
         earlier = getattr(settings.load([]).site, key)
-        if (value := answer(key, question, earlier)) != earlier:
+        value = answer(key, question, earlier)
+        if value != earlier:
             settings.put("site", **{key: value})
+        # Without countries the drive publishes no terms, so the other facts are not needed.
         if key == "server_countries" and not value:
             return

@@ -1,4 +1,7 @@
-"""Remove this machine's services and the program, and keep all data."""
+"""Remove this machine's services and the program, and keep all data.
+
+The records of `setup` stay too, so that a later `setup` finds the drive and brings it back into service.
+"""
 
 from __future__ import annotations
 
@@ -19,28 +22,46 @@ if TYPE_CHECKING:
 def run(args: argparse.Namespace) -> None:
     if upgrade.GUARD.exists():
         raise SetupFailed(reason="an upgrade is running; wait for its end")
+    plan = _plan()
+    if not plan.confirm(args):
+        return
+    plan.apply()
+    machine.run("systemctl", "daemon-reload")
+    print(f"\nAll data stays: {HOME}, {RECORDS.parent}, the nodes' disks, and PostgreSQL if it was used.")
+    print("To bring it back into service, run setup with this release or a later one.")
+
+
+def _plan() -> machine.Plan:
     plan = machine.Plan()
-    root = machine.RELEASES.root
     units = sorted(path for path in machine.UNITS.glob("cloudgrpc-*") if path.is_file())
-    for name in sorted(
-        {*gateways.services(), *machine.nodes(), *(unit.name for unit in units if "@." not in unit.name)}
-    ):
-        if (machine.UNITS / name).exists() or "@" in name:
-            plan.add(f"stop {name}", partial(machine.attempt, "systemctl", "disable", "--now", name))
+    for service in _services(units):
+        plan.add(f"stop {service}", partial(machine.attempt, "systemctl", "disable", "--now", service))
     if drive.SITE.exists():
         plan.add(f"remove {drive.SITE} from Caddy", _remove_site)
-    links = [machine.ON_PATH, PROGRAM, root / "current", root / "previous"]
-    for path in [*units, *(path for path in links if path.exists()), *root.glob("release*")]:
+    for path in [*units, *_program_paths()]:
         plan.add(f"delete {path}", partial(_delete, path))
-    if plan.confirm(args):
-        plan.apply()
-        machine.run("systemctl", "daemon-reload")
-        print(f"\nAll data stays: {HOME}, {RECORDS.parent}, the nodes' disks, and PostgreSQL if it was used.")
-        print("To bring it back into service, run setup with this release or a later one.")
+    return plan
+
+
+def _services(units: list[Path]) -> list[str]:
+    """Return what must be stopped: each plain unit, and each instance of a template such as cloudgrpc-node@.service."""
+    plain = {unit.name for unit in units if "@." not in unit.name}
+    instances = {service for service in [*gateways.services(), *machine.nodes()] if "@" in service}
+    return sorted(plain | instances)
+
+
+def _program_paths() -> list[Path]:
+    """Return the links to the program, and then the releases to which they lead."""
+    root = machine.RELEASES.root
+    links = [machine.ON_PATH, PROGRAM, root / "current", root / "previous"]
+    existing_links = [path for path in links if path.exists()]
+    return [*existing_links, *root.glob("release*")]
 
 
 def _remove_site() -> None:
-    machine.write(drive.CADDYFILE, machine.read(drive.CADDYFILE).replace(f"\nimport {drive.SITE}\n", "").encode())
+    """Stop Caddy from serving the drive. The site's file is kept under another name, for a later `setup`."""
+    without_site = machine.read(drive.CADDYFILE).replace(f"\nimport {drive.SITE}\n", "")
+    machine.write(drive.CADDYFILE, without_site.encode())
     RESTART_FILE.unlink(missing_ok=True)
     machine.attempt("systemctl", "reload-or-restart", "caddy.service")
     (RECORDS / "caddy.service").unlink(missing_ok=True)

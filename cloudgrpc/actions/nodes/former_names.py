@@ -1,4 +1,7 @@
-"""Tell nodes the new name of a renamed drive, and warn of those that have not taken it."""
+"""Tell nodes the new name of a renamed drive, and warn of those that have not taken it.
+
+A node names in each heartbeat the host by which it calls the drive. The answer redirects it if that is a former name.
+"""
 
 from __future__ import annotations
 
@@ -15,15 +18,25 @@ if TYPE_CHECKING:
 class FormerNames:
     def __init__(self, settings: Web, nodes: Nodes) -> None:
         self._host = urlsplit(settings.public_url).hostname or ""
-        self._former = {*settings.former_hosts} - {self._host}
+        self._former_hosts = set(settings.former_hosts) - {self._host}
         self._nodes = nodes
-        self._called: dict[str, str] = {}  # by node; "" for an older one, which does not say
+        self._called_host_by_node: dict[str, str] = {}
 
     def new_host(self, node_id: str, called_host: str) -> str:
-        """Note the name by which a node calls, and return the one to use instead, or ""."""
-        self._called[node_id] = called_host
-        return self._host if called_host in self._former else ""
+        """Note the name by which a node calls. Return the name to use instead, or "" if it may keep its own."""
+        self._called_host_by_node[node_id] = called_host
+        return self._host if called_host in self._former_hosts else ""
 
     async def concerns(self) -> list[Concern]:
-        known = await self._nodes.view() if self._former else {}
-        return [NodeOnFormerName(node_id=one) for one in known if self._called.get(one) in {"", *self._former}]
+        """Return a warning for each node that would lose the drive if a former name lapsed."""
+        if not self._former_hosts:
+            return []
+        node_ids = await self._nodes.view()
+        return [NodeOnFormerName(node_id=node_id) for node_id in node_ids if self._may_call_former_host(node_id)]
+
+    def _may_call_former_host(self, node_id: str) -> bool:
+        if node_id not in self._called_host_by_node:
+            return False
+        called_host = self._called_host_by_node[node_id]
+        # A node before 0.4.0 names no host, and follows no redirect.
+        return not called_host or called_host in self._former_hosts

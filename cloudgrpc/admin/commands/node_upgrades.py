@@ -1,4 +1,7 @@
-"""`admin node upgrade`: bring nodes to the release that the server offers."""
+"""`admin node upgrade`: bring nodes to the release that the server offers.
+
+The command only asks for the upgrades and reports on them. The gateway carries them out, also without this terminal.
+"""
 
 from __future__ import annotations
 
@@ -13,9 +16,11 @@ if TYPE_CHECKING:
     import argparse
 
     from cloudgrpc.admin.client import AdminClient
+    from cloudgrpc.pb import cloud_storage_pb2 as pb
     from cloudgrpc.terminal.subcommands import Actions
 
-SILENCE_S = 600  # a node may be silent during its trial
+# `--wait` stops waiting for a node that has been silent for this long. A node may be silent during its whole trial.
+SILENCE_S = 600
 WORDS = "Upgrade nodes to the server's release: one at a time, while all files stay readable. A failed one goes back."
 
 
@@ -30,31 +35,41 @@ def add(actions: Actions, prog: str) -> None:
 
 def _upgrade(client: AdminClient, args: argparse.Namespace) -> int:
     listing = client.node_listing()
-    if not (wanted := listing.offered_version):
+    wanted = listing.offered_version
+    if not wanted:
         raise UsageWrong(reason="this server keeps no release for nodes; install one with: cloudgrpc upgrade RELEASE")
     nodes = [client.node(node_id) for node_id in args.node_ids] or listing.nodes
-    states = RUNNING if args.cancel else (ALLOWED, FAILED)
-    if due := [node.node_id for node in nodes if node.upgrade in states and node.version != wanted]:
-        question = "Cancel their upgrade?" if args.cancel else f"Upgrade them to {wanted}?"
-        if not common.confirm_unless_yes(args, [", ".join(due)], question):
-            return Exit.OK
-    for node_id in due:
+    node_ids = {node.node_id for node in nodes}
+
+    changeable_states = RUNNING if args.cancel else (ALLOWED, FAILED)
+    to_change = [node.node_id for node in nodes if node.upgrade in changeable_states and node.version != wanted]
+    question = "Cancel their upgrade?" if args.cancel else f"Upgrade them to {wanted}?"
+    if to_change and not common.confirm_unless_yes(args, [", ".join(to_change)], question):
+        return Exit.OK
+    for node_id in to_change:
         client.change_node(node_id, upgrade=not args.cancel)
-    names = {node.node_id for node in nodes}
     if args.wait:
-        common.watch(lambda: _progress(client, names), "the upgrade")
-    behind = [node for node in client.nodes() if node.node_id in names and node.version != wanted]
-    common.print_status(f"{len(names) - len(behind)} of {len(names)} nodes run {wanted}.")
-    for node in behind:
-        common.print_status(f"{node.node_id} ({node_text.version(node)}, {node.status}): {node_text.upgrade(node)}")
-    if any(node.upgrade in RUNNING for node in behind):
-        print("Follow it with: cloudgrpc admin --nodes")
+        common.watch(lambda: _progress(client, node_ids), "the upgrade")
+
+    behind = [node for node in client.nodes() if node.node_id in node_ids and node.version != wanted]
+    common.print_status(f"{len(node_ids) - len(behind)} of {len(node_ids)} nodes run {wanted}.")
     if behind:
-        print("To upgrade a machine by hand, paste this line there:")
-        common.print_status(f"  {listing.upgrade_line}")
-    return Exit.FAILED if any(node.upgrade == FAILED for node in behind) and not args.cancel else Exit.OK
+        _print_behind(behind, listing.upgrade_line)
+    has_failed = any(node.upgrade == FAILED for node in behind)
+    return Exit.FAILED if has_failed and not args.cancel else Exit.OK
 
 
-def _progress(client: AdminClient, names: set[str]) -> str:
-    online = [node for node in client.nodes() if node.node_id in names and node.heartbeat_age_s < SILENCE_S]
-    return "; ".join(f"{node.node_id} {node_text.upgrade(node)}" for node in online if node.upgrade in RUNNING)
+def _print_behind(nodes: list[pb.NodeInfo], upgrade_line: str) -> None:
+    """Say why each of these nodes still runs another version, and what the operator can do."""
+    for node in nodes:
+        common.print_status(f"{node.node_id} ({node_text.version(node)}, {node.status}): {node_text.upgrade(node)}")
+    if any(node.upgrade in RUNNING for node in nodes):
+        print("Follow it with: cloudgrpc admin --nodes")
+    print("To upgrade a machine by hand, paste this line there:")
+    common.print_status(f"  {upgrade_line}")
+
+
+def _progress(client: AdminClient, node_ids: set[str]) -> str:
+    """Return one line about the running upgrades, or "" when none is left to wait for."""
+    heard = [node for node in client.nodes() if node.node_id in node_ids and node.heartbeat_age_s < SILENCE_S]
+    return "; ".join(f"{node.node_id} {node_text.upgrade(node)}" for node in heard if node.upgrade in RUNNING)

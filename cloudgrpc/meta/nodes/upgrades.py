@@ -1,4 +1,7 @@
-"""Record the nodes' versions and upgrades. `core.nodes.upgrades` explains the states."""
+"""Record the nodes' versions and upgrades, and let one node at a time switch to a new release.
+
+`core.nodes.upgrades` explains the states.
+"""
 
 from __future__ import annotations
 
@@ -10,32 +13,52 @@ from cloudgrpc.meta.nodes.models import Node
 from cloudgrpc.meta.prepared import update_row
 from cloudgrpc.meta.replication import tallies
 
+# A node that comes back with its earlier program, as after a power cut, reports no reason itself.
+UNKNOWN_FAILURE = "it restarted during the trial"
+
 
 def ask(node: Node, operator: str, *, is_wanted: bool) -> None:
-    """Start or cancel the upgrade of a locked node. One that cannot take it stays as it is."""
-    if node.upgrade in ((ALLOWED, FAILED) if is_wanted else RUNNING):
-        update_row(Node.node_id, node.node_id, upgrade=FETCHING if is_wanted else ALLOWED, upgrade_reason="")
-        events.record(kinds.NodeUpgradeAsked(node_id=node.node_id, is_cancelled=not is_wanted), operator=operator)
+    """Start or cancel the upgrade of a node whose row is locked. Do nothing if its state does not allow that."""
+    if is_wanted and node.upgrade in {ALLOWED, FAILED}:
+        state = FETCHING
+    elif not is_wanted and node.upgrade in RUNNING:
+        state = ALLOWED
+    else:
+        return
+    update_row(Node.node_id, node.node_id, upgrade=state, upgrade_reason="")
+    events.record(kinds.NodeUpgradeAsked(node_id=node.node_id, is_cancelled=not is_wanted), operator=operator)
 
 
 def note(node_id: str, report: Report, wanted: str) -> None:
-    if (node := locked(Node.select().where(Node.node_id == node_id)).first()) is None:
+    """Record a node's report, and an event if its upgrade has just failed. `wanted`: the offered version."""
+    node = locked(Node.select().where(Node.node_id == node_id)).first()
+    if node is None:
         return
     state = next_state(node.upgrade, report, wanted)
-    reason = (report.reason or node.upgrade_reason or "it restarted during the trial") if state == FAILED else ""
+    reason = ""
+    if state == FAILED:
+        reason = report.reason or node.upgrade_reason or UNKNOWN_FAILURE
     update_row(Node.node_id, node_id, version=report.version, upgrade=state, upgrade_reason=reason)
-    if state == FAILED != node.upgrade:
+
+    had_failed_before = node.upgrade == FAILED
+    if state == FAILED and not had_failed_before:
         events.record(kinds.NodeUpgradeFailed(node_id=node_id, reason=reason))
 
 
 def can_spare(node_id: str, others: set[str]) -> bool:
     """Return whether these other nodes have a good copy of every chunk that the node has."""
-    groups = (set(holders.split(",")) for holders, tally in tallies.totals().tallies.items() if tally.chunks)
-    return all(group & others for group in groups if node_id in group)
+    for joined_holders, tally in tallies.totals().tallies.items():
+        holders = set(joined_holders.split(","))
+        if tally.chunks and node_id in holders and holders.isdisjoint(others):
+            return False
+    return True
 
 
 def take_turn(node_id: str, patience_us: int) -> None:
-    """Let a waiting node switch, unless another does. That one's turn ends when it is silent for `patience_us`."""
-    everyone = list(locked(Node.select().order_by(Node.node_id)))
-    if not any(one.upgrade == SWITCHING and one.last_heartbeat_at > now() - patience_us for one in everyone):
+    """Let a waiting node switch, unless another one does. That one's turn ends when it is silent for `patience_us`."""
+    # All rows are locked, so that two gateways cannot give the turn to two nodes.
+    every_node = list(locked(Node.select().order_by(Node.node_id)))
+    heard_since = now() - patience_us
+    is_turn_taken = any(node.upgrade == SWITCHING and node.last_heartbeat_at > heard_since for node in every_node)
+    if not is_turn_taken:
         Node.update(upgrade=SWITCHING).where(Node.node_id == node_id, Node.upgrade == WAITING).execute()

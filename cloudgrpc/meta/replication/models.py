@@ -20,14 +20,20 @@ class Chunk(Table):
     """A stored piece of a file. It is kept while an extent refers to it, and for the grace period afterwards."""
 
     chunk_id = TextField(primary_key=True)
-    length = IntegerField()  # of the stored bytes, including the tag of an encrypted chunk
-    # XXH3-128 of the stored bytes, in hex. "" for a chunk of an abandoned upload, which may never have sent it.
+    # This counts the stored bytes, including the tag of an encrypted chunk.
+    length = IntegerField()
+    # This is the XXH3-128 of the stored bytes, in hexadecimal. It is "" for a chunk of an abandoned upload, which may
+    # never have sent the chunk.
     checksum = TextField()
     created_at = BigIntegerField()
-    unreferenced_at = BigIntegerField(null=True, index=True)  # since when no extent refers to it; null if one does
-    is_sealed = BooleanField(default=False)  # whether it is encrypted, with the data key of its versions
-    saved_bytes = IntegerField(default=0)  # by compression; only an encrypted chunk of a file up to 8 MiB has any
-    account_id = TextField(null=True)  # the drive that used it last; set only for an unreferenced chunk
+    # No extent has referred to the chunk since this moment. It is null while one does.
+    unreferenced_at = BigIntegerField(null=True, index=True)
+    # A sealed chunk is encrypted with the data key of its versions.
+    is_sealed = BooleanField(default=False)
+    # Compression has saved this much. Only an encrypted chunk of a file up to 8 MiB is compressed.
+    saved_bytes = IntegerField(default=0)
+    # An unreferenced chunk counts against the account that used it last. This is null for any other chunk.
+    account_id = TextField(null=True)
 
 
 class Copy(Table):
@@ -47,7 +53,8 @@ class Copy(Table):
         primary_key = CompositeKey("chunk", "node")
         indexes = (
             (("node", "chunk"), False),
-            (("state", "node"), False),  # the migration makes this a partial index without good copies
+            # The migration makes this a partial index, which leaves out the good copies.
+            (("state", "node"), False),
         )
 
 
@@ -58,9 +65,11 @@ class Stray(Table):
     """
 
     node = ForeignKeyField(Node, on_delete="CASCADE")
-    chunk_id = TextField(index=True)  # not a foreign key, because usually no such chunk exists
+    # This is no foreign key, because usually no such chunk exists.
+    chunk_id = TextField(index=True)
     first_seen_at = BigIntegerField()
-    doomed_at = BigIntegerField(null=True)  # since when the node must delete it; set after a second check
+    # This is set after the grace period and a second check. The node must then delete the file.
+    doomed_at = BigIntegerField(null=True)
 
     class Meta:
         primary_key = CompositeKey("node", "chunk_id")
@@ -69,7 +78,8 @@ class Stray(Table):
 class AuditRange(Table):
     """A range of the IDs of chunks and entries. The ranges have no gaps and cover all IDs."""
 
-    after_id = TextField(primary_key=True)  # the last_id of the range before it; "" for the first
+    # This is the `last_id` of the range before, or "" for the first range.
+    after_id = TextField(primary_key=True)
     last_id = TextField()
     counted_at = BigIntegerField(index=True)
 
@@ -92,12 +102,16 @@ class RangeTally(TallyColumns):
     """The sums of a range's chunks whose good copies are on the same nodes."""
 
     after_id = TextField()
-    holders = TextField()  # the sorted IDs of these nodes, separated by commas
-    shortest_bytes = BigIntegerField(null=True)  # the length of its shortest needed chunk; null if it has none
+    # The IDs of these nodes are sorted, and separated by commas.
+    holders = TextField()
+    # This is the length of the shortest chunk that a file needs, or null if no file needs any of them. Repair uses it
+    # to skip ranges whose chunks fit on no node.
+    shortest_bytes = BigIntegerField(null=True)
 
     class Meta:
         primary_key = CompositeKey("after_id", "holders")
-        indexes = ((("holders", "after_id"), False),)  # the migration leaves out rows without needed chunks
+        # The migration makes this a partial index, which leaves out the rows without needed chunks.
+        indexes = ((("holders", "after_id"), False),)
 
 
 class TotalTally(TallyColumns):
@@ -110,7 +124,8 @@ class AuditNote(Table):
     """A note that a chunk's copies have changed or are too few, so that its range is counted soon."""
 
     chunk_id = TextField()
-    note_id = TextField()  # tells a later note from those that a count has seen
+    # A count deletes only the notes that it has seen. This ID lets a later note about the same chunk survive that.
+    note_id = TextField()
 
     class Meta:
         primary_key = CompositeKey("chunk_id", "note_id")
