@@ -61,7 +61,9 @@ def build_parser() -> argparse.ArgumentParser:
     parser.add_argument("--rows", type=positive, help="generated files of --only scale and calls (100000)")
     parser.add_argument("--baseline", default="67a93f1", help="the commit that the crowd also meets (%(default)s)")
     parser.add_argument("--accounts", type=positive, help=f"of the crowd, at most {MAX_ACCOUNTS} (1000)")
-    parser.add_argument("--seconds", type=positive, help=f"of the crowd's evening, at most {MAX_SECONDS} (30)")
+    parser.add_argument(
+        "--seconds", type=positive, help=f"of the crowd's evening (30) or the idle box (600), at most {MAX_SECONDS}"
+    )
     parser.add_argument("--json", action="store_true", help="print the figures as JSON")
     return parser
 
@@ -146,6 +148,17 @@ def measure_lines(options: argparse.Namespace) -> int:
     return 0
 
 
+def measure_idle_box(options: argparse.Namespace) -> int:
+    from bench import idle_box
+
+    if os.geteuid():
+        return refuse("the boxes are network namespaces, which need root")
+    with folder_in(options.disk) as disk:
+        figures = idle_box.measure(disk, options.seconds)
+    print(json.dumps({"figures": [asdict(one) for one in figures]}) if options.json else "\n".join(map(str, figures)))
+    return 0
+
+
 def measure_crowd(options: argparse.Namespace) -> int:
     from bench import crowd, crowd_table
 
@@ -216,6 +229,7 @@ BENCHMARKS: dict[str, Callable[[argparse.Namespace], int]] = {
     "calls": measure_calls,
     "photos": transfers,
     "lines": measure_lines,
+    "idle-box": measure_idle_box,
 }
 
 

@@ -76,6 +76,8 @@ SIZES: dict[str, dict[str, Size]] = {
         "distinct_photos": Size(full=30, tiny=1),
         "timeline_steps": Size(full=3, tiny=1),
     },
+    # At full size, every connection of a box is renewed twice.
+    "idle-box": {"seconds": Size(full=600, tiny=1)},
     "lines": {
         # Each case is the speed of the nodes' lines in Mbit/s, and the size of the file in bytes.
         "cases": Size(full=[(2.0, 3_000_000), (2.0, 8 * MIB), (0.5, 2_000_000)], tiny=[(2.0, 20_000)]),

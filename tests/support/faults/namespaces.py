@@ -26,7 +26,7 @@ from collections import deque
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, suppress
 from pathlib import Path
-from typing import TYPE_CHECKING, Self, TypeVar
+from typing import TYPE_CHECKING, NamedTuple, Self, TypeVar
 
 import pytest
 
@@ -102,6 +102,11 @@ class Namespace:
         self._holder.communicate()
 
 
+class Traffic(NamedTuple):
+    size_bytes: int
+    packets: int
+
+
 class Host:
     """A machine and its line. `inside` runs its programs, and `address` is the one that the internet sees."""
 
@@ -121,6 +126,12 @@ class Host:
         bucket = f"root tbf rate {mbit_s}mbit burst 32k latency 300ms"
         self._edge.sh(f"tc qdisc replace dev wan {bucket}")
         self._backbone.sh(f"tc qdisc replace dev {self._device} {bucket}")
+
+    def traffic(self) -> Traffic:
+        """Return what has passed the line so far, in both directions together."""
+        counters = [int(word) for word in self._edge.sh("grep wan: /proc/net/dev").partition(":")[2].split()]
+        received, sent = counters[:8], counters[8:]
+        return Traffic(size_bytes=received[0] + sent[0], packets=received[1] + sent[1])
 
     def cut(self) -> None:
         """Drop all packets in both directions, without telling either side."""

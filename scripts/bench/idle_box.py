@@ -1,0 +1,106 @@
+"""Measure what an idle box moves over its line, with the production defaults. It needs root.
+
+One box stands behind NAT and serves through tunnels, and the other has an open port. Their routers count every IP
+packet in both directions, as a provider does. No file is uploaded or read while they count.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import sys
+import time
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from environment import ROOT
+
+sys.path.insert(0, str(ROOT / "tests"))
+
+from cloudgrpc.config import Cluster as ClusterSettings
+from cloudgrpc.core.replication.scrub import FULL_PROOFS
+from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
+from support.faults.namespaces import Internet
+from support.home_cluster import HomeCluster
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+    from support.faults.namespaces import Host
+
+ROUND_TRIP_MS = 40
+DAY_S = 86_400
+MONTH_DAYS = 30
+PROOF_S = ClusterSettings().proof_s
+
+# The headers of IPv4 and of TCP with timestamps. The rest of a packet is TLS.
+HEADER_BYTES = 52
+
+
+@dataclass(frozen=True)
+class Figure:
+    """The traffic of one box, in both directions together."""
+
+    way: str
+    tls_bytes_a_day: int
+    line_bytes_a_day: int
+    line_bytes_a_proof: int
+
+    @property
+    def line_bytes_a_month(self) -> float:
+        """Return the traffic of an idle box whose proofs all read a full chunk."""
+        proofs_a_day = DAY_S / PROOF_S
+        return MONTH_DAYS * (self.line_bytes_a_day + proofs_a_day * self.line_bytes_a_proof)
+
+    def __str__(self) -> str:
+        return (
+            f"{self.way:<8} {self.tls_bytes_a_day / 1e6:.1f} MB a day with TLS,"
+            f" {self.line_bytes_a_day / 1e6:.1f} MB with TCP and IP;"
+            f" {self.line_bytes_a_month / 1e9:.1f} GB a month with proofs"
+        )
+
+
+def measure(disk: Path, seconds: int) -> list[Figure]:
+    """Count for so many seconds. Connections are renewed every 300 s, so only a multiple of that is accurate."""
+    with (
+        Internet() as internet,
+        contextlib.closing(HomeCluster(disk, internet, quick=False, cluster_proof_s=PROOF_S)) as cluster,
+    ):
+        cluster.start()
+        boxes = {
+            "tunnel": internet.host(nat=True, round_trip_ms=ROUND_TRIP_MS),
+            "inbound": internet.host(round_trip_ms=ROUND_TRIP_MS),
+        }
+        for way, host in boxes.items():
+            cluster.add_node(way, host)
+        _fill(cluster)
+        proof_bytes = {way: _measure_proof(cluster, way, host) for way, host in boxes.items()}
+
+        before = {way: host.traffic() for way, host in boxes.items()}
+        time.sleep(seconds)
+        figures = []
+        for way, host in boxes.items():
+            after = host.traffic()
+            line_bytes = after.size_bytes - before[way].size_bytes
+            tls_bytes = line_bytes - HEADER_BYTES * (after.packets - before[way].packets)
+            figures.append(Figure(way, tls_bytes * DAY_S // seconds, line_bytes * DAY_S // seconds, proof_bytes[way]))
+    return figures
+
+
+def _fill(cluster: HomeCluster) -> None:
+    """Give each box one full chunk and a backup, so that the next backup is an hour away."""
+    cluster.enroll("bench@example.org").upload("chunk.bin", os.urandom(CHUNK_BYTES))
+    done = cluster.run("admin", "--gateway", cluster.address, "--data-dir", str(cluster.data), "backups", "--now")
+    if done.returncode:
+        raise AssertionError(f"no backup was made: {done.stderr}")
+    cluster.wait(lambda: not cluster.rows("SELECT 1 FROM node WHERE inventory_at IS NULL"), what="first inventories")
+
+
+def _measure_proof(cluster: HomeCluster, node_id: str, host: Host) -> int:
+    """Make the last proof of a new box due, and return what it moved. The next one is then an hour away."""
+    its_row = f"node_id = '{node_id}'"
+    before = host.traffic()
+    cluster.change(f"UPDATE node SET proofs = {FULL_PROOFS}, proved_at = 1 WHERE {its_row}")  # noqa: S608 - our own names
+    is_proved = f"SELECT 1 FROM node WHERE proved_at > 1 AND {its_row}"  # noqa: S608 - our own names
+    cluster.wait(lambda: cluster.rows(is_proved), what=f"a proof of {node_id}")
+    return host.traffic().size_bytes - before.size_bytes
