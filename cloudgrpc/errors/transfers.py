@@ -122,6 +122,24 @@ class NodesTooFew(Unavailable):
     quorum: int
 
 
+class NodesDistrusted(NodesTooFew):
+    code = "nodes_distrusted"
+    words = (
+        "Only {online} of the {quorum} required storage nodes take files, because another one has lost data and is"
+        " distrusted. Nothing was stored."
+    )
+    hint = "Ask the operator to replace its disk, or to trust it again."
+
+
+class NodesUnwritable(NodesTooFew):
+    code = "nodes_unwritable"
+    words = (
+        "Only {online} of the {quorum} required storage nodes take files, because the disk of another one refuses"
+        " writes. Nothing was stored."
+    )
+    hint = "Ask the operator to check that disk."
+
+
 class QuorumMissed(Unavailable):
     code = "quorum_missed"
     words = "Only {stored} of the {quorum} required copies could be written, so nothing was stored."

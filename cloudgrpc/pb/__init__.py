@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: 0f7795a86eb59bd80f006456735ead783420ae8ebc44e9e024ba606d0dd9265e
+# sha256 of the proto: a10bbdccb303ff5de6ebc545c008baad20b7526176f0190044f4c3ad31cc1c9d

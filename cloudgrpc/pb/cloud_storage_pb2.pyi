@@ -12882,6 +12882,7 @@ class SystemStatusResponse(_message.Message):
     CAN_WRITE_FIELD_NUMBER: _builtins.int
     PROMISED_BYTES_FIELD_NUMBER: _builtins.int
     PROMISABLE_BYTES_FIELD_NUMBER: _builtins.int
+    ZONE_SAFE_BYTES_FIELD_NUMBER: _builtins.int
     ASKED_AT_FIELD_NUMBER: _builtins.int
     LAST_EVENT_ID_FIELD_NUMBER: _builtins.int
     CLOCK_UNCONFIRMED_FIELD_NUMBER: _builtins.int
@@ -12932,6 +12933,8 @@ class SystemStatusResponse(_message.Message):
     promised_bytes: _builtins.int
     """as in SetQuotaResponse"""
     promisable_bytes: _builtins.int
+    zone_safe_bytes: _builtins.int
+    """of files that fit with each copy in another zone"""
     asked_at: _builtins.str
     last_event_id: _builtins.int
     clock_unconfirmed: _builtins.bool
@@ -13000,6 +13003,7 @@ class SystemStatusResponse(_message.Message):
         can_write: _builtins.bool = ...,
         promised_bytes: _builtins.int = ...,
         promisable_bytes: _builtins.int = ...,
+        zone_safe_bytes: _builtins.int | None = ...,
         asked_at: _builtins.str = ...,
         last_event_id: _builtins.int = ...,
         clock_unconfirmed: _builtins.bool = ...,
@@ -13012,11 +13016,13 @@ class SystemStatusResponse(_message.Message):
         backup_made_at: _builtins.str = ...,
         is_backup_elsewhere: _builtins.bool = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["chunks", b"chunks", "disk", b"disk"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_zone_safe_bytes", b"_zone_safe_bytes", "chunks", b"chunks", "disk", b"disk", "zone_safe_bytes", b"zone_safe_bytes"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["asked_at", b"asked_at", "backup_made_at", b"backup_made_at", "can_write", b"can_write", "chunks", b"chunks", "clock_finding", b"clock_finding", "clock_unconfirmed", b"clock_unconfirmed", "concerns", b"concerns", "database", b"database", "day", b"day", "disabled_users", b"disabled_users", "disk", b"disk", "down_bytes_s", b"down_bytes_s", "encrypts", b"encrypts", "global_allocated_bytes", b"global_allocated_bytes", "global_capacity_bytes", b"global_capacity_bytes", "global_used_bytes", b"global_used_bytes", "is_backup_elsewhere", b"is_backup_elsewhere", "last_event_id", b"last_event_id", "mode", b"mode", "online_nodes", b"online_nodes", "payments_attention", b"payments_attention", "payments_today", b"payments_today", "promisable_bytes", b"promisable_bytes", "promised_bytes", b"promised_bytes", "revenue_today_xaf", b"revenue_today_xaf", "sessions", b"sessions", "speeds", b"speeds", "started_at", b"started_at", "success", b"success", "system_health", b"system_health", "total_chunks", b"total_chunks", "total_files", b"total_files", "total_nodes", b"total_nodes", "total_users", b"total_users", "up_bytes_s", b"up_bytes_s", "uploads", b"uploads", "version", b"version", "warnings", b"warnings"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_zone_safe_bytes", b"_zone_safe_bytes", "asked_at", b"asked_at", "backup_made_at", b"backup_made_at", "can_write", b"can_write", "chunks", b"chunks", "clock_finding", b"clock_finding", "clock_unconfirmed", b"clock_unconfirmed", "concerns", b"concerns", "database", b"database", "day", b"day", "disabled_users", b"disabled_users", "disk", b"disk", "down_bytes_s", b"down_bytes_s", "encrypts", b"encrypts", "global_allocated_bytes", b"global_allocated_bytes", "global_capacity_bytes", b"global_capacity_bytes", "global_used_bytes", b"global_used_bytes", "is_backup_elsewhere", b"is_backup_elsewhere", "last_event_id", b"last_event_id", "mode", b"mode", "online_nodes", b"online_nodes", "payments_attention", b"payments_attention", "payments_today", b"payments_today", "promisable_bytes", b"promisable_bytes", "promised_bytes", b"promised_bytes", "revenue_today_xaf", b"revenue_today_xaf", "sessions", b"sessions", "speeds", b"speeds", "started_at", b"started_at", "success", b"success", "system_health", b"system_health", "total_chunks", b"total_chunks", "total_files", b"total_files", "total_nodes", b"total_nodes", "total_users", b"total_users", "up_bytes_s", b"up_bytes_s", "uploads", b"uploads", "version", b"version", "warnings", b"warnings", "zone_safe_bytes", b"zone_safe_bytes"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
-    def WhichOneof(self, oneof_group: _Never) -> None: ...
+    _WhichOneofReturnType__zone_safe_bytes: _TypeAlias = _typing.Literal["zone_safe_bytes"]  # noqa: Y015
+    _WhichOneofArgType__zone_safe_bytes: _TypeAlias = _typing.Literal["_zone_safe_bytes", b"_zone_safe_bytes"]  # noqa: Y015
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__zone_safe_bytes) -> _WhichOneofReturnType__zone_safe_bytes | None: ...
 
 Global___SystemStatusResponse: _TypeAlias = SystemStatusResponse  # noqa: Y015
 

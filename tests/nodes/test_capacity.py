@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
+from cloudgrpc.core.replication.scrub import ProofResult
 from cloudgrpc.errors import NodeUnknown
 from cloudgrpc.meta.accounts import overcommit
 from cloudgrpc.meta.nodes import nodes
@@ -26,6 +27,7 @@ if TYPE_CHECKING:
 
 GB = 1 << 30
 HOUR = 3_600_000_000
+TWO_COPIES = overcommit.OvercommitPolicy(0, 2, 1)
 
 
 @pytest.mark.slow
@@ -41,6 +43,7 @@ def test_a_huge_claim_is_bounded_by_the_disk_and_by_a_limit_that_outlives_restar
 
     assert GB // 2 < box()["capacity_bytes"] <= shutil.disk_usage(cluster.data).total
     assert admin_json(cluster, "--status")["pool"]["promisable_bytes"] == GB // 2 * 4
+    assert admin_json(cluster, "--status")["pool"]["zone_safe_bytes"] == 0  # all run on one machine
     assert "of 100.0 MB" in admin(cluster, "node", "limit", "box", "100MB", "--yes")
     cluster.stop("box")
     cluster.start_node("box", capacity_gb=1000)
@@ -77,23 +80,53 @@ def test_the_capacity_of_an_invitation_limits_the_node_that_joins(tmp_path: Path
         assert cluster.rows("SELECT capacity_bytes FROM node") == [(3 * GB,)]
 
 
-def test_sales_follow_machines_and_capacities_of_heartbeats_and_do_not_grow_while_a_node_is_away(database: Any) -> None:
-    def beat(node: str, machine: str, offered_bytes: int = 0) -> int:
-        facts = {"is_read_only": False, "machine": machine, "offered_bytes": offered_bytes}
-        database.run(nodes.heartbeat, node, f"folder of {node}", 0, 0, **facts)
-        return int(database.read(overcommit.limit_bytes, overcommit.OvercommitPolicy(0, 2, 1)))
+def for_sale(database: Any) -> int:
+    return int(database.read(overcommit.limit_bytes, TWO_COPIES))
+
+
+def beat(database: Any, node: str, machine: str, offered_bytes: int = 0) -> None:
+    facts = {"is_read_only": False, "machine": machine, "offered_bytes": offered_bytes}
+    database.run(nodes.heartbeat, node, f"folder of {node}", 0, 0, **facts)
+
+
+@pytest.mark.parametrize("is_one_away", [False, True])
+def test_a_small_box_in_a_second_zone_does_not_lower_the_storage_for_sale(database: Any, is_one_away: bool) -> None:
+    for node in "ab":
+        database.add_node(node, capacity=30 * GB)
+        beat(database, node, "server")
+    if is_one_away:
+        database.set_offline("b")
+    before = for_sale(database)
+    database.add_node("box", capacity=GB)
+    beat(database, "box", "home")
+    assert for_sale(database) == before + GB // 2
+
+
+def test_sales_follow_the_capacities_of_heartbeats_and_do_not_grow_while_a_node_is_away(database: Any) -> None:
+    database.add_node("large", capacity=2000 * GB)
+    database.add_node("small", capacity=40 * GB)
+    assert for_sale(database) == 40 * GB
+    beat(database, "small", "home", 30 * GB)
+    beat(database, "small", "home")
+    assert for_sale(database) == 30 * GB
+    database.set_offline("small")
+    assert for_sale(database) == 30 * GB
+
+
+def test_the_storage_that_is_safe_across_zones_follows_machines_and_zones(database: Any) -> None:
+    def safe_bytes() -> int:
+        return int(database.read(overcommit.safe_across_zones_bytes, TWO_COPIES))
 
     for node, capacity in (("a", 2000 * GB), ("b", 2000 * GB), ("c", 40 * GB)):
         database.add_node(node, capacity=capacity)
-    assert beat("a", "box") == 2020 * GB
-    assert beat("b", "box") == 40 * GB
-    assert beat("c", "other", 30 * GB) == beat("c", "other") == 30 * GB
+        beat(database, node, "box")
+    assert safe_bytes() == 0
+    database.sql("UPDATE node SET machine = 'other' WHERE node_id = 'c'")
+    assert safe_bytes() == 40 * GB
     database.sql("UPDATE node SET zone = 'home' WHERE node_id = 'a'")
-    assert beat("b", "box") == 30 * GB
-    database.set_offline("c")
-    assert beat("b", "box") == 30 * GB
+    assert safe_bytes() == 40 * GB
     database.sql("UPDATE node SET zone = 'garden' WHERE node_id = 'b'")
-    assert beat("b", "box") == 2000 * GB
+    assert safe_bytes() == 2020 * GB
 
 
 @pytest.mark.parametrize("is_released", [False, True])  # released nodes name their machine only in heartbeats
@@ -119,6 +152,21 @@ def test_a_copy_that_was_given_up_while_it_was_read_back_is_no_failed_proof(data
     database.put(database.enroll(1000), "a", 10, 10)
     first, second = (chunk for (chunk,) in database.rows("SELECT chunk_id FROM copy"))
     database.sql(f"UPDATE copy SET state = 'doomed' WHERE chunk_id = '{first}'")
-    assert not database.run(scrubs.note_proof, "pool", first, "chunk_missing")
-    assert database.run(scrubs.note_proof, "pool", second, "chunk_missing")
+    assert not database.run(scrubs.note_proof, "pool", first, ProofResult.LOST)
+    assert database.run(scrubs.note_proof, "pool", second, ProofResult.LOST)
     assert not database.events("node.distrusted")
+
+
+def test_a_distrusted_node_without_chunks_is_put_on_probation_after_a_day(database: Any) -> None:
+    database.add_node("box")
+    for _ in range(2):
+        database.run(scrubs.note_loss, "box")
+    database.run(scrubs.note_nothing_to_prove, "box")
+    assert not database.events("node.trusted")
+
+    database.age("node", "distrusted_at", 24 * HOUR)
+    database.run(scrubs.note_nothing_to_prove, "box")
+    assert database.events("node.trusted") == 1
+
+    database.run(scrubs.note_loss, "box")
+    assert database.events("node.distrusted") == 2

@@ -243,3 +243,17 @@ def test_a_pool_whose_free_nodes_are_away_is_not_called_full(meta: Meta, tmp_pat
                     await here.upload()
 
     asyncio.run(main())
+
+
+def test_a_pool_with_a_disk_that_is_mounted_read_only_is_not_called_full(meta: Meta, tmp_path: Path) -> None:
+    async def main() -> None:
+        async with town(meta, tmp_path) as here:
+            for node_id in ("sound", "broken"):
+                await here.add(node_id)
+            reason = "mounted_read_only {}"
+            meta.sql(f"UPDATE node SET is_read_only = TRUE, read_only_reason = '{reason}' WHERE node_id = 'broken'")
+            here.components.cluster.nodes.forget_view()
+            with pytest.raises(NodesTooFew, match="refuses writes"):
+                await here.upload()
+
+    asyncio.run(main())

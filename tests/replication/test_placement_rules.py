@@ -12,7 +12,7 @@ from hypothesis import assume, given, settings
 from hypothesis import strategies as st
 
 from cloudgrpc.core.replication.placement import Candidate, order, wanted_copies, write_quorum
-from cloudgrpc.core.replication.pool import storable_bytes
+from cloudgrpc.core.replication.pool import storable_bytes, zone_safe_bytes
 
 if TYPE_CHECKING:
     from collections.abc import Collection
@@ -149,32 +149,44 @@ def test_a_quorum_is_at_least_one_and_never_more_than_wanted(setting: int, facto
     assert quorum <= setting
 
 
-@given(st.lists(st.tuples(st.sampled_from("abc"), st.integers(0, 1 << 50)), min_size=1), SMALL)
+CAPACITIES = st.lists(st.integers(0, 1 << 50), min_size=1)
+
+
+@given(CAPACITIES, SMALL)
 def test_more_capacity_never_lowers_and_more_copies_never_raise_what_is_storable(
-    nodes: list[tuple[str, int]], copies: int
+    capacities: list[int], copies: int
 ) -> None:
-    (zone, capacity), *others = nodes
-    storable = storable_bytes(nodes, copies)
-    assert storable_bytes([(zone, capacity + TB), *others], copies) >= storable >= storable_bytes(nodes, copies + 1)
+    first, *others = capacities
+    storable = storable_bytes(capacities, copies)
+    assert storable_bytes([first + TB, *others], copies) >= storable >= storable_bytes(capacities, copies + 1)
     assert storable_bytes([], copies) == 0
 
 
+@given(CAPACITIES, st.integers(0, 1 << 50), SMALL)
+def test_a_further_node_never_lowers_what_is_storable_once_each_copy_has_a_node(
+    capacities: list[int], added: int, copies: int
+) -> None:
+    copies = min(copies, len(capacities))
+    assert storable_bytes([*capacities, added], copies) >= storable_bytes(capacities, copies)
+
+
 @pytest.mark.parametrize(
-    ("nodes", "copies", "storable"),
+    ("nodes", "copies", "storable", "zone_safe"),
     [
-        ([("a", 2000), ("b", 40)], 2, 40),
-        ([("a", 1_000_000), ("b", 2), ("c", 2)], 2, 4),
-        ([("a", 100), ("a", 100), ("b", 30)], 2, 30),
-        ([("a", 100), ("a", 30)], 2, 30),
-        ([("a", 2), ("a", 2), ("a", 2)], 2, 3),
-        ([("a", 900), ("b", 800), ("c", 10), ("d", 20)], 3, 30),
-        ([("a", 100)], 2, 50),
+        ([("a", 2000), ("b", 40)], 2, 40, 40),
+        ([("a", 1_000_000), ("b", 2), ("c", 2)], 2, 4, 4),
+        ([("a", 100), ("a", 100), ("b", 30)], 2, 115, 30),
+        ([("a", 100), ("a", 30)], 2, 30, 0),
+        ([("a", 2), ("a", 2), ("a", 2)], 2, 3, 0),
+        ([("a", 900), ("b", 800), ("c", 10), ("d", 20)], 3, 30, 30),
+        ([("a", 100)], 2, 50, 0),
     ],
 )
-def test_storable_content_is_bounded_by_the_small_nodes_and_zones(
-    nodes: list[tuple[str, int]], copies: int, storable: int
+def test_small_nodes_bound_what_is_storable_and_small_zones_what_is_safe_across_zones(
+    nodes: list[tuple[str, int]], copies: int, storable: int, zone_safe: int
 ) -> None:
-    assert storable_bytes(nodes, copies) == storable
+    assert storable_bytes([capacity for _, capacity in nodes], copies) == storable
+    assert zone_safe_bytes(nodes, copies) == zone_safe
 
 
 def test_a_new_node_with_a_huge_claim_earns_its_share_step_by_step() -> None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shutil
 from datetime import datetime
 from typing import TYPE_CHECKING, Any
 
@@ -10,6 +11,7 @@ import pytest
 from cloudgrpc.actions.replication.scrub import MAX_STALLS
 from support.acknowledged_files import Truth, dice, good_copies
 from support.clients.admin_cli import admin, admin_json
+from support.clients.grpc_user import refused
 from support.cluster import CALM, PATIENT, Cluster
 from support.faults.lying_nodes import distrusted, plant
 
@@ -81,18 +83,52 @@ def test_a_node_that_is_frozen_or_whose_files_are_deleted_meanwhile_fails_no_pro
     assert not distrusted(cluster)
 
 
-def test_a_node_that_stays_online_but_never_delivers_a_chunk_is_distrusted(
+def test_a_node_that_stays_online_but_never_delivers_a_chunk_is_distrusted_and_uploads_go_on(
     make_cluster: Callable[..., Cluster],
 ) -> None:
-    cluster = make_cluster(nodes=1, **PROVING)
-    filled(cluster, 2)
+    cluster = make_cluster(nodes=2, **PROVING)
+    truth = filled(cluster, 4)
     cluster.stop_gateway()
     for path in cluster.chunk_files("node1").values():
         path.unlink()
         path.mkdir()  # so that reading fails, and the node does not admit that the chunk is missing
-    cluster.start_gateway()
+    cluster.start_gateway(upkeep_inventory_s=3600)
     cluster.wait(lambda: distrusted(cluster), 120, "node1 distrusted")
     assert cluster.gateway.err.read_text().count("back from node1") >= 2 * MAX_STALLS
+
+    cluster.stop_gateway()
+    cluster.stop("node1")  # it has become read-only, because repair could not write over those folders
+    cluster.start_gateway(cluster_proof_s=3600)  # or it would soon pass enough proofs with the new chunk
+    cluster.start_node("node1")
+    assert distrusted(cluster) == ["node1"]
+    truth.upload("later.bin", b"later")
+    (chunk_id,) = cluster.chunks_of(truth.files["later.bin"][0])
+    assert cluster.holders(chunk_id) == ["node1", "node2"]
+    assert admin_json(cluster, "--status", exit_code=3)["can_write"]
+
+
+def test_a_distrusted_node_is_named_as_the_cause_of_refused_uploads_and_begins_anew_with_a_new_disk(
+    make_cluster: Callable[..., Cluster],
+) -> None:
+    cluster = make_cluster(nodes=2, **PROVING)
+    truth = filled(cluster, 3)
+    cluster.wait(lambda: not cluster.rows("SELECT 1 FROM node WHERE inventory_at IS NULL"), what="first inventories")
+    cluster.stop_gateway()
+    for path in cluster.chunk_files("node1").values():
+        path.write_bytes(b"damaged")
+    cluster.change("UPDATE node SET proofs = 0 WHERE node_id = 'node1'")
+    cluster.start_gateway(upkeep_inventory_s=3600, upkeep_repair_mib_s=1e-6)
+    cluster.wait(lambda: distrusted(cluster), 120, "node1 distrusted")
+    cluster.stop_gateway()
+    cluster.start_gateway(cluster_proof_s=3600)
+    with refused("UNAVAILABLE", "nodes_distrusted"):
+        truth.upload("refused.bin", b"refused")
+
+    cluster.silence("node1")
+    shutil.rmtree(cluster.node_folder("node1"))
+    cluster.start_node("node1")
+    assert not distrusted(cluster)
+    truth.upload("later.bin", b"later")
 
 
 def test_proofs_keep_to_the_hours_and_the_rate_of_a_node_and_a_long_gap_is_reported(
@@ -122,4 +158,21 @@ def test_a_node_whose_own_list_lacks_a_tenth_loses_its_share_and_is_distrusted_t
     assert not distrusted(cluster)
     second.unlink()
     cluster.wait(lambda: distrusted(cluster) == ["node1"], 120, "node1 distrusted")
+    truth.check()
+
+
+def test_a_box_that_returns_in_the_morning_passes_proofs_and_leaves_the_copies_of_its_night_in_place(
+    make_cluster: Callable[..., Cluster],
+) -> None:
+    cluster = make_cluster(nodes=2, **PROVING)
+    truth = filled(cluster, 4)
+    cluster.start_node("node3")
+    cluster.silence("node1")
+    cluster.change("UPDATE node SET offline_since_at = offline_since_at - 28800000000 WHERE node_id = 'node1'")
+    cluster.wait(lambda: cluster.chunk_files("node3").keys() == cluster.chunk_files("node1").keys(), what="repair")
+
+    cluster.start_node("node1")
+    cluster.run_round("replication", "proofs", "garbage collection")
+    assert not events(cluster, "copies.given_up")
+    assert not events(cluster, "copy.bad")
     truth.check()

@@ -70,7 +70,7 @@ def test_looking_at_all_copies_takes_a_twentieth_of_the_time_at_most(looked_s: f
 
 def after(trust: scrub.Trust, *passes: bool) -> scrub.Trust:
     for has_passed in passes:
-        trust = trust.after(has_passed=has_passed)
+        trust = trust.after(scrub.ProofResult.PASSED if has_passed else scrub.ProofResult.LOST)
     return trust
 
 
@@ -83,6 +83,18 @@ def test_two_failed_proofs_within_fifty_bring_distrust_and_a_hundred_passed_ones
     assert after(distrusted, *[True] * 100) == scrub.Trust()
 
 
+@pytest.mark.parametrize(
+    ("failures", "has_only_stalled"),
+    [("STALLED STALLED", True), ("LOST STALLED STALLED", True), ("LOST LOST", False), ("STALLED LOST LOST", False)],
+)
+def test_distrust_is_put_down_to_stalls_until_two_chunks_were_lost(failures: str, has_only_stalled: bool) -> None:
+    trust = after(scrub.Trust(), False, *[True] * 50)  # a loss that is forgiven
+    for name in failures.split():
+        trust = trust.after(scrub.ProofResult[name])
+    assert trust.is_distrusted
+    assert trust.has_only_stalled == has_only_stalled
+
+
 def test_the_manual_states_how_soon_a_node_without_a_tenth_of_its_chunks_is_distrusted() -> None:
     chances, hours = {(scrub.Trust(scrub.FULL_PROOFS), 0): 1.0}, {}  # by trust, and twelfths of an hour that passed
     for _ in range(200):
@@ -90,7 +102,7 @@ def test_the_manual_states_how_soon_a_node_without_a_tenth_of_its_chunks_is_dist
         for (trust, steps), chance in before.items():
             at = steps + (scrub.NEW_RATE if trust.proofs == scrub.FULL_PROOFS else 1)
             for has_passed, odds in ((True, 0.9), (False, 0.1)):
-                if (then := trust.after(has_passed=has_passed)).is_distrusted:
+                if (then := after(trust, has_passed)).is_distrusted:
                     hours[at / scrub.NEW_RATE] = hours.get(at / scrub.NEW_RATE, 0) + chance * odds
                 elif chance > 1e-7:
                     chances[then, at] += chance * odds

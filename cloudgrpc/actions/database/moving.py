@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from contextlib import suppress
+from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from cloudgrpc.actions.cached import Cached
@@ -11,6 +12,7 @@ from cloudgrpc.chunks.base import Chunk
 from cloudgrpc.core.database.node_backups import MARKS, generation_of, mark_id
 from cloudgrpc.errors import CloudError, DriveReplaced
 from cloudgrpc.meta.database import moving, restore_mode
+from cloudgrpc.system import clock
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -24,7 +26,19 @@ if TYPE_CHECKING:
 
 LOOK_S = 4.0
 PATIENCE_S = 0.5  # slower nodes are heard later
+# A node that reports no change is still asked this often, in case a new mark and a deletion cancel out in its figures.
+UNCHANGED_LOOK_S = 900.0
+# After so many intervals without a heartbeat, a node may be sending them to another server.
+LATE_HEARTBEATS = 2
 MAX_MARKS = 100  # each restore leaves one
+
+
+@dataclass(frozen=True)
+class _Look:
+    """A completed look at a node's marks: when it began, and what was known of the node and the drive by then."""
+
+    began_s: float
+    facts: tuple[object, ...]
 
 
 class Moving:
@@ -45,6 +59,7 @@ class Moving:
         self._keys = keys
         self._lock = asyncio.Lock()
         self._looks: dict[str, asyncio.Task[None]] = {}
+        self._last_looks: dict[str, _Look] = {}
         self._looked = Cached(self.look, LOOK_S, initial=None)
 
     async def stop(self, operator: Operator) -> str:
@@ -60,6 +75,7 @@ class Moving:
     async def cancel(self, operator: Operator, *, force: bool) -> None:
         """Accept changes again. Raises, unless `force` is set: DriveReplaced; as `NodeBackups.make`."""
         async with self._lock:
+            self._last_looks.clear()
             await self.look(self._nodes.settings.node_timeout_s)
             state = await self._db.read(restore_mode.state)
             if not state.is_stopped:
@@ -78,15 +94,31 @@ class Moving:
         return await self._mode.is_paused()
 
     async def look(self, patience_s: float = PATIENCE_S) -> None:
-        """Compare generations with all nodes. Those that seem offline may send their heartbeats elsewhere."""
+        """Compare generations with the nodes that may have a new mark.
+
+        A mark is stored like a chunk, so it changes the figures in its node's heartbeats. An idle node is not asked.
+        """
         self._looks = {node_id: task for node_id, task in self._looks.items() if not task.done()}
         view = await self._nodes.view()
-        new = {one: asyncio.create_task(self._look_at(view[one])) for one in view.keys() - self._looks.keys()}
+        state = await self._db.look(restore_mode.state)
+        new = {}
+        for node in view.values():
+            facts = (node.instance_id, node.chunk_count, node.used_bytes, state.generation, state.restored_at)
+            look = _Look(clock.monotonic(), facts)
+            if node.node_id not in self._looks and self._is_due(node, look):
+                new[node.node_id] = asyncio.create_task(self._look_at(node, look))
         self._looks |= new
         if new:
             await asyncio.wait(new.values(), timeout=patience_s)
 
-    async def _look_at(self, node: NodeState) -> None:
+    def _is_due(self, node: NodeState, look: _Look) -> bool:
+        last = self._last_looks.get(node.node_id)
+        if last is None or last.facts != look.facts:
+            return True
+        is_silent = node.heartbeat_age_s > LATE_HEARTBEATS * self._nodes.settings.heartbeat_s
+        return is_silent or look.began_s - last.began_s >= UNCHANGED_LOOK_S
+
+    async def _look_at(self, node: NodeState, look: _Look) -> None:
         with suppress(CloudError):  # the next look tries again
             store = self._nodes.store(node)
             listed = await store.page(f"{int(MARKS, 16) - 1:x}".ljust(32, "f"), MAX_MARKS)
@@ -98,3 +130,4 @@ class Moving:
                 self._mode.forget()
             elif latest < state.generation and state.restored_at is None:
                 await store.put(Chunk.of_parts(mark_id(state.generation, state.cluster_id, keys[0]), [b"mark"]))
+            self._last_looks[node.node_id] = look

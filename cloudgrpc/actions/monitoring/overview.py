@@ -78,6 +78,7 @@ class Status:
     nodes: list[NodeView]
     quorum: int
     promisable_bytes: int
+    zone_safe_bytes: int
     repair_bytes_s: float
     repair_seconds_left: float  # below 0 if unknown
     can_write: bool
@@ -174,6 +175,7 @@ class Overviews:
             nodes=nodes,
             quorum=quorum,
             promisable_bytes=promisable,
+            zone_safe_bytes=await self._db.read(overcommit.safe_across_zones_bytes, self._promise),
             repair_bytes_s=self._census.repair_bytes_s,
             repair_seconds_left=self._census.repair_seconds_left,
             can_write=facts.can_write and not figures.is_stopped,

@@ -21,6 +21,8 @@ MEMORY_S = 60.0  # a call this old counts 1/e as much as one that is made now
 # An error rate is computed from at least three recent calls. The limit is lower than 3, because a call begins to count
 # less than 1 as soon as it was made.
 FEWEST_CALLS = 2.5
+# A failed call has decayed to this weight after a little more than two minutes.
+FORGOTTEN_FAILURES = 0.1
 
 
 class Probed(Protocol):
@@ -52,6 +54,8 @@ class _Record:
         self.failures = DecayingSum()
         self.probes = DecayingSum()
         self.probe_s = DecayingSum()
+        # This is when the node last answered a probe, or None if another call was made to it since.
+        self.idle_since: float | None = None
 
 
 class NodeWatch:
@@ -69,6 +73,7 @@ class NodeWatch:
         record = self._records[node_id]
         moment = self._clock()
         record.calls.add(1, moment)
+        record.idle_since = None
         if isinstance(error, NodeUnavailable | DiskFailed):
             record.failures.add(1, moment)
 
@@ -90,6 +95,15 @@ class NodeWatch:
         """Return for how long all probes of the node have failed."""
         since = self._failing_since.get(node_id)
         return 0.0 if since is None else min(self._clock() - since, self.awake_s)
+
+    def is_probe_due(self, node_id: str, idle_interval_s: float) -> bool:
+        """Return whether to probe a node in this round. One that is idle and answers is probed only now and then."""
+        record = self._records[node_id]
+        moment = self._clock()
+        has_failed_lately = node_id in self._failing_since or record.failures.at(moment) > FORGOTTEN_FAILURES
+        if has_failed_lately or record.idle_since is None:
+            return True
+        return moment - record.idle_since >= idle_interval_s
 
     def keep_failures_of(self, node_ids: Collection[str]) -> None:
         """Forget the failed probes of all other nodes, because they are no longer probed."""
@@ -136,6 +150,7 @@ class NodeWatch:
         self.answered.add(node_id)
         record = self._records[node_id]
         moment = self._clock()
+        record.idle_since = moment
         record.probes.add(1, moment)
         record.probe_s.add(moment - began, moment)
         return True

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Protocol
 from cloudgrpc.actions.nodes.node_copies import Copying, NodeCopies
 from cloudgrpc.actions.nodes.reachability import Reachability
 from cloudgrpc.chunks.base import Chunk, ChunkStore, Fetching
-from cloudgrpc.core.nodes import health
+from cloudgrpc.core.nodes import health, problems
 from cloudgrpc.core.nodes.health import Vitals
 from cloudgrpc.core.nodes.node_registration import INBOUND, INSTANCE_ID, could_be_a_node
 from cloudgrpc.core.replication import placement
@@ -26,7 +26,9 @@ from cloudgrpc.errors import (
     DiskFailed,
     DiskFull,
     NodeForeign,
+    NodesDistrusted,
     NodesTooFew,
+    NodesUnwritable,
     NodeUnavailable,
     NodeUnknown,
     PoolFull,
@@ -271,6 +273,9 @@ class Nodes:
             return health.unreachable(vitals)
         if not node.is_online:
             return health.absent(vitals)
+        if node.trust.has_only_stalled and not _strict_bar(node):
+            # An unwell node still gets chunks if the others are too few. So stalls alone never stop uploads.
+            return replace(health.absent(vitals), problem=problems.Stalling(), is_unwell=True)
         if node.distrusted_at is not None:
             return replace(health.absent(vitals), problem=node.barred)
         return health.examine(vitals, self.settings, node.barred)
@@ -321,15 +326,21 @@ class Nodes:
     def lack_of_nodes(self, length: int, usable: int, quorum: int, chosen: set[str]) -> CloudError:
         """Return the error for a chunk that only `usable` of the `chosen` nodes can take.
 
-        The pool is not full if enough other nodes have free storage and are only offline or unwell.
+        The pool is full only if the other nodes with free storage would not be enough either. Otherwise the error says
+        why those take no chunks.
         """
-        away = sum(
-            not node.is_online or self.health(node).is_unwell
-            for node in self._view.values()
-            if node.node_id not in chosen and not node.barred and self._free_bytes(node) >= max(length, 1)
-        )
-        if usable + away >= quorum:
-            return NodesTooFew(online=usable, quorum=quorum)
+        others = [node for node in self._view.values() if node.node_id not in chosen and node.draining_at is None]
+        spacious = [node for node in others if self._free_bytes(node) >= max(length, 1)]
+        unbarred = [node for node in spacious if not _strict_bar(node)]
+        away = [node for node in unbarred if not node.is_online or self.health(node).is_unwell]
+        distrusted = [node for node in spacious if isinstance(_strict_bar(node), problems.Distrusted)]
+        broken = [node for node in spacious if isinstance(_strict_bar(node), problems.UNWRITABLE)]
+
+        possible = usable
+        for error, absent in ((NodesTooFew, away), (NodesDistrusted, distrusted), (NodesUnwritable, broken)):
+            possible += len(absent)
+            if possible >= quorum:
+                return error(online=usable, quorum=quorum)
         return PoolFull(candidates=usable, quorum=quorum)
 
     async def copies(self) -> tuple[int, int]:
@@ -438,3 +449,10 @@ class Nodes:
         task = asyncio.ensure_future(work)  # type: ignore[call-overload]
         self._background.add(task)
         task.add_done_callback(self._background.discard)
+
+
+def _strict_bar(node: NodeState) -> problems.NodeProblem | None:
+    """Return why a node gets no chunks even if the other nodes are too few. Distrust for stalls is no such reason."""
+    if node.trust.has_only_stalled and node.draining_at is None:
+        return node.write_problem
+    return node.barred

@@ -24,6 +24,8 @@ if TYPE_CHECKING:
 log = logging.getLogger(__name__)
 
 RECORDS = 3  # an answer is recorded at most this often within `offline_after_s`
+# An idle node that answers is probed once in so many rounds, because its holder pays for every byte on its line.
+IDLE_ROUNDS = 24
 PATIENCE_S = 1.0  # of a round for its probes; slower ones go on, so that one node does not delay the probes of others
 
 
@@ -46,9 +48,11 @@ class Reachability:
         ]
         self._watch.keep_failures_of({node.node_id for node in running})
         self._probes = {node_id: task for node_id, task in self._probes.items() if not task.done()}
+        idle_interval_s = IDLE_ROUNDS * round_s
+        due = [one for one in running if one.is_unreachable or self._watch.is_probe_due(one.node_id, idle_interval_s)]
         new = {
             node.node_id: asyncio.create_task(self._probe(node, store(node)))
-            for node in running
+            for node in due
             if node.node_id not in self._probes
         }
         self._probes |= new
@@ -56,7 +60,8 @@ class Reachability:
             await asyncio.wait(new.values(), timeout=PATIENCE_S)
         for node in running:
             if node.is_online and self._watch.failing_s(node.node_id) >= self._silence_s:
-                await self._give_up(node, self._silence_s + 2 * round_s)
+                # Another gateway that finds the node idle records its answers only at that longer interval.
+                await self._give_up(node, max(self._silence_s, idle_interval_s) + 2 * round_s)
 
     async def close(self) -> None:
         for task in self._probes.values():

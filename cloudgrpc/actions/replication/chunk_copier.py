@@ -15,7 +15,7 @@ from cloudgrpc.meta.replication import copies
 from cloudgrpc.system import clock
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable
+    from collections.abc import Callable, Sequence
 
     from cloudgrpc.actions.nodes.nodes import Nodes
     from cloudgrpc.core.replication.repair import CopyOrder
@@ -79,10 +79,10 @@ class ChunkCopier:
         return self._pace.limits.paused()
 
     async def carry(
-        self, orders: Iterable[CopyOrder], throttle: Callable[[CopyOrder], Throttle], stop: Stop
+        self, orders: Sequence[CopyOrder], throttle: Callable[[CopyOrder], Throttle], stop: Stop
     ) -> Carried:
         """Make copies in the given order, a few at once, until `stop` returns True. Those of busy nodes come later."""
-        paused = await self.paused()
+        paused = await self.paused() if orders else set()
         view = await self._nodes.view()
         usable = view.keys() - paused
         open_orders = (replace(one, sources=tuple(filter(usable.__contains__, one.sources))) for one in orders)

@@ -52,12 +52,11 @@ class ReplicationManager:
     async def round(self) -> bool:
         """Process one batch of each kind, and return whether there may be more to do at once."""
         await self._repair.examine_bad()
-        paused = await self._repair.paused()
         began = clock.monotonic()
         is_counted = await self.audit.follow_notes()
         factor = self._nodes.settings.replication_factor
         earned = {node_id: one.earned for node_id, one in (await self._nodes.takers()).items()}
-        survey = await self._db.read(spread.look, factor, self._delay_us, list(earned.keys() - paused))
+        survey = await self._db.read(spread.look, factor, self._delay_us, list(earned))
         self._not_before = clock.monotonic() + SURVEYS_APART * (clock.monotonic() - began)
         is_more, is_short = await self._repair.make_missing(survey, self._stop_after_batch())
         given_up = 0

@@ -15,12 +15,14 @@ from cloudgrpc.errors import CloudError
 from cloudgrpc.system import clock
 
 if TYPE_CHECKING:
-    from collections.abc import Awaitable, Callable
+    from collections.abc import Awaitable, Callable, Collection
 
     from cloudgrpc.actions.nodes.nodes import Nodes, NodeStore
     from cloudgrpc.chunks.lanes import Lane
 
 FRESH_S = 10.0
+# A node outside its hours is asked less often, because its work waits all day, and beginning late does no harm.
+PAUSED_FRESH_S = 300.0
 PATIENCE_S = 1.0  # for a node's limits; after that its last ones are used
 LINE_SHARE = 0.5
 LARGE_BYTES = 1 << 20  # the time of a smaller copy says little about a line
@@ -41,17 +43,28 @@ class NodeLimits:
     def paused(self) -> set[str]:
         return {node_id for node_id, limits in self._known.items() if limits.is_paused}
 
-    async def refresh(self) -> None:
+    async def refresh(self, node_ids: Collection[str] | None = None) -> None:
+        """Ask these nodes, or all, unless their last answer is recent. Call it only when there is work for them."""
         new = []
         for node in (await self._nodes.view()).values():
             store = self._nodes.store(node)
-            moment = clock.monotonic()
-            before, at, asking = self._asked.get(node.node_id, (None, 0.0, None))
-            if node.is_online and (before is not store or (asking and asking.done() and moment - at >= FRESH_S)):
-                new.append(asyncio.create_task(self._ask(node.node_id, store)))
-                self._asked[node.node_id] = store, moment, new[-1]
+            is_wanted = node_ids is None or node.node_id in node_ids
+            if is_wanted and node.is_online and self._is_due(node.node_id, store):
+                asking = asyncio.create_task(self._ask(node.node_id, store))
+                self._asked[node.node_id] = store, clock.monotonic(), asking
+                new.append(asking)
         if new:
             await asyncio.wait(new, timeout=PATIENCE_S)
+
+    def _is_due(self, node_id: str, store: NodeStore) -> bool:
+        if node_id not in self._asked:
+            return True
+        asked_store, asked_at, asking = self._asked[node_id]
+        # A node gets a new store when it has restarted, perhaps with other limits.
+        if asked_store is not store:
+            return True
+        fresh_s = PAUSED_FRESH_S if self.of(node_id).is_paused else FRESH_S
+        return asking.done() and clock.monotonic() - asked_at >= fresh_s
 
     async def _ask(self, node_id: str, store: NodeStore) -> None:
         with contextlib.suppress(CloudError):  # also of a node that is too old for the call

@@ -53,6 +53,10 @@ class Rebalance:
         gap = self._settings.rebalance_percent / 100 * (STOP_SHARE if self._is_going else 1)
         # The totals may lack the newest uploads, so the usage that the nodes report must show the difference too.
         move = next_move(survey, gap, earned) if _difference(list(survey.members.values())) > gap else None
+        if move:
+            # Only a cluster with work to do asks its nodes for their hours.
+            survey = survey.without_targets(await self._copier.paused())
+            move = next_move(survey, gap, earned)
         self._is_going = move is not None
         return await self._move(survey, move, stop) if move else 0
 

@@ -81,7 +81,9 @@ class Repair:
         Chunks whose last attempt just failed come last, and so do chunks whose only copies are on nodes that failed
         recently. They are tried when nothing else is left to do, because their retries would delay the other chunks.
         """
-        survey = survey.without(await self.paused())
+        # Only a cluster with work to do asks its nodes for their hours, so that the lines of idle nodes stay quiet.
+        paused = await self._copier.paused() if survey.lacks_copies else set()
+        survey = survey.without(paused).without_targets(paused)
         suspects = self._suspects(survey)
         orders = await self._plan(survey.without(suspects), self._backoff.waiting())
         is_last = not orders
@@ -101,9 +103,6 @@ class Repair:
         if made:
             log.info("restored %d missing copies", len(made))
         return bool(made or (carried.failed and not is_last)), bool(orders)
-
-    async def paused(self) -> set[str]:
-        return await self._copier.paused()
 
     async def examine_bad(self) -> None:
         """Forget some bad copies that were replaced, and try those of chunks that have no good copy left."""
@@ -128,7 +127,9 @@ class Repair:
         online = frozenset(node.node_id for node in view.values() if node.is_online)
         zones = {node.node_id: node.failure_zone for node in view.values()}
         short = await self._db.read(copies.short, survey, BATCH, waiting)
-        paused = await self.paused()
+        if not short:
+            return []
+        paused = await self._copier.paused()
         takers = {node_id: one for node_id, one in (await self._nodes.takers()).items() if node_id not in paused}
         return repair.plan(short, takers, online, lambda: random.uniform(1e-9, 1), zones)  # noqa: S311 - no secret
 

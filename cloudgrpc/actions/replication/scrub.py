@@ -14,10 +14,11 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.actions.replication.chunk_copier import Throttle
 from cloudgrpc.actions.replication.node_pace import NodeLimits
-from cloudgrpc.chunks.base import expected
+from cloudgrpc.chunks.base import LAST_ID, expected
 from cloudgrpc.config import MIB
 from cloudgrpc.core.replication import scrub
-from cloudgrpc.errors import ChunkCorrupt, ChunkMissing, CloudError, DiskFailed
+from cloudgrpc.core.replication.scrub import ProofResult
+from cloudgrpc.errors import ChunkCorrupt, ChunkMissing, CloudError, DiskFailed, NodeUnavailable
 from cloudgrpc.meta.replication import scrubs
 from cloudgrpc.system import clock
 
@@ -39,7 +40,7 @@ DAY_US = 86_400 * 1_000_000
 PROOFS_AT_ONCE = 4  # each holds a chunk in the gateway's memory
 PROOF_TIMEOUT_S = 600.0  # 4 MiB at 56 kbit/s; without it, a node that trickles would stop all proofs
 # A timeout is no lie, but a node must not escape by stalling. It is asked for the same chunk again, and fails after so
-# many attempts between which it was never offline.
+# many attempts between which it was never offline. An attempt does not count if its line was down.
 MAX_STALLS = 12
 
 
@@ -72,8 +73,7 @@ class Scrub:
         All nodes read at the same time, so a slow node delays the others no longer than one batch takes.
         """
         passes = await self._db.read(scrubs.due, self._span_us)
-        if passes:
-            await self._limits.refresh()
+        await self._limits.refresh({one.node_id for one in passes})
         await asyncio.gather(*(self._continue_pass(one) for one in passes if self._may_read(one)))
 
     async def prove(self) -> None:
@@ -83,9 +83,9 @@ class Scrub:
         for node in view.values():
             if not node.is_online or node.node_id in cut_off:  # then the fault is not the node's
                 self._proving[node.node_id].stalls = 0
-        if due := [node for node in view.values() if self._is_proof_due(node)]:
-            await self._limits.refresh()
-            await asyncio.gather(*(self._prove(node) for node in due if not self._limits.of(node.node_id).is_paused))
+        due = [node for node in view.values() if self._is_proof_due(node)]
+        await self._limits.refresh({node.node_id for node in due})
+        await asyncio.gather(*(self._prove(node) for node in due if not self._limits.of(node.node_id).is_paused))
 
     def _is_proof_due(self, node: NodeState) -> bool:
         """Wait for the first inventory of a data folder, which finds the copies that an earlier folder had."""
@@ -98,24 +98,44 @@ class Scrub:
 
     async def _prove(self, node: NodeState) -> None:
         state = self._proving[node.node_id]
-        limits = self._limits.of(node.node_id)
         claim = await self._choose(node.node_id, state)
-        fault = await self._read_back(node, claim) if claim else ""
-        rates = [mib_s * MIB for mib_s in (limits.repair_mib_s, limits.scrub_mib_s) if mib_s]
-        rest_s = claim.length / min(rates) if claim and rates else 0
-        state.not_before = clock.monotonic() + max(rest_s, self._nodes.settings.proof_s / scrub.NEW_RATE)
-        if claim and fault is None and state.stalls + 1 < MAX_STALLS:
-            state.stalled_id = claim.chunk_id
-            state.stalls = state.stalls + 1
+        if claim is None:
+            self._rest(node.node_id, length=0)
+            await self._db.run(scrubs.note_nothing_to_prove, node.node_id)
             return
+
+        result, reason = await self._read_back(node, claim)
+        self._rest(node.node_id, claim.length)
+        if result is ProofResult.STALLED:
+            state.stalled_id = claim.chunk_id
+            if await self._answers(node):
+                state.stalls += 1
+            if state.stalls < MAX_STALLS:
+                return
+
         state.stalled_id = ""
         state.stalls = 0
-        fault = "never delivered" if fault is None else fault
-        if await self._db.run(scrubs.note_proof, node.node_id, claim.chunk_id if claim else "", fault):
-            log.warning("%s failed a proof: %s", node.node_id, fault)
+        if await self._db.run(scrubs.note_proof, node.node_id, claim.chunk_id, result, reason):
+            log.warning("%s failed a proof: %s", node.node_id, reason)
             self._meters.scrub_bad_copies.inc()
             self._nodes.forget_view()
             self._nodes.repair_wanted.set()
+
+    def _rest(self, node_id: str, length: int) -> None:
+        """Delay the node's next proof, so that reading `length` bytes stays within its own limits on the rate."""
+        limits = self._limits.of(node_id)
+        rates = [mib_s * MIB for mib_s in (limits.repair_mib_s, limits.scrub_mib_s) if mib_s]
+        rest_s = length / min(rates) if rates else 0
+        shortest_rest_s = self._nodes.settings.proof_s / scrub.NEW_RATE
+        self._proving[node_id].not_before = clock.monotonic() + max(rest_s, shortest_rest_s)
+
+    async def _answers(self, node: NodeState) -> bool:
+        """Return whether the node answers a small call. If it does not, its line is down, and it withholds nothing."""
+        try:
+            await self._nodes.store(node).page(LAST_ID, 1)
+        except CloudError as error:
+            return not isinstance(error, NodeUnavailable)
+        return True
 
     async def _choose(self, node_id: str, state: _Proving) -> Claim | None:
         """Return the stalled copy if it is still good, else a random one.
@@ -132,18 +152,18 @@ class Scrub:
             claims += await self._db.read(scrubs.next_claims, node_id, "", scrub.BATCH - len(claims))
         return secrets.choice(list(set(claims))) if claims else None
 
-    async def _read_back(self, node: NodeState, claim: Claim) -> str | None:
-        """Return "" if the node delivered the chunk, what was wrong if it has not got it, or None without an answer."""
+    async def _read_back(self, node: NodeState, claim: Claim) -> tuple[ProofResult, str]:
+        """Ask the node for the chunk once. Return the result, and the reason if it is a failure."""
         store = self._nodes.store(node)
         try:
             async with self._reading, asyncio.timeout(PROOF_TIMEOUT_S):
                 expected(await store.line.inward.run(claim.length, lambda: store.get(claim.chunk_id)), claim.checksum)
         except (ChunkMissing, ChunkCorrupt) as error:
-            return error.code
+            return ProofResult.LOST, error.code
         except (CloudError, TimeoutError) as error:
             log.warning("could not read chunk %s back from %s: %r", claim.chunk_id, node.node_id, error)
-            return None
-        return ""
+            return ProofResult.STALLED, "never delivered"
+        return ProofResult.PASSED, ""
 
     def _may_read(self, one: Pass) -> bool:
         """Apply the node's own limits. An operator's request overrides its hours, but not its rate."""

@@ -74,6 +74,8 @@ def _lines(status: pb.SystemStatusResponse, address: str, now: datetime) -> Iter
     if status.disk.saved_bytes:
         yield "Compression", f"saves {format_size(status.disk.saved_bytes)}", ""
     yield "Allocated", _bar(status.promised_bytes, status.promisable_bytes), ""
+    if status.HasField("zone_safe_bytes"):
+        yield "Zone-safe", f"{format_size(status.zone_safe_bytes)} of files fit with each copy in another zone", ""
     yield "Nodes", status_text.nodes(status), ""
     yield "Chunks", status_text.chunks(status.chunks), ""
     if status.chunks.counted_at and now - datetime.fromisoformat(status.chunks.counted_at) >= COUNTED_LATELY:
@@ -132,6 +134,7 @@ def facts(status: pb.SystemStatusResponse) -> dict[str, object]:
             "used_bytes": status.global_used_bytes,
             "promised_bytes": status.promised_bytes,
             "promisable_bytes": status.promisable_bytes,
+            "zone_safe_bytes": status.zone_safe_bytes,
         },
         "disk": {part: getattr(status.disk, part) for part in ("used_bytes", *DISK_PARTS, "saved_bytes")},
         "nodes": {"total": status.total_nodes, "online": status.online_nodes},

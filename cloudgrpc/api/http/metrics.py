@@ -160,6 +160,7 @@ def _of_status(status: Status) -> Iterator[Metric]:
     yield _single(
         "promised_bytes", "The sum of all quotas, with what payments under way bring.", figures.promised_bytes
     )
+    yield _single("zone_safe_bytes", "Bytes of files that fit with each copy in another zone.", status.zone_safe_bytes)
     yield _single("promisable_bytes", "The highest sum of quotas that the nodes allow.", status.promisable_bytes)
     payments = {str(state): count.payments.get(state, 0) for state in State}
     yield _gauge("payments", "Payments of all time, by status.", payments, "status")

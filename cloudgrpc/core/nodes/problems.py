@@ -1,6 +1,8 @@
-"""List the reasons why a node takes no new chunks."""
+"""List the reasons why a node takes no new chunks.
 
-import contextlib
+Each reason is an entry of a catalogue: a code with facts, which is worded only when it is shown.
+"""
+
 import functools
 
 import msgspec
@@ -11,6 +13,7 @@ from cloudgrpc.core.nodes.node_registration import reason_line
 
 
 def _age(age_s: float) -> str:
+    """Write an age in the largest unit of which it has at least two."""
     for length_s, word in ((86400, "days"), (3600, "hours"), (60, "min")):
         if age_s >= 2 * length_s:
             return f"{age_s / length_s:.0f} {word}"
@@ -45,6 +48,11 @@ class Draining(NodeProblem):
 class Distrusted(NodeProblem):
     code = "distrusted"
     words = "distrusted: it could not return chunks that it should have"
+
+
+class Stalling(NodeProblem):
+    code = "stalling"
+    words = "distrusted: it did not deliver chunks in time, so it gets new ones only if the other nodes are too few"
 
 
 class LateHeartbeat(NodeProblem):
@@ -136,19 +144,38 @@ class Reported(NodeProblem):
     sentence: str
 
 
+# With these problems a node cannot write, although it may have free storage.
+UNWRITABLE = (MountedReadOnly, SpaceUnknown, StoreRefuses, WriteFailed)
+
+
 def dump(code: str, facts: str, sentence: str) -> str:
-    """Return a node's report as the database keeps it: the code and its facts if they are valid, else the sentence."""
+    """Return the text that the database keeps for a node's report.
+
+    This is the problem's code and its facts as JSON. If this version cannot read those, it is the node's own sentence.
+    """
     coded = reason_line(f"{code} {facts}")
-    return reason_line(sentence) if isinstance(load(coded), Reported) else coded
+    if isinstance(load(coded), Reported):
+        return reason_line(sentence)
+    return coded
 
 
-@functools.lru_cache(64)  # every placement of a chunk asks
+# The result is cached, because every placement of a chunk asks for the problem of each read-only node.
+@functools.lru_cache(maxsize=64)
 def load(stored: str) -> NodeProblem:
-    code, _, text = stored.partition(" ")
-    with contextlib.suppress(KeyError, TypeError, ValueError, msgspec.DecodeError):
+    """Return the problem that `dump` has written."""
+    if not stored:
+        return ReadOnly()
+    return _decode(stored) or Reported(sentence=stored)
+
+
+def _decode(stored: str) -> NodeProblem | None:
+    """Return the problem for a code and its facts, or None if they are invalid. They come from an untrusted node."""
+    code, _, facts_json = stored.partition(" ")
+    try:
         kind = NodeProblem.entries()[code]
-        facts = msgspec.json.decode(text, type=dict[str, int | str])
+        facts = msgspec.json.decode(facts_json, type=dict[str, int | str])
         problem = kind(**{name: facts[name] for name in kind.fact_names})
-        if str(problem).isprintable():
-            return problem
-    return Reported(sentence=stored) if stored else ReadOnly()
+        sentence = str(problem)
+    except (KeyError, TypeError, ValueError, msgspec.DecodeError):
+        return None
+    return problem if sentence.isprintable() else None

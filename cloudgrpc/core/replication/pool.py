@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Sequence
+    from collections.abc import Collection, Iterable
 
 PRESSED = 0.9  # a node that is fuller than this deletes unused chunks before their grace period ends
 RELIEVED = 0.8  # until it is only this full
@@ -32,22 +32,31 @@ class DiskUse:
         return self.live_bytes + self.history_bytes + self.deleted_bytes + self.replica_bytes
 
 
-def storable_bytes(nodes: Sequence[tuple[str, int]], copies: int) -> int:
-    """Return how much content fits if its copies go to different nodes and zones, as far as there are enough.
+def storable_bytes(capacities: Collection[int], copies: int) -> int:
+    """Return how much content fits on nodes of these capacities, if the copies of a chunk go to different nodes.
 
-    `nodes`: the `zone_key` and capacity of each.
+    Zones do not limit this, because copies share a zone when the other zones are full. With fewer nodes than copies,
+    storage is still set aside for the missing copies.
     """
-    zones: Counter[str] = Counter()
+    places = min(copies, len(capacities))
+    return min(sum(capacities) // copies, _fitting_apart(capacities, places))
+
+
+def zone_safe_bytes(nodes: Iterable[tuple[str, int]], copies: int) -> int:
+    """Return how much content fits with each of its copies in another zone. `nodes`: the `zone_key` and capacity."""
+    capacity_by_zone: Counter[str] = Counter()
     for zone, capacity in nodes:
-        zones[zone] += capacity
-    return min(zones.total() // copies, _apart([size for _, size in nodes], copies), _apart(zones.values(), copies))
+        capacity_by_zone[zone] += capacity
+    return _fitting_apart(capacity_by_zone.values(), copies)
 
 
-def _apart(capacities: Iterable[int], copies: int) -> int:
-    """Return how much fits with one copy in each place. Without its n largest places, n copies fewer must still fit."""
-    sizes = sorted(capacities, reverse=True)
-    copies = min(copies, len(sizes))
-    return min((sum(sizes[n:]) // (copies - n) for n in range(copies)), default=0)
+def _fitting_apart(capacities: Iterable[int], copies: int) -> int:
+    """Return how much content fits if each place holds at most one copy of a chunk.
+
+    However large the n largest places are, they hold only n copies. The other copies must fit into the other places.
+    """
+    largest_first = sorted(capacities, reverse=True)
+    return min((sum(largest_first[n:]) // (copies - n) for n in range(copies)), default=0)
 
 
 def excess_bytes(used_bytes: int, capacity_bytes: int, *, is_read_only: bool) -> int:

@@ -26,7 +26,8 @@ class Shortage:
     length: int
     checksum: str
     holders: tuple[str, ...]  # nodes with a good copy
-    barred: frozenset[str]  # nodes that must not get a copy, because they are about to delete theirs
+    # These nodes must not get a copy, because they are about to delete theirs or have no storage to spare.
+    barred: frozenset[str]
     missing: int
     spread: int = 0  # how many of the missing copies may only go to zones without a copy
     counted: tuple[str, ...] = ()  # the holders whose copies count, so that their zones are occupied

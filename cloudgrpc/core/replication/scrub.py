@@ -7,7 +7,10 @@ progress of the pass. The node does that itself, so the gateway also reads rando
 from __future__ import annotations
 
 from dataclasses import dataclass
+from enum import Enum, auto
 from typing import TYPE_CHECKING
+
+from cloudgrpc.core.clock import DAY_US
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -23,21 +26,56 @@ NEW_RATE = 12  # until then it gives this many times as many proofs
 OWED_AFTER_FAILURE = 50
 OWED_AFTER_DISTRUST = 100
 
+# Distrust needs two failures. With fewer lost chunks than that, stalls have caused it.
+LOSSES_FOR_DISTRUST = 2
+
+# A distrusted node without chunks can pass no proof. It is put on probation when its distrust is this old.
+PROBATION_AFTER_US = DAY_US
+
+
+class ProofResult(Enum):
+    PASSED = auto()
+    # The node said that it lacks the chunk, or sent other bytes.
+    LOST = auto()
+    # The node did not deliver the chunk in many attempts. Its line may be the cause.
+    STALLED = auto()
+
 
 @dataclass(frozen=True)
 class Trust:
     """What a node's proofs have shown."""
 
-    proofs: int = 0  # passed since it was new or last failed, up to FULL_PROOFS
-    owed: int = 0  # a failure before it has passed so many more makes it distrusted
+    # The node has passed this many proofs since it was new or last failed one, up to FULL_PROOFS.
+    proofs: int = 0
+    # If the node fails again before it has passed this many more, it is distrusted.
+    owed: int = 0
+    # This many of its failures were lost chunks and no stalls, since it last owed nothing.
+    lost: int = 0
     is_distrusted: bool = False
 
-    def after(self, *, has_passed: bool) -> Trust:
-        if not has_passed:
-            return Trust(0, OWED_AFTER_DISTRUST, is_distrusted=True) if self.owed else Trust(0, OWED_AFTER_FAILURE)
+    @property
+    def has_only_stalled(self) -> bool:
+        """Return whether the node is distrusted although it may be honest, and merely have a bad line."""
+        return self.is_distrusted and self.lost < LOSSES_FOR_DISTRUST
+
+    def after(self, result: ProofResult) -> Trust:
+        if result is ProofResult.PASSED:
+            return self._after_pass()
+        lost = self.lost + 1 if result is ProofResult.LOST else self.lost
+        if self.owed:
+            return Trust(owed=OWED_AFTER_DISTRUST, lost=lost, is_distrusted=True)
+        return Trust(owed=OWED_AFTER_FAILURE, lost=lost)
+
+    def on_probation(self) -> Trust:
+        """Return the trust in a node that gets the share of a new one, and is distrusted by its next failure."""
+        return Trust(owed=OWED_AFTER_FAILURE, lost=self.lost)
+
+    def _after_pass(self) -> Trust:
+        owed = max(0, self.owed - 1)
+        lost = self.lost if owed else 0
         if self.is_distrusted:
-            return Trust(0, self.owed - 1, is_distrusted=self.owed > 1)
-        return Trust(min(self.proofs + 1, FULL_PROOFS), max(0, self.owed - 1))
+            return Trust(owed=owed, lost=lost, is_distrusted=owed > 0)
+        return Trust(proofs=min(self.proofs + 1, FULL_PROOFS), owed=owed, lost=lost)
 
 
 @dataclass(frozen=True)

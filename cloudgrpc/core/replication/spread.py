@@ -16,6 +16,12 @@ if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Mapping, Sequence
 
 
+# Extra copies for a node that is often away are made only on nodes that are emptier than the first share, and deleted
+# from nodes that are fuller than the second. The gap keeps a copy from being made each night and deleted each morning.
+MAKE_EXTRAS_BELOW = 0.7
+DELETE_EXTRAS_ABOVE = 0.8
+
+
 @dataclass(frozen=True)
 class Member:
     """The state of a node, as far as the distribution of copies depends on it."""
@@ -30,10 +36,17 @@ class Member:
     used_bytes: int
     capacity_bytes: int
     is_trusted: bool = True  # if not, its copies are still tried, but nothing relies on them
+    # `core.nodes.absences` explains both. Only a node that is offline, and often away, is expected back.
+    is_often_away: bool = False
+    is_expected_back: bool = False
 
     @property
     def fullness(self) -> float:
         return self.used_bytes / max(self.capacity_bytes, 1)
+
+    @property
+    def is_short_of_space(self) -> bool:
+        return self.fullness > DELETE_EXTRAS_ABOVE
 
 
 @dataclass(frozen=True)
@@ -62,6 +75,16 @@ class Survey:
         unread = {one: replace(self.members[one], is_online=False) for one in node_ids if one in self.members}
         return replace(self, members={**self.members, **unread})
 
+    def without_targets(self, node_ids: Collection[str]) -> Survey:
+        """Return the survey as if these nodes took no new copies."""
+        closed = {one: replace(self.members[one], takes=False) for one in node_ids if one in self.members}
+        return replace(self, members={**self.members, **closed})
+
+    @property
+    def lacks_copies(self) -> bool:
+        """Return whether repair could make a copy of some chunk."""
+        return any(lacking(group.holders, self.members, self.wanted) for group in self.groups)
+
 
 @dataclass(frozen=True)
 class Lack:
@@ -72,6 +95,8 @@ class Lack:
     zones: int  # how many more zones should have a copy
     max_free_bytes: int  # the most free bytes on any node that could take a copy
     is_urgent: bool  # False if enough copies are readable, though some are on draining nodes or share a zone
+    # These nodes take copies, but have no storage to spare for one that only bridges another node's usual absence.
+    too_full: frozenset[str] = frozenset()
 
     @property
     def missing(self) -> int:
@@ -97,6 +122,10 @@ def lacking(holders: Collection[str], members: Mapping[str, Member], wanted: int
     takers = [member for member in members.values() if member.takes and member.node_id not in holders]
     if not any(member.is_online for member in there):
         return None
+    too_full: frozenset[str] = frozenset()
+    if _is_whole_after_return(there, wanted):
+        too_full = frozenset(member.node_id for member in takers if member.fullness >= MAKE_EXTRAS_BELOW)
+        takers = [member for member in takers if member.node_id not in too_full]
     counted = [member for member in there if member.counts]
     zones = {member.zone for member in counted}
     copies = max(0, wanted - len(counted))
@@ -107,7 +136,14 @@ def lacking(holders: Collection[str], members: Mapping[str, Member], wanted: int
         return None
     readable = sum((member.is_online and member.is_trusted) or member.counts for member in there)
     max_free_bytes = max(member.free_bytes for member in takers)
-    return Lack(len(counted), copies, more_zones, max_free_bytes, is_urgent=readable < wanted)
+    return Lack(len(counted), copies, more_zones, max_free_bytes, is_urgent=readable < wanted, too_full=too_full)
+
+
+def _is_whole_after_return(holders: Sequence[Member], wanted: int) -> bool:
+    """Return whether a chunk waits for a node that is expected back, and then has all its copies."""
+    awaited = [member for member in holders if member.is_expected_back]
+    present = [member for member in holders if member.counts and not member.is_expected_back]
+    return bool(awaited) and len(present) + len(awaited) >= wanted
 
 
 def surplus(holders: Iterable[str], members: Mapping[str, Member], wanted: int) -> list[str]:
@@ -116,6 +152,9 @@ def surplus(holders: Iterable[str], members: Mapping[str, Member], wanted: int) 
     Copies on draining nodes go first, then those in zones with another copy, then those on the fullest node. At least
     `wanted` copies remain on online nodes that are not draining, in as many zones as possible. Copies on offline nodes
     are left alone: they do not count, and nobody can verify them. Those on distrusted nodes stay until a drain.
+
+    A copy on a node that is often away stays as an extra one, beside the `wanted` copies on other nodes. A chunk loses
+    such extra copies only on nodes that are short of space.
     """
     there = [members[node_id] for node_id in sorted(holders) if node_id in members and members[node_id].is_online]
     keepers = [member for member in there if member.is_staying and member.is_trusted]
@@ -123,10 +162,30 @@ def surplus(holders: Iterable[str], members: Mapping[str, Member], wanted: int) 
         return []
     removable = [member for member in there if not member.is_staying]
     while len(keepers) > wanted:
+        candidates = _dispensable(keepers, wanted)
+        if not candidates:
+            break
         copies_by_zone = Counter(member.zone for member in keepers)
-        removable.append(max(keepers, key=lambda member: (copies_by_zone[member.zone] > 1, member.fullness)))
-        keepers.remove(removable[-1])
+        chosen = max(candidates, key=lambda member: (copies_by_zone[member.zone] > 1, member.fullness))
+        keepers.remove(chosen)
+        removable.append(chosen)
     return [member.node_id for member in removable]
+
+
+def _dispensable(keepers: Sequence[Member], wanted: int) -> list[Member]:
+    """Return the nodes of which any one may lose its copy. There are more `keepers` than wanted."""
+    steady = [member for member in keepers if not member.is_often_away]
+    if len(steady) > wanted:
+        return [member for member in steady if _keeps_zones_without(member, steady, wanted)]
+    short = [member for member in keepers if member.is_short_of_space]
+    return [member for member in short if _keeps_zones_without(member, keepers, wanted)]
+
+
+def _keeps_zones_without(leaving: Member, holders: Sequence[Member], wanted: int) -> bool:
+    """Return whether a chunk stays in enough zones without this copy, so that repair will not make it again."""
+    zones_before = {member.zone for member in holders}
+    zones_after = {member.zone for member in holders if member is not leaving}
+    return len(zones_after) >= min(wanted, len(zones_before))
 
 
 def next_move(survey: Survey, gap: float, earned: Mapping[str, float] | None = None) -> Move | None:
@@ -136,8 +195,9 @@ def next_move(survey: Survey, gap: float, earned: Mapping[str, float] | None = N
     survey. The nodes' own reports would be out of date, and would include chunks that are about to be deleted.
 
     No move takes a node past the mean fullness of all nodes, so nothing moves back later. A chunk is only moved if
-    `surplus` then selects its copy on the fuller node, so that this copy gets deleted. A new node is filled only to
-    the part of the mean that it has `earned`.
+    its copy on the fuller node is then the surplus one. A new node is filled only to the part of the mean that it has
+    `earned`. A node that is often away gets copies from a steady one only if that is short of space, because repair
+    would make them again during its next absence.
     """
     members = _by_copies(survey)
     staying = [member for member in members.values() if member.is_online and member.is_staying and member.is_trusted]
@@ -147,6 +207,8 @@ def next_move(survey: Survey, gap: float, earned: Mapping[str, float] | None = N
         for source in reversed(by_fullness):
             if source.fullness - target.fullness <= gap:
                 break
+            if target.is_often_away and not (source.is_often_away or source.is_short_of_space):
+                continue
             excess = source.used_bytes - mean * source.capacity_bytes
             share = max(FIRST_SHARE, (earned or {}).get(target.node_id, 1.0))
             deficit = share * mean * target.capacity_bytes - target.used_bytes
@@ -167,6 +229,8 @@ def _by_copies(survey: Survey) -> dict[str, Member]:
 
 
 def _movable(survey: Survey, members: Mapping[str, Member], source: str, target: str) -> list[Group]:
+    # A move leaves the number of copies as it is, so the rule for extra copies does not apply.
+    members = {node_id: replace(member, is_often_away=False) for node_id, member in members.items()}
     return [
         group
         for group in survey.groups

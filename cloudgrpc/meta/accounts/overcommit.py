@@ -8,7 +8,7 @@ from typing import Any
 from peewee import SQL, Case, Select, fn
 
 from cloudgrpc.core.clock import DAY_US
-from cloudgrpc.core.replication.pool import storable_bytes
+from cloudgrpc.core.replication.pool import storable_bytes, zone_safe_bytes
 from cloudgrpc.core.units import Size
 from cloudgrpc.errors import PoolPromised, SoldOut
 from cloudgrpc.meta import prepared
@@ -102,10 +102,16 @@ def is_idle(since_at: int) -> Any:
 def limit_bytes(policy: OvercommitPolicy) -> int:
     """Return how many bytes of quota all accounts together may have."""
     staying = [one for one in all_members().values() if one.is_staying]
-    usable = [one for one in staying if one.is_online and one.is_trusted]
-    # Both, or a large node would count for more while its small partner is away.
-    pools = ([(one.zone, one.capacity_bytes) for one in nodes] for nodes in (staying, usable))
-    return int(min(storable_bytes(pool, policy.copies) for pool in pools) * policy.overcommit)
+    fitting_bytes = storable_bytes([one.capacity_bytes for one in staying], policy.copies)
+    # The capacity of a node that is away or distrusted is not for sale.
+    usable_bytes = sum(one.capacity_bytes for one in staying if one.is_online and one.is_trusted)
+    return int(min(fitting_bytes, usable_bytes // policy.copies) * policy.overcommit)
+
+
+def safe_across_zones_bytes(policy: OvercommitPolicy) -> int:
+    """Return how many bytes of files the trusted nodes can hold with each copy in another zone."""
+    relied_on = [one for one in all_members().values() if one.is_staying and one.is_trusted]
+    return zone_safe_bytes([(one.zone, one.capacity_bytes) for one in relied_on], policy.copies)
 
 
 def promised_bytes() -> int:

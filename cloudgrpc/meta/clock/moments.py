@@ -29,7 +29,7 @@ do. A test checks that this file names every column that holds a moment. These n
 Of these, it only matters whether they are set:
 
     Account.disabled_at, AdminKey.revoked_at, Certificate.revoked_at, Cluster.sealing_since_at, Entry.purged_at,
-    Node.distrusted_at, Node.draining_at, Node.scrub_asked_at, StorageGrant.taken_back_at, Stray.doomed_at
+    Node.draining_at, Node.scrub_asked_at, StorageGrant.taken_back_at, Stray.doomed_at
 
 These are only shown, sorted and searched:
 
@@ -167,6 +167,10 @@ def _waits(spans: Spans) -> list[Limit]:
         Limit(Node.last_heartbeat_at),  # keeps a dead node online
         Limit(Node.answered_at),  # keeps an unreachable node online
         Limit(Node.offline_since_at),  # delays repair
+        # This moment would keep extra copies too long.
+        Limit(Node.absence_ended_at),
+        # This moment would delay the probation of a node without chunks.
+        Limit(Node.distrusted_at),
         Limit(Node.inventory_at),  # stops inventories
         Limit(AuditRange.counted_at),  # keeps a range from being counted
         Limit(Node.proved_at),  # stops proofs

@@ -36,8 +36,14 @@ REVOCATION_FILLS: list[str] = [
 ]
 
 # Nodes that are often away or distrusted.
-NODE_STATEMENTS: list[str] = []
-NODE_FILLS: list[str] = []
+NODE_STATEMENTS = [
+    "ALTER TABLE node ADD COLUMN absence_ended_at BIGINT NOT NULL DEFAULT 0",
+    "ALTER TABLE node ADD COLUMN proofs_lost BIGINT NOT NULL DEFAULT 0",
+]
+NODE_FILLS = [
+    # Earlier releases did not record why a proof failed, so each failure counts as a lost chunk.
+    "UPDATE node SET proofs_lost = CASE WHEN distrusted_at IS NULL THEN 1 ELSE 2 END WHERE proofs_owed > 0",
+]
 
 # The job queue.
 JOB_STATEMENTS: list[str] = [

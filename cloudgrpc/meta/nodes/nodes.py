@@ -8,7 +8,8 @@ from typing import TYPE_CHECKING, Any
 from peewee import Cast, fn
 
 from cloudgrpc.core import event_kinds as kinds
-from cloudgrpc.core.nodes import problems
+from cloudgrpc.core.nodes import absences, problems
+from cloudgrpc.core.replication.scrub import Trust
 from cloudgrpc.errors import NodeIdTaken, NodeRemoved, NodeUnknown
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.clock import confirmed
@@ -70,6 +71,8 @@ class NodeState:
     version: str
     upgrade: str
     upgrade_reason: str
+    absence_ended_at: int
+    proofs_lost: int
     failure_zone: str  # its zone, else that of another node on its machine, else its machine; "" if all are unknown
     read_at: int  # when the row was read, by the database's clock like all times here
 
@@ -84,7 +87,17 @@ class NodeState:
             return problems.Draining()
         if self.distrusted_at is not None:
             return problems.Distrusted()
+        return self.write_problem
+
+    @property
+    def write_problem(self) -> problems.NodeProblem | None:
+        """Return why the node itself refuses new chunks, or None if it accepts them."""
         return problems.load(self.read_only_reason) if self.is_read_only else None
+
+    @property
+    def trust(self) -> Trust:
+        is_distrusted = self.distrusted_at is not None
+        return Trust(proofs=self.proofs, owed=self.proofs_owed, lost=self.proofs_lost, is_distrusted=is_distrusted)
 
     @property
     def heartbeat_age_s(self) -> float:
@@ -111,8 +124,10 @@ def register(intro: NodeRegistration, silence_us: int = 0) -> int:
     if existing is not None and existing.instance_id != intro.instance_id:
         if existing.is_online or (is_unreachable and existing.last_heartbeat_at > moment - silence_us):
             raise NodeIdTaken(node_id=intro.node_id)
-        _forget_folder(intro.node_id)
+        _forget_folder(existing)
         is_unreachable = False
+    elif existing is not None and not existing.is_online and not is_unreachable:
+        _note_end_of_absence(intro.node_id)
     _follow_reboot(existing, intro.machine, silence_us)
     limit_bytes = _take_invited_limit(intro.node_id) or (existing.limit_bytes if existing else 0)
     columns: Columns = {
@@ -191,6 +206,7 @@ def heartbeat(
     if not existing.is_unreachable:
         columns |= _ONLINE
     if is_back:
+        _note_end_of_absence(node_id)
         columns |= _time_to_answer(existing, silence_us)
     Node.update(columns).where(Node.node_id == node_id).execute()
     if is_back:
@@ -210,8 +226,10 @@ def note_answer(node_id: str, instance_id: str) -> bool:
     if _still_answers(node_id, instance_id, now()):
         return False
     is_it = (Node.node_id == node_id) & (Node.instance_id == instance_id) & Node.is_unreachable
-    if not Node.update(_ONLINE | {Node.answered_at: now()}).where(is_it).execute():
+    if locked(Node.select().where(is_it)).first() is None:
         return False
+    _note_end_of_absence(node_id)
+    Node.update(_ONLINE | {Node.answered_at: now()}).where(is_it).execute()
     events.record(kinds.NodeReachable(node_id=node_id))
     return True
 
@@ -296,6 +314,15 @@ def list_gateway(address: str, lease_us: int) -> tuple[list[str], bool]:
     return sorted(addresses - {address}), has_older
 
 
+def _note_end_of_absence(node_id: str) -> None:
+    """Remember the return of a node that was away for long. Call this before the node is marked as online."""
+    moment = now()
+    was_long_away = Node.offline_since_at <= moment - absences.LONG_ABSENCE_US
+    # A restore marks every node as offline, which says nothing about their habits.
+    has_left_itself = Node.offline_since_at != (Cluster.get().restored_at or 0)
+    Node.update(absence_ended_at=moment).where(Node.node_id == node_id, was_long_away, has_left_itself).execute()
+
+
 def _time_to_answer(node: Node, silence_us: int) -> Columns:
     """Leave a returning node the rounds of probes that `call_unreachable` waits for beyond `silence_us`."""
     return {Node.answered_at: max(node.answered_at, now() - silence_us)}
@@ -318,12 +345,13 @@ def _take_invited_limit(node_id: str) -> int:
     return int(limits[-1][0])
 
 
-def _forget_folder(node_id: str) -> None:
-    """Mark the copies in a node's old data folder as bad, because it now has another folder.
+def _forget_folder(node: Node) -> None:
+    """Let a node with another data folder begin as a new node, and mark the copies in its old folder as bad.
 
     The rows are kept, because the old folder may come back. Bad copies are tried before any data counts as lost.
     This changes only the first batch. The inventory that follows at once finds the others missing.
     """
+    node_id = node.node_id
     its = Copy.select(Copy.chunk).where(Copy.node == node_id).order_by(Copy.chunk).limit(COPIES_AT_ONCE)
     first = [chunk_id for (chunk_id,) in rows(its)]
     is_first = (Copy.node == node_id) & (Copy.chunk <= (first[-1] if first else ""))
@@ -341,8 +369,14 @@ def _forget_folder(node_id: str) -> None:
         scrub_asked_at=None,
         scrub_bad=0,
         proofs=0,
+        proofs_owed=0,
+        proofs_lost=0,
+        proved_at=now(),
+        distrusted_at=None,
     ).where(Node.node_id == node_id).execute()
     events.record(kinds.NodeReplaced(node_id=node_id))
+    if node.distrusted_at is not None:
+        events.record(kinds.NodeTrusted(node_id=node_id))
 
 
 def _record_read_only(previous: Node | None, node_id: str, *, is_read_only: bool, reason: str) -> None:

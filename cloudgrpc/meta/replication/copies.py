@@ -135,7 +135,7 @@ def _shortage(chunk: Held, lack: Lack, members: Mapping[str, Member], barred: fr
         length=chunk.length,
         checksum=chunk.checksum,
         holders=chunk.holders,
-        barred=barred,
+        barred=barred | lack.too_full,
         missing=lack.missing,
         spread=lack.missing - lack.copies,
         counted=tuple(node_id for node_id in chunk.holders if node_id in members and members[node_id].counts),

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.replication import scrub
-from cloudgrpc.core.replication.scrub import Claim, Trust
+from cloudgrpc.core.replication.scrub import Claim, ProofResult, Trust
 from cloudgrpc.errors import NodeUnknown
 from cloudgrpc.meta.database.restore_mode import is_read_only
 from cloudgrpc.meta.db import locked, now
@@ -132,39 +132,61 @@ def ask(node_id: str, operator: str) -> list[str]:
     return node_ids
 
 
-def note_proof(node_id: str, chunk_id: str, fault: str) -> bool:
-    """Record a proof. `fault`: "" if it passed. `chunk_id`: "" if the node has no copy. Return whether it failed.
+def note_proof(node_id: str, chunk_id: str, result: ProofResult, reason: str = "") -> bool:
+    """Record a proof, and return whether it counts as failed. `reason`: why it failed.
 
     A copy that was given up or found bad since it was chosen proves nothing.
     """
     node = locked(Node.select().where(Node.node_id == node_id)).first()
-    if node is None or (fault and not copies.mark_bad(chunk_id, node_id, f"found by reading it back: {fault}")):
+    if node is None:
+        return False
+    has_failed = result is not ProofResult.PASSED
+    if has_failed and not copies.mark_bad(chunk_id, node_id, f"found by reading it back: {reason}"):
         return False
     update_row(Node.node_id, node_id, proved_at=now())
-    if chunk_id:
-        _judge(node, has_passed=not fault)
-    return bool(fault)
+    set_trust(node, _trust_in(node).after(result))
+    return has_failed
+
+
+def note_nothing_to_prove(node_id: str) -> None:
+    """Record that a node has no copy to read back. If it has been distrusted for long, put it on probation."""
+    node = locked(Node.select().where(Node.node_id == node_id)).first()
+    if node is None:
+        return
+    moment = now()
+    update_row(Node.node_id, node_id, proved_at=moment)
+    if node.distrusted_at is not None and moment - node.distrusted_at >= scrub.PROBATION_AFTER_US:
+        set_trust(node, _trust_in(node).on_probation())
 
 
 def note_loss(node_id: str) -> None:
     """Count it as a failed proof that a node's own list lacks many copies. After a restore that is to be expected."""
     if is_read_only():
         return
-    if node := locked(Node.select().where(Node.node_id == node_id)).first():
-        _judge(node, has_passed=False)
+    node = locked(Node.select().where(Node.node_id == node_id)).first()
+    if node is not None:
+        set_trust(node, _trust_in(node).after(ProofResult.LOST))
 
 
 def set_trust(node: Node, trust: Trust, operator: str = "") -> None:
     """Store the trust in a node whose row is locked, and record an event if distrust begins or ends."""
     since_at = (node.distrusted_at or now()) if trust.is_distrusted else None
-    update_row(Node.node_id, node.node_id, proofs=trust.proofs, proofs_owed=trust.owed, distrusted_at=since_at)
+    update_row(
+        Node.node_id,
+        node.node_id,
+        proofs=trust.proofs,
+        proofs_owed=trust.owed,
+        proofs_lost=trust.lost,
+        distrusted_at=since_at,
+    )
     if since_at != node.distrusted_at:
         kind = kinds.NodeDistrusted if since_at else kinds.NodeTrusted
         events.record(kind(node_id=node.node_id), operator=operator)
 
 
-def _judge(node: Node, *, has_passed: bool) -> None:
-    set_trust(node, Trust(node.proofs, node.proofs_owed, node.distrusted_at is not None).after(has_passed=has_passed))
+def _trust_in(node: Node) -> Trust:
+    is_distrusted = node.distrusted_at is not None
+    return Trust(proofs=node.proofs, owed=node.proofs_owed, lost=node.proofs_lost, is_distrusted=is_distrusted)
 
 
 def _is_due(node: NodeState, moment: int, span_us: float) -> bool:

@@ -13,10 +13,11 @@ from typing import TYPE_CHECKING, Any
 from peewee import SQL, fn
 
 from cloudgrpc.core import event_kinds as kinds
+from cloudgrpc.core.nodes import absences
 from cloudgrpc.core.replication.placement import wanted_copies, zone_key
 from cloudgrpc.core.replication.spread import Group, Member, Survey
 from cloudgrpc.meta import prepared
-from cloudgrpc.meta.db import locked, now, rows
+from cloudgrpc.meta.db import locked, rows
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.models import Cluster
 from cloudgrpc.meta.nodes.models import Node
@@ -142,24 +143,32 @@ def give_up(spares: Sequence[Spare], factor: int) -> list[str]:
 
 def all_members(delay_us: int = 0, takers: Collection[str] | None = None) -> dict[str, Member]:
     """Return all nodes by ID. The arguments are those of `look`."""
-    offline_after = max(now() - delay_us, _repair_asked_at())
-    return {node.node_id: _member(node, offline_after, takers) for node in all_nodes()}
+    repair_asked_at = _repair_asked_at()
+    return {node.node_id: _member(node, delay_us, repair_asked_at, takers) for node in all_nodes()}
 
 
-def _member(node: NodeState, offline_after: int, takers: Collection[str] | None) -> Member:
+def _member(node: NodeState, delay_us: int, repair_asked_at: int, takers: Collection[str] | None) -> Member:
+    def has_left_within(span_us: int) -> bool:
+        """Return whether the node left so recently that repair waits for it. An operator can end the wait."""
+        return (node.offline_since_at or 0) > max(node.read_at - span_us, repair_asked_at)
+
     is_staying = node.draining_at is None
     is_trusted = node.distrusted_at is None
+    is_relied_on = is_staying and is_trusted
+    is_often_away = absences.is_often_away(node.absence_ended_at, node.read_at)
     return Member(
         node_id=node.node_id,
         zone=zone_key(node.node_id, node.failure_zone),
         is_online=node.is_online,
         is_staying=is_staying,
-        counts=is_staying and is_trusted and (node.is_online or (node.offline_since_at or 0) > offline_after),
+        counts=is_relied_on and (node.is_online or has_left_within(delay_us)),
         takes=node.is_online and not node.barred and (takers is None or node.node_id in takers),
         free_bytes=max(0, node.capacity_bytes - node.used_bytes),
         used_bytes=node.used_bytes,
         capacity_bytes=node.capacity_bytes,
         is_trusted=is_trusted,
+        is_often_away=is_often_away,
+        is_expected_back=is_relied_on and is_often_away and has_left_within(absences.EXPECTED_BACK_US),
     )
 
 

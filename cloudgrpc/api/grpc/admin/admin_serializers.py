@@ -57,6 +57,7 @@ def status(overview: Status, speeds: Speeds, started_at: int) -> pb.SystemStatus
         encrypts=overview.encrypts,
         promised_bytes=figures.promised_bytes,
         promisable_bytes=overview.promisable_bytes,
+        zone_safe_bytes=overview.zone_safe_bytes,
         asked_at=rfc3339(figures.asked_at),
         last_event_id=figures.last_event_id,
         clock_unconfirmed=not figures.clock.is_confirmed,

@@ -110,9 +110,9 @@ class NodeService(NodeServiceServicer):
         )
         order = await self._upgrades.hear(request.node_id, _report(request.program))
         node = (await self._nodes.view()).get(request.node_id)
+        # The answer has no message, because nobody reads it, and the holder of a box pays for every byte.
         return pb.HeartbeatResponse(
             success=True,
-            message="The heartbeat was recorded.",
             new_host=self._names.new_host(request.node_id, request.gateway_host),
             is_stopped=await self._restore_mode.is_stopped(),
             upgrade=pb.UpgradeOrder(**asdict(order)) if order else None,

@@ -171,6 +171,8 @@ export const frenchErrors: Record<string, string> = {
   pool_full: "Les disques du serveur sont pleins. Demandez au responsable de libérer de la place.",
   too_much_deleted: "Les disques n’ont pas encore libéré tout ce qui a été supprimé. Réessayez dans quelques minutes.",
   disk_full: "Un disque du serveur est plein.",
+  nodes_distrusted: "Un disque du serveur n’est plus fiable. Rien n’a été enregistré. Prévenez le responsable.",
+  nodes_unwritable: "Un disque du serveur refuse d’écrire. Rien n’a été enregistré. Prévenez le responsable.",
   nodes_too_few: "Disques en ligne : {online}, alors qu’il en faut {quorum}. Rien n’a été enregistré.",
   quorum_missed: "Copies écrites : {stored}, alors qu’il en faut {quorum}. Rien n’a été enregistré.",
   node_unavailable: "Un disque du serveur ne répond pas.",

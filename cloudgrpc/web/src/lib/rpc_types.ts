@@ -1575,6 +1575,7 @@ export interface SystemStatusResponse {
   canWrite?: boolean;
   promisedBytes?: string;
   promisableBytes?: string;
+  zoneSafeBytes?: string;
   askedAt?: string;
   lastEventId?: string;
   clockUnconfirmed?: boolean;
@@ -2959,6 +2960,7 @@ export interface NodeProblems {
   "cut_off": object;
   "draining": object;
   "distrusted": object;
+  "stalling": object;
   "late_heartbeat": { age_s: number };
   "almost_full": { free_bytes: number; capacity_bytes: number };
   "failing_calls": { percent: number };

@@ -17,7 +17,7 @@ const PARTS: [keyof DiskSpace, Sentence, colour: string][] = [
 ];
 
 export function Pool(): JSX.Element {
-  const { disk = {}, globalCapacityBytes } = cluster.value;
+  const { disk = {}, globalCapacityBytes, zoneSafeBytes } = cluster.value;
   const widths = PARTS.map(([part]) => Math.max(0, 100 * num(disk[part]) / Math.max(1, num(globalCapacityBytes))));
   return (
     <section class="chart">
@@ -45,6 +45,7 @@ export function Pool(): JSX.Element {
           </li>
         ))}
       </ul>
+      <p class="quiet">{t("{size} of files fit with each copy in another zone.", { size: size(zoneSafeBytes) })}</p>
       {num(disk.savedBytes) > 0 && (
         <p class="quiet">{t("Compression saves {size} on the nodes.", { size: size(disk.savedBytes) })}</p>
       )}

@@ -7,6 +7,8 @@ export const t = translator(outer, {
   "Unfinished and other": "Inachevé et divers",
   "Free": "Libre",
   "Compression saves {size} on the nodes.": "La compression économise {size} sur les nœuds.",
+  "{size} of files fit with each copy in another zone.":
+    "{size} de fichiers tiennent avec chaque copie dans une zone différente.",
   "Pool": "Capacité",
   "{node} has been offline for {time}": "{node} est hors ligne depuis {time}",
   "Open {node}": "Ouvrir {node}",

@@ -7,6 +7,7 @@ export const frenchProblems: Words<NodeProblems> = {
   unreachable: "il envoie des signaux, mais aucune passerelle ne peut le lire",
   cut_off: "cette passerelle ne peut pas le lire",
   draining: "ses copies partent vers d’autres nœuds",
+  stalling: "il n’a pas livré des blocs à temps ; il n’en reçoit que si les autres nœuds ne suffisent pas",
   distrusted: "il n’a pas pu rendre des blocs qu’il devrait avoir",
   late_heartbeat: "son dernier signal date de {age_s:duration}",
   almost_full: "presque plein, {free_bytes:size} libres sur {capacity_bytes:size}",

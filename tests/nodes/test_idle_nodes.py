@@ -1,0 +1,76 @@
+"""Test that the gateway leaves the line of an idle node quiet, with the production defaults."""
+
+from __future__ import annotations
+
+import asyncio
+from typing import TYPE_CHECKING
+
+import pytest
+
+from cloudgrpc.actions.nodes.node_watch import NodeWatch
+from cloudgrpc.errors import NodeUnavailable
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+    from pathlib import Path
+
+    from support.cluster import Cluster
+
+# The node prints the name of each call that the gateway makes to it.
+TELLING_NODE = """
+import runpy
+from cloudgrpc.api.grpc.services.node_disk import NodeDiskService
+
+def telling(name, method):
+    async def call(self, request, context):
+        print("asked:", name, flush=True)
+        return await method(self, request, context)
+    return call
+
+for name in ("ListChunks", "GetUpkeepLimits"):
+    setattr(NodeDiskService, name, telling(name, getattr(NodeDiskService, name)))
+runpy.run_module("cloudgrpc", run_name="__main__")
+"""
+
+
+@pytest.mark.slow
+def test_an_idle_node_is_not_asked_in_each_round(make_cluster: Callable[..., Cluster], tmp_path: Path) -> None:
+    launcher = tmp_path / "launcher.py"
+    launcher.write_text(TELLING_NODE)
+    cluster = make_cluster(nodes=0, quick=False, movable=True, cluster_proof_s=3600, cluster_offline_after_s=3600)
+    node = cluster.start_node("box", launcher=launcher)
+
+    def live(rounds: int) -> None:
+        for _ in range(rounds):
+            before = cluster.rows("SELECT last_heartbeat_at FROM node")
+            cluster.advance(5)
+            cluster.wait(lambda before=before: cluster.rows("SELECT last_heartbeat_at FROM node") != before)
+            cluster.run_round("replication", "proofs")
+
+    live(3)
+    calls_before = node.said.count("asked:")
+    assert calls_before
+    live(12)
+    assert node.said.count("asked:") - calls_before <= 4  # asking in each round would make 30 calls
+
+
+@pytest.mark.quick
+def test_a_node_is_probed_in_each_round_while_it_is_used_or_failing() -> None:
+    class Answering:
+        async def page(self, _after: str, _limit: int) -> list[str]:
+            return []
+
+    now = [0.0]
+    watch = NodeWatch(lambda: now[0])
+    assert watch.is_probe_due("box", 120)
+    asyncio.run(watch.probe("box", Answering()))
+    assert not watch.is_probe_due("box", 120)
+    now[0] = 120
+    assert watch.is_probe_due("box", 120)
+
+    asyncio.run(watch.probe("box", Answering()))
+    watch.note("box", None)
+    assert watch.is_probe_due("box", 120)
+    watch.note("box", NodeUnavailable(node_id="box", reason="no answer"))
+    asyncio.run(watch.probe("box", Answering()))
+    assert watch.is_probe_due("box", 120)
