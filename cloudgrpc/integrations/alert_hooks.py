@@ -14,7 +14,9 @@ if TYPE_CHECKING:
     from cloudgrpc.config import Alerts
 
 TIMEOUT_S = 10.0
-MAX_BYTES = 3500  # ntfy and Telegram take 4,096
+
+# This stays below the 4,096 that ntfy and Telegram accept.
+MAX_BYTES = 3500
 
 
 def post(settings: Alerts, subject: str, text: str) -> None:

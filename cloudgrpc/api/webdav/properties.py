@@ -90,7 +90,8 @@ def describe(dav: DavRequest, resource: Resource, wanted: Wanted) -> str:
             xml = f"<{_TAGS[name]}>{content}</{_TAGS[name]}>"
         if xml:
             found.append(xml if wanted.has_values else replies.empty(name))
-        elif not dav.is_by_android and (not wanted.is_all or name in wanted.names):  # it needs none, and takes no gzip
+        elif not dav.is_by_android and (not wanted.is_all or name in wanted.names):
+            # Android gets no list of missing properties, because it needs none, and accepts no compression.
             missing.append(replies.empty(name))
     return replies.response(
         dav.root, resource.names, {200: found, 404: missing}, is_folder=not isinstance(resource.entry, File)

@@ -8,11 +8,17 @@ from cloudgrpc.core import faults
 from cloudgrpc.errors import InvalidField
 from cloudgrpc.text.letters import is_one_line
 
-PREFIX = "cgk_"  # lets people and scanners for secrets recognize a key
-KEY_BYTES = 16  # written as hexadecimal digits, which are safe in URLs and can be typed on a phone
+# This prefix lets people and secret scanners recognise a key.
+PREFIX = "cgk_"
+
+# A key is written in hexadecimal digits, which are safe in URLs and can be typed on a phone.
+KEY_BYTES = 16
+
 SESSION_TOKEN_LETTERS = 43
 NAME_LETTERS = 60
-FIRST_USE_US = 30 * 60 * 1_000_000  # for a device to be allowed, and again for it to use its key
+
+# The owner has this long to allow a device, and the device has as long again to use its key.
+FIRST_USE_US = 30 * 60 * 1_000_000
 
 
 class KeyScope(Struct, frozen=True):
@@ -33,8 +39,10 @@ class KeyTerms(Struct, frozen=True):
     folder: tuple[str, ...] = ()
     is_read_only: bool = False
     until_at: int | None = None
-    is_for_backups: bool = False  # what it deletes or replaces goes neither to the trash nor into an older version
-    is_for_device: bool = False  # for a sync app: it may also manage links, and ends unless it is used soon
+    # What the key deletes or replaces goes neither to the trash nor into an older version.
+    is_for_backups: bool = False
+    # The key is for a sync app. It may also manage links, and it ends unless it is used soon.
+    is_for_device: bool = False
 
 
 def is_access_key(token: str) -> bool:

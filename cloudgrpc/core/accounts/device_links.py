@@ -12,7 +12,9 @@ import msgspec
 from cloudgrpc.core.accounts.access_keys import FIRST_USE_US, KEY_BYTES, PREFIX
 from cloudgrpc.errors import CloudError, DeviceLinkEnded, Missing, PasskeyRefused
 
-STREAM_US = 8 * 3600 * 1_000_000  # a film, with pauses
+# A streaming address is valid long enough for a film with pauses.
+STREAM_US = 8 * 3600 * 1_000_000
+
 CHALLENGE_US = 10 * 60 * 1_000_000
 # A challenge is valid for CHALLENGE_US before and after its own time, so its use is remembered for twice as long.
 USED_CHALLENGE_US = 2 * CHALLENGE_US

@@ -14,7 +14,8 @@ from cloudgrpc.core.nodes.peers import email_mark
 if TYPE_CHECKING:
     from cloudgrpc.core.nodes.peers import Visitor
 
-MAX_MARKS = 8  # a family may share a phone
+# A token names several addresses, because a family may share a phone.
+MAX_MARKS = 8
 
 
 class DeviceKey:

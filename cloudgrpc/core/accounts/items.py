@@ -14,24 +14,43 @@ KIB = 1 << 10
 @dataclass(frozen=True)
 class ItemLimit:
     base: int
-    quota_bytes_each: int  # each time this much of the quota allows one more
+    # Each time the quota has so many bytes, one more item is allowed.
+    quota_bytes_each: int
 
     def of(self, quota_bytes: int) -> int:
         return self.base + quota_bytes // self.quota_bytes_each
 
 
-ENTRIES = ItemLimit(10_000, 2 * KIB)  # ext4 provides for one in 16 KiB
+# For comparison, ext4 provides one inode for each 16 KiB.
+ENTRIES = ItemLimit(10_000, 2 * KIB)
+
 OLDER_VERSIONS = ENTRIES
-RECORDS = ENTRIES  # of each kind, such as events; the oldest ones are deleted
-DELETED_CHUNKS = ItemLimit(50_000, KIB)  # their rows outlive their files, until inventories have found none
-PROPERTY_BYTES = ItemLimit(4 << 20, 4)  # Windows stores about 400 bytes for each file
-UPLOADS = ItemLimit(2_000, 256 * KIB)  # unfinished; a client's batches hold up to 1,024
-PARTS = ItemLimit(10_000, 256 * KIB)  # of all unfinished uploads in parts
+
+# This limit applies to each kind of record, such as events. The oldest ones are deleted.
+RECORDS = ENTRIES
+
+# The rows of chunks outlive their files, until inventories have found no copy of them.
+DELETED_CHUNKS = ItemLimit(50_000, KIB)
+
+# Windows stores about 400 bytes of properties for each file.
+PROPERTY_BYTES = ItemLimit(4 << 20, 4)
+
+# This limits unfinished uploads. A client's batches hold up to 1,024 of them.
+UPLOADS = ItemLimit(2_000, 256 * KIB)
+
+# This limits the parts of all unfinished uploads together.
+PARTS = ItemLimit(10_000, 256 * KIB)
+
 SHARES = ItemLimit(2_000, 128 * KIB)
 LINKS = ItemLimit(5_000, 256 * KIB)
-ALBUMS = LINKS  # including those of links to several files
+
+# The albums behind links to several files count, too.
+ALBUMS = LINKS
+
 ALBUM_MEMBERS = ItemLimit(50_000, 16 * KIB)
-LOCKS = ItemLimit(2_000, 128 * KIB)  # davfs2 holds one for each file that waits for its upload
+
+# davfs2 holds a lock for each file that waits for its upload.
+LOCKS = ItemLimit(2_000, 128 * KIB)
 
 
 @dataclass(frozen=True)

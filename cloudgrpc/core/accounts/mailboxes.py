@@ -5,7 +5,9 @@ from __future__ import annotations
 import hashlib
 
 SAME_DOMAINS = {"googlemail.com": "gmail.com", "protonmail.com": "proton.me", "pm.me": "proton.me"}
-IGNORING_DOTS = {"gmail.com", "proton.me"}  # these providers say so; elsewhere j.oe and joe are two people
+
+# These providers say that they ignore dots. Elsewhere, j.oe and joe are two people.
+IGNORING_DOTS = {"gmail.com", "proton.me"}
 
 
 def mailbox(email: str) -> str:

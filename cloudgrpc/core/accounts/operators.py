@@ -9,7 +9,9 @@ from enum import StrEnum
 from cloudgrpc.core import faults
 from cloudgrpc.errors import InvalidField
 
-CONSOLE_SESSION_S = 12 * 3600  # the longest life of a sign-in to the console
+# A sign-in to the console lasts at most this long.
+CONSOLE_SESSION_S = 12 * 3600
+
 OWN_KEY = "the gateway's own key"
 NAME = re.compile(r"[a-z0-9][a-z0-9._-]{0,62}")
 
@@ -17,9 +19,12 @@ NAME = re.compile(r"[a-z0-9][a-z0-9._-]{0,62}")
 class Role(StrEnum):
     """The permissions of an admin key. Each role includes the permissions of the roles listed before it."""
 
-    VIEW = "view"  # may read everything
-    OPERATE = "operate"  # may also make changes
-    OWN = "own"  # may also manage admin keys and give access to files. Only the gateway's own key has this role
+    # This role may read everything.
+    VIEW = "view"
+    # This role may also make changes.
+    OPERATE = "operate"
+    # This role may also manage admin keys and give access to files. Only the gateway's own key has it.
+    OWN = "own"
 
 
 @dataclass(frozen=True)

@@ -71,7 +71,8 @@ def check_email(email: str, field: str = "email") -> str:
         len(normalized.encode("utf-8", "surrogatepass")) > EMAIL_BYTES
         or not EMAIL.match(normalized)
         or not normalized.isprintable()
-        or "=?" in normalized  # mail programs would decode this as an encoded word (RFC 2047)
+        # Mail programs would decode this as an encoded word (RFC 2047).
+        or "=?" in normalized
     ):
         raise InvalidField(field=field, reason=faults.NotEmail())
     return normalized

@@ -13,7 +13,9 @@ from __future__ import annotations
 
 from dataclasses import dataclass, replace
 
-FULL_PART = 10  # a drive is nearly full when no more than a tenth is free
+# A drive is nearly full when no more than a tenth of it is free.
+FULL_PART = 10
+
 NEXT_PHOTOS_BYTES = 100 << 20
 
 
@@ -25,7 +27,8 @@ class Balance:
     used_bytes: int = 0
     reserved_bytes: int = 0
     credit_bytes: int = 0
-    ended_credit_bytes: int = 0  # of uploads that must find this storage at their commit
+    # This is the credit of uploads that must find the storage when they commit.
+    ended_credit_bytes: int = 0
     auto_free: bool = False
 
     @property
@@ -84,9 +87,12 @@ class Shortage:
     """Says what suffices for a drive. Pages, the shell, errors and mails all show this."""
 
     quota_bytes: int
-    kept_bytes: int  # the used storage that does not yield to uploads
-    waiting_bytes: int = 0  # of files that did not fit
-    past_bytes: int = 0  # the part of `kept_bytes` that would yield with `auto_free`
+    # This is the used storage that is not freed automatically for uploads.
+    kept_bytes: int
+    # This is the size of the files that did not fit.
+    waiting_bytes: int = 0
+    # With `auto_free`, this part of `kept_bytes` would be freed automatically.
+    past_bytes: int = 0
 
     @property
     def needed_bytes(self) -> int:

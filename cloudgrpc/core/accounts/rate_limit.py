@@ -8,7 +8,8 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-SLACK_US = 1_000_000  # a small correction of the clock resets no limit
+# This tolerance ensures that a small correction of the clock resets no limit.
+SLACK_US = 1_000_000
 
 
 @dataclass(frozen=True)

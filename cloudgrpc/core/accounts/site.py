@@ -56,8 +56,10 @@ class SiteSettings(Site, frozen=True):
     """Everything that operators can change while the cluster runs."""
 
     tiers: tuple[Tier, ...] = ()
-    logo: str = ""  # digest of the picture
-    terms_en: str = ""  # these two replace the template
+    # This is the digest of the picture.
+    logo: str = ""
+    # This text and the next replace the template of the terms.
+    terms_en: str = ""
     terms_fr: str = ""
 
     @property
@@ -90,7 +92,8 @@ class SiteSettings(Site, frozen=True):
             return False
         if self.join == DOMAIN:
             mailbox, _, domain = email.rpartition("@")
-            is_routed = "%" in mailbox or "!" in mailbox  # mail servers may pass a%b@domain and b!a@domain on to a@b
+            # Mail servers may pass a%b@domain and b!a@domain on to a@b, which lies outside the domain.
+            is_routed = "%" in mailbox or "!" in mailbox
             return is_invited or (not is_routed and domain in map(str.lower, self.domains))
         return self.join == OPEN or (self.join == INVITATION and is_invited)
 

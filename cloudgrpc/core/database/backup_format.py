@@ -29,10 +29,18 @@ if TYPE_CHECKING:
 T = TypeVar("T")
 
 FORMAT = 1
-LEVEL = 1  # of gzip; takes half the time of the default level 6, and makes files a tenth larger
-GZIP = 31  # zlib's `wbits` for the largest window and a gzip header
+
+# This level of gzip takes half the time of the default level 6, and makes files a tenth larger.
+LEVEL = 1
+
+# This value of zlib's `wbits` selects the largest window and a gzip header.
+GZIP = 31
+
 SEAL_BYTES = 32
-PIECE_BYTES = 1 << 20  # how much is decompressed at once, which is more than an ordinary line
+
+# So many bytes are decompressed at once, which is more than an ordinary line has.
+PIECE_BYTES = 1 << 20
+
 LONGEST_LINE = 16 << 20
 
 _ENCODER = msgspec.json.Encoder()

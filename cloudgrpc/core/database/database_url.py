@@ -14,12 +14,14 @@ USUAL_PORT = 5432
 
 @dataclass(frozen=True)
 class DatabaseAddress:
-    host: str  # or the folder of a Unix socket
+    # The host may also be the folder of a Unix socket.
+    host: str
     port: int
     name: str
-    user: str  # "" if not given
-    password: str  # "" if not given
-    sslmode: str = ""  # "" if not given
+    # This field and the following texts are "" if the URL does not give them.
+    user: str
+    password: str
+    sslmode: str = ""
 
 
 def parse(url: str, flag: str = "--to") -> DatabaseAddress:

@@ -14,20 +14,29 @@ from blake3 import blake3
 
 from cloudgrpc.errors import InvalidField
 
-MODE_BITS = 0o777  # without setuid and setgid, which must not travel between people
-TIME_RANGE_NS = range(-(1 << 63), 1 << 63)  # the years 1677 to 2262
-LINK_BYTES = 1024  # the limit of macOS
+# The bits for setuid and setgid are left out, because they must not travel between people.
+MODE_BITS = 0o777
+
+# This range covers the years 1677 to 2262.
+TIME_RANGE_NS = range(-(1 << 63), 1 << 63)
+
+# This is the limit of macOS for the target of a link.
+LINK_BYTES = 1024
 
 
 @dataclass(frozen=True)
 class Attributes:
     """What the client reported about a file or folder. None means that it reported nothing."""
 
-    modified_ns: int | None = None  # since 1970, by the client's clock
+    # The time counts from 1970, by the client's clock.
+    modified_ns: int | None = None
     mode: int | None = None
-    link_target: str = ""  # "" if it is not a link
-    is_foreign: bool = field(default=False, compare=False)  # somebody else than the reader chose the mode or the link
-    creation_s: int | None = None  # since 1970; only sync apps report it, and know their own uploads by it
+    # The target is "" if the entry is no symbolic link.
+    link_target: str = ""
+    # Somebody other than the reader chose the mode or the link.
+    is_foreign: bool = field(default=False, compare=False)
+    # The time counts from 1970. Only sync apps report it, and they recognise their own uploads by it.
+    creation_s: int | None = None
 
     def check(self) -> Attributes:
         """Return the attributes if they are valid. Raises: InvalidField."""

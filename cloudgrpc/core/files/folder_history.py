@@ -10,9 +10,12 @@ from dataclasses import dataclass
 
 from cloudgrpc.core.files.temporary_names import is_temporary
 
-Way = tuple[tuple[str, str], ...]  # ID and name of each entry from the root folder down
+# A way has the ID and the name of each entry from the root folder down.
+Way = tuple[tuple[str, str], ...]
 
-ID_DIGITS = 12  # enough to tell the folders of one drive apart
+# So many digits of an ID are enough to tell the folders of one drive apart.
+ID_DIGITS = 12
+
 SENTENCES = {
     "added": "{path} was added",
     "changed": "{path} was changed",

@@ -1,7 +1,9 @@
 """Say where the token stands in the address of a link."""
 
 PATH = "/s/"
-JOIN_PATH = "/join#"  # browsers send no fragment, so no log, proxy or referrer gets an invitation's token
+
+# Browsers send no fragment, so no log, proxy or referrer gets the token of an invitation.
+JOIN_PATH = "/join#"
 
 
 def token_in(address: str) -> str:

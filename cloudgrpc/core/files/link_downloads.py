@@ -8,9 +8,14 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-MAX_COPIES = 3  # of its content that one download may send, all attempts together
-MAX_WHOLE_COPIES = 2  # a browser may ask for a file, and then let a download manager ask again
-MIN_RESUMED_BYTES = 64  # a packet brings more, so no cut download ends before this
+# All attempts of one download together may send its content so many times.
+MAX_COPIES = 3
+
+# A browser may ask for the whole file, and then let a download manager ask again.
+MAX_WHOLE_COPIES = 2
+
+# No interrupted download ends before this offset, because a single packet carries more.
+MIN_RESUMED_BYTES = 64
 
 
 @dataclass(frozen=True)
@@ -47,4 +52,5 @@ def is_continued(sent: Sent, portion: Portion, *, may_restart: bool) -> bool:
         return sent.has_left(portion.length, portion.size_bytes)
     if may_restart:
         return sent.has_left(portion.length, portion.size_bytes, MAX_WHOLE_COPIES)
-    return portion.start > 0 and sent.has_left(MIN_RESUMED_BYTES, portion.size_bytes, 1)  # not all was sent
+    # The download is being resumed only if it has not been sent in full.
+    return portion.start > 0 and sent.has_left(MIN_RESUMED_BYTES, portion.size_bytes, 1)

@@ -50,7 +50,8 @@ def token_digest(token: str) -> str:
 
 
 def normalized(password: str) -> bytes:
-    return unicodedata.normalize("NFKC", password).strip().encode()  # keyboards of phones add spaces
+    # Spaces around the password are dropped, because the keyboards of phones add them.
+    return unicodedata.normalize("NFKC", password).strip().encode()
 
 
 def hash_password(password: str, salt: bytes) -> str:

@@ -10,7 +10,9 @@ from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.files import paths
 from cloudgrpc.errors import InvalidField, LinkTooLong
 
-JOINS = {"join_read": "read", "join_write": "write"}  # the access of an invitation link, and the share that it gives
+# This maps the access of an invitation link to the permission of the share that it gives.
+JOINS = {"join_read": "read", "join_write": "write"}
+
 ACCESS = {
     "read": "download",
     "upload": "download and upload",

@@ -11,8 +11,12 @@ from cloudgrpc.errors import InvalidField
 from cloudgrpc.text.collation import fold, key_parts
 
 WILD = frozenset("*?[")
-_SET = re.compile(r"\[!?+\]?+[^\]]*\]")  # as fnmatch reads [abc]
-_WIDE = str.maketrans({"\uff0a": "[*]", "\uff1f": "[?]", "\uff3b": "[[]"})  # folding would make wildcards of them
+
+# This matches a set such as [abc], in the way in which fnmatch reads it.
+_SET = re.compile(r"\[!?+\]?+[^\]]*\]")
+
+# The full-width forms of *, ? and [ are escaped, because folding would make wildcards of them.
+_WIDE = str.maketrans({"\uff0a": "[*]", "\uff1f": "[?]", "\uff3b": "[[]"})
 
 
 class NamePattern:
@@ -35,6 +39,8 @@ class NamePattern:
         folded = fold(name)
         if not self._wild:
             return self._text in folded
-        if folded == self._text or fnmatchcase(folded, self._wild):  # brackets are usual, as in "Photos [2024]"
+        # The literal comparison comes first, because brackets are usual in names, as in "Photos [2024]".
+        if folded == self._text or fnmatchcase(folded, self._wild):
             return True
-        return "?" in self._wild and fnmatchcase(loose_key(name.casefold()), self._wild)  # "c?ur" finds "cœur"
+        # The second comparison lets "c?ur" find "cœur".
+        return "?" in self._wild and fnmatchcase(loose_key(name.casefold()), self._wild)

@@ -19,7 +19,10 @@ if TYPE_CHECKING:
 
 NAME_BYTES = 255
 PATH_BYTES = 8192
-ENDING_LETTERS = 16  # a longer part after the last dot is not a file extension
+
+# A longer part after the last dot is not a file extension.
+ENDING_LETTERS = 16
+
 TOO_LONG = faults.NameTooLong(maximum=NAME_BYTES)
 # Unicode's noncharacters. XML cannot carry two of them, and the desktop app none.
 _NONCHARACTERS = "".join(f"{chr(plane << 16 | 0xFFFE)}{chr(plane << 16 | 0xFFFF)}" for plane in range(17))

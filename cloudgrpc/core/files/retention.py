@@ -17,10 +17,14 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-KEPT_DAYS = 7  # the last ones on which the file was saved, in UTC
+# These are the last days, in UTC, on which the file was saved.
+KEPT_DAYS = 7
+
 KEPT_WEEKS = 4
 DAY_US = 86_400_000_000
-MONDAY_US = 4 * DAY_US  # the first Monday of 1970
+
+# This is the first Monday of 1970.
+MONDAY_US = 4 * DAY_US
 
 
 @dataclass(frozen=True)

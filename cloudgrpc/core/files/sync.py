@@ -18,33 +18,47 @@ if TYPE_CHECKING:
 
 
 class Kind(StrEnum):
-    FILE = "file"  # also a link that stays within the synced folder
+    # A symbolic link that stays within the synced folder also counts as a file.
+    FILE = "file"
     FOLDER = "folder"
-    OTHER = "other"  # such as a link that leads out; it is neither transferred nor replaced
-    EXCLUDED = "excluded"  # like OTHER, but on request, so it is not reported
+    # Such an item, for example a link that leads out of the folder, is neither transferred nor replaced.
+    OTHER = "other"
+    # This is treated like OTHER, but is not reported, because the user asked for it.
+    EXCLUDED = "excluded"
 
 
 class Action(StrEnum):
-    CLEAR = "clear"  # delete an item of the target, because the source has another kind of item with that name
-    MAKE = "make"  # create a folder
-    COPY = "copy"  # copy a file within the target, which has its content under another name
-    MOVE = "move"  # move a file within the target, instead of deleting it and transferring its content again
-    SEND = "send"  # transfer a file
-    UPDATE = "update"  # set the time and mode of a file whose content is equal
-    DELETE = "delete"  # delete an item of the target that the source does not have
-    CLASH = "clash"  # do nothing: the target has another kind of item there, such as a folder instead of a file
-    LEAVE = "leave"  # do nothing: the source's item cannot be transferred
+    # Delete an item of the target, because the source has another kind of item with that name.
+    CLEAR = "clear"
+    # Create a folder.
+    MAKE = "make"
+    # Copy a file within the target, which has its content under another name.
+    COPY = "copy"
+    # Move a file within the target, instead of deleting it and transferring its content again.
+    MOVE = "move"
+    # Transfer a file.
+    SEND = "send"
+    # Set the time and the mode of a file whose content is equal.
+    UPDATE = "update"
+    # Delete an item of the target that the source does not have.
+    DELETE = "delete"
+    # Do nothing, because the target has another kind of item there, such as a folder instead of a file.
+    CLASH = "clash"
+    # Do nothing, because the source's item cannot be transferred.
+    LEAVE = "leave"
 
 
 @dataclass(frozen=True)
 class Item:
     """A file, folder or other item of the source or the target."""
 
-    names: tuple[str, ...]  # the path below the synced folder; empty for that folder itself
+    # This is the path below the synced folder. It is empty for that folder itself.
+    names: tuple[str, ...]
     kind: Kind
     size: int = 0
     attributes: Attributes = NO_ATTRIBUTES
-    checksum: str = ""  # known only in the drive
+    # The checksum is known only in the drive.
+    checksum: str = ""
 
     @cached_property
     def key(self) -> Key:
@@ -54,9 +68,12 @@ class Item:
 @dataclass(frozen=True)
 class Step:
     action: Action
-    item: Item  # from the target for CLEAR, DELETE and CLASH, otherwise from the source
-    origin: Item | None = None  # for COPY and MOVE: the file of the target that has the content
-    reason: str = ""  # for LEAVE: why the local disk cannot hold the item, which is then from the drive
+    # For CLEAR, DELETE and CLASH this is an item of the target, and otherwise one of the source.
+    item: Item
+    # For COPY and MOVE, this is the file of the target that has the content.
+    origin: Item | None = None
+    # For LEAVE, this says why the local disk cannot hold the item, which is then one of the drive.
+    reason: str = ""
 
 
 @dataclass
@@ -64,8 +81,10 @@ class Comparison:
     """The steps that make the target equal to the source, in order, and the number of items that need no step."""
 
     steps: list[Step] = field(default_factory=list)
-    same: int = 0  # files that are equal on both sides
-    extra: int = 0  # files and folders that only the target has and keeps
+    # So many files are equal on both sides.
+    same: int = 0
+    # So many files and folders exist only in the target, and stay there.
+    extra: int = 0
 
     @property
     def clashes(self) -> int:
@@ -100,7 +119,8 @@ def compare(source: Iterable[Item], target: Iterable[Item], differing: set[Key],
     others = [key for key, item in there.items() if item.kind in {Kind.OTHER, Kind.EXCLUDED}]
     deletable = there.keys() - {key[:end] for key in others for end in range(len(key) + 1)} if is_deleting else set()
     found = Comparison()
-    decided: set[Key] = set()  # folders whose contents need no steps of their own
+    # The contents of these folders need no steps of their own.
+    decided: set[Key] = set()
     for key, item in wanted.items():
         if not _is_below(key, decided) and not _match(item, there.get(key), key in differing, key in deletable, found):
             decided.add(key)
@@ -194,7 +214,8 @@ def _keys_with(action: Action, steps: Iterable[Step]) -> set[Key]:
 def _pair(new: list[Item], old: list[Item], checksums: Mapping[Key, str]) -> dict[Key, Item]:
     """Give each new file an old one with its content. Equal names pair first, so that each file keeps its history."""
     pairs: dict[Key, Item] = {}
-    for name in (slice(-1, None), slice(0)):  # the last name of the path, then none
+    # The first pass compares the last name of the path. The second compares no name at all.
+    for name in (slice(-1, None), slice(0)):
         taken = {item.key for item in pairs.values()}
         free: dict[tuple[str, Key], list[Item]] = defaultdict(list)
         for item in reversed(old):

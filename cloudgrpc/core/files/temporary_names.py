@@ -4,11 +4,18 @@ from __future__ import annotations
 
 import re
 
-VIM_PROBES = range(4913, 10_000, 123)  # the names of the empty files with which vim tests a folder
-MAX_LOCK_BYTES = 1024  # a lock file names a user, a machine and a time
+# These are the names of the empty files with which vim tests a folder.
+VIM_PROBES = range(4913, 10_000, 123)
 
-_LOCK = re.compile(r"\.~lock\.(.+)#|~\$(.+)|\.#(.+)|(.+\.kdbx)\.lock")  # LibreOffice, Office, Emacs, KeePass
-_SWAP = re.compile(r"\.(.+)\.sw[a-px]")  # vim
+# A lock file is small, because it only names a user, a machine and a time.
+MAX_LOCK_BYTES = 1024
+
+# These are the lock files of LibreOffice, Microsoft Office, Emacs and KeePass.
+_LOCK = re.compile(r"\.~lock\.(.+)#|~\$(.+)|\.#(.+)|(.+\.kdbx)\.lock")
+
+# These are the swap files of vim.
+_SWAP = re.compile(r"\.(.+)\.sw[a-px]")
+
 _BACKUP = re.compile(r"(.+?)(?:~|\.bak|\.old|\.orig|___jb_old___)")
 _TEMPORARY = re.compile(
     r"""

@@ -16,16 +16,20 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-# the system that made an entry
+# These numbers name the system that made an entry.
 UNIX = 3
 WINDOWS = 0
-# the years 1980 to 2107, which the usual date can hold
+
+# The format's usual date can hold only the years 1980 to 2107.
 FIRST_S = 315_532_800
 LAST_S = 4_354_819_198
-UTC_RANGE_S = range(-(1 << 31), 1 << 32)  # the usual date tells readers whether the number has a sign
+
+# The range exceeds 32 bits, because the usual date tells readers whether the number has a sign.
+UTC_RANGE_S = range(-(1 << 31), 1 << 32)
+
 BLOCK_BYTES = 0xFFFF
 
-# each also means: see the field of zip64
+# Each of these values also tells readers to look into the field of zip64.
 _MAX_16 = 0xFFFF
 _MAX_32 = 0xFFFF_FFFF
 _STORED = 0
@@ -34,10 +38,19 @@ _HAS_DESCRIPTOR = 0x8
 _IS_UTF8 = 0x800
 _VERSION = 20
 _VERSION_64 = 45
-_FACTS = struct.Struct("<HHHIIIIHH")  # version, flags, method, date, CRC, both lengths, those of name and extra fields
-_PLACE = struct.Struct("<HHHII")  # length of the comment, disk, internal and external attributes, offset
-_BLOCK = struct.Struct("<BHH")  # whether it is the last, its length, and the complement of that
-_UTC = struct.Struct("<HHBI")  # type, length, which dates follow, seconds since 1970
+
+# The fields are the version, flags, method, date, CRC, both lengths, and the lengths of the name and the extra fields.
+_FACTS = struct.Struct("<HHHIIIIHH")
+
+# The fields are the length of the comment, the disk, the internal and external attributes, and the offset.
+_PLACE = struct.Struct("<HHHII")
+
+# The fields say whether the block is the last, and give its length and the complement of that length.
+_BLOCK = struct.Struct("<BHH")
+
+# The fields are the type, the length, which dates follow, and the seconds since 1970.
+_UTC = struct.Struct("<HHBI")
+
 _END_64 = struct.Struct("<4sQHHIIQQQQ")
 _END_64_LOCATOR = struct.Struct("<4sIQI")
 _END = struct.Struct("<4sHHHHIIH")
@@ -45,10 +58,13 @@ _END = struct.Struct("<4sHHHHIIH")
 
 @dataclass(frozen=True)
 class ZipEntry:
-    path: str  # a folder's ends with a slash
-    modified_s: int  # since 1970
+    # The path of a folder ends with a slash.
+    path: str
+    # The time counts from 1970.
+    modified_s: int
     system: int
-    attributes: int  # as that system writes them
+    # The attributes have the form in which the entry's system writes them.
+    attributes: int
 
 
 @dataclass
@@ -91,7 +107,8 @@ class ZipWriter:
     def begin(self, entry: ZipEntry, size_bytes: int) -> bytes:
         """Begin a file. `add` must get exactly so many bytes before `end`."""
         stored_bytes = size_bytes + (-(-size_bytes // BLOCK_BYTES) + 1) * _BLOCK.size
-        padding = _block(0) if stored_bytes == _MAX_32 else b""  # readers disagree whether this length needs zip64
+        # Padding avoids this one length, because readers disagree whether it needs zip64.
+        padding = _block(0) if stored_bytes == _MAX_32 else b""
         self._streamed = _Record(entry, self._offset, size_bytes, stored_bytes + len(padding), is_streamed=True)
         self._added_bytes = 0
         return self._joined(self._header(self._streamed), padding)
@@ -146,7 +163,8 @@ class ZipWriter:
     def _list(self, record: _Record) -> None:
         lengths = (record.stored_bytes, record.size_bytes)
         wide = []
-        if record.is_long or record.offset >= _MAX_32:  # unzip misreads a lone offset after certain lengths
+        # The lengths are written together with the offset, because unzip misreads a lone offset after certain lengths.
+        if record.is_long or record.offset >= _MAX_32:
             lengths = (_MAX_32, _MAX_32)
             wide = [record.size_bytes, record.stored_bytes, record.offset]
         facts, names = self._described(record, *lengths, wide)

@@ -20,12 +20,19 @@ if TYPE_CHECKING:
 
     from cloudgrpc.core.monitoring.concerns import Concern
 
-PAUSE_DELAYS = 5  # two messages are at least this many delays apart
+# Two messages are at least so many delays apart.
+PAUSE_DELAYS = 5
+
 REPORT_US = 7 * DAY_US
 SUBJECT_LETTERS = 120
-MAX_LINES = 20  # in one part of a message
+
+# One part of a message lists so many alerts.
+MAX_LINES = 20
+
 GONE = frozenset({NodeOffline.code, NodeUnreachable.code})
-CONSEQUENCES = frozenset({CopiesMissing.code, NoWrites.code})  # of a node that is gone; they cause no further message
+
+# These warnings follow from a node that is gone, so they cause no further message.
+CONSEQUENCES = frozenset({CopiesMissing.code, NoWrites.code})
 
 
 class Alert(Struct, frozen=True):
@@ -59,7 +66,8 @@ def observe(state: AlertState, concerns: Collection[Concern], now: int) -> Alert
         for key, alert in state.alerts.items()
         if alert.is_told
     }
-    is_deaf = any(isinstance(concern, DatabaseFails) for concern in concerns)  # no heartbeat can be recorded
+    # While the database fails, no heartbeat can be recorded, so new warnings about nodes would be false.
+    is_deaf = any(isinstance(concern, DatabaseFails) for concern in concerns)
     for concern in concerns:
         key = f"{concern.kind} {concern.node_id}"
         advice = concern.fill(concern.extra_hint)
@@ -67,7 +75,8 @@ def observe(state: AlertState, concerns: Collection[Concern], now: int) -> Alert
             continue
         known = state.alerts.get(key, Alert("", "", now))
         alerts[key] = Alert(concern.message, advice, min(known.began_at, now), known.is_told)
-        if concern.kind in GONE:  # its other problems are not over, but out of sight
+        # The node's other problems are dropped. They are not over, but nobody can see them now.
+        if concern.kind in GONE:
             alerts = {one: alert for one, alert in alerts.items() if one == key or one.split(" ")[1] != concern.node_id}
     return AlertState(alerts, min(state.told_at, now), min(state.reported_at or now, now))
 

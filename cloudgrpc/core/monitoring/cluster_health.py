@@ -17,8 +17,11 @@ if TYPE_CHECKING:
     from cloudgrpc.core.nodes.certificate_expiry import Ending
     from cloudgrpc.core.nodes.problems import NodeProblem
 
-NEARLY = 0.9  # warn when more than this share of a capacity or limit is used
-UNWELL = 0.5  # warn when a node's health score is below this
+# A warning appears when more than this share of a capacity or limit is used.
+NEARLY = 0.9
+
+# A warning appears when a node's health score is below this.
+UNWELL = 0.5
 
 
 @dataclass(frozen=True)
@@ -28,16 +31,21 @@ class NodeFacts:
     node_id: str
     is_online: bool
     is_draining: bool
-    takes_chunks: bool  # it accepts new chunks; unhealthy nodes do too while there are not enough healthy ones
-    is_collecting: bool  # garbage collection deletes unused chunks on this node
+    # The node accepts new chunks. Unhealthy nodes do so too, while there are not enough healthy ones.
+    takes_chunks: bool
+    # Garbage collection deletes unused chunks on this node.
+    is_collecting: bool
     score: float
-    problem: NodeProblem | None  # why it takes no new chunks or is unhealthy
+    # This says why the node accepts no new chunks, or is unhealthy.
+    problem: NodeProblem | None
     used_bytes: int
     capacity_bytes: int
-    is_unreachable: bool = False  # it sends heartbeats, but this gateway cannot read from it
+    # The node sends heartbeats, but this gateway cannot read from it.
+    is_unreachable: bool = False
     is_distrusted: bool = False
     is_long_gone: bool = False
-    is_unproven: bool = False  # no chunk was read back from it for a long time
+    # No chunk was read back from the node for a long time.
+    is_unproven: bool = False
 
     @property
     def fill(self) -> float:
@@ -48,9 +56,12 @@ class NodeFacts:
 class Facts:
     """The state of the cluster, as far as the warnings depend on it."""
 
-    whole: int  # chunks with all their copies
-    missing: int  # chunks with too few copies
-    lost: int  # chunks without any good copy
+    # So many chunks have all their copies.
+    whole: int
+    # So many chunks have too few copies.
+    missing: int
+    # So many chunks have no good copy.
+    lost: int
     copies_missing: int
     bytes_missing: int
     quorum: int
@@ -58,17 +69,24 @@ class Facts:
     promisable_bytes: int
     payments_attention: int
     restored_at: int | None
-    is_key_unsaved: bool  # the master key exists only on this machine, without a backup
+    # The master key exists only on this machine, without a backup.
+    is_key_unsaved: bool
     endings: Sequence[Ending]
     nodes: Sequence[NodeFacts]
-    others: Sequence[Concern] = ()  # what other components report
+    # Other components report these warnings.
+    others: Sequence[Concern] = ()
     awaits_backup: bool = False
     disk: DiskUse = field(default_factory=DiskUse)
-    copies_wanted: int = 1  # fewer than promised while too few nodes remain
+    # While too few nodes remain, fewer copies are wanted than were promised.
+    copies_wanted: int = 1
     copies_promised: int = 1
-    unreachable: int = 0  # those of the `missing` chunks whose copies are all on offline nodes
-    together: int = 0  # those of the `whole` chunks whose copies could be in more zones
-    zones: int = 0  # of the nodes that stay; 0 if all run on the gateway's machine, whose loss stops everything anyway
+    # So many of the `missing` chunks have all their copies on offline nodes.
+    unreachable: int = 0
+    # So many of the `whole` chunks could have their copies in more zones.
+    together: int = 0
+    # This counts the zones of the nodes that stay. It is 0 if all run on the gateway's machine, whose loss stops
+    # everything anyway.
+    zones: int = 0
 
     @property
     def used_bytes(self) -> int:

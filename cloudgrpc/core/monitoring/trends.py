@@ -9,7 +9,9 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-WINDOW_S = 180.0  # how long samples are used; older ones say nothing about the current rate
+# Samples are used for this long. Older ones say nothing about the current rate.
+WINDOW_S = 180.0
+
 UNKNOWN = -1.0
 
 

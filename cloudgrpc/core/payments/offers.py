@@ -11,7 +11,9 @@ from cloudgrpc.core.units import format_size
 if TYPE_CHECKING:
     from cloudgrpc.config import Tier
 
-VOUCHER = "voucher"  # the mode and the provider of a redeemed voucher
+# A redeemed voucher has this as its mode and as its provider.
+VOUCHER = "voucher"
+
 REAL_MODES = ("production", VOUCHER)
 MAX_QUANTITY = 100
 MAX_PRICE_XAF = 100_000_000
@@ -26,9 +28,12 @@ class Offer:
     description: str
     storage_bytes: int
     price_xaf: int
-    amount_xaf: int  # the amount that is really charged, see `charged_xaf`
-    days: int = 0  # how long it lasts; 0 for ever
-    quantity: int = 1  # storage and price are those of so many of the tier
+    # This is the amount that is really charged, as `charged_xaf` computes it.
+    amount_xaf: int
+    # The purchase lasts so many days. With 0 it lasts forever.
+    days: int = 0
+    # The storage and the price are those of so many of the tier.
+    quantity: int = 1
 
     @property
     def full_description(self) -> str:

@@ -31,8 +31,13 @@ SOMETIMES_US = 30 * SECOND_US
 SOMETIMES_FOR_US = 3600 * SECOND_US
 SELDOM_US = 15 * 60 * SECOND_US
 GIVE_UP_US = 72 * 3600 * SECOND_US
-UNKNOWN_AFTER_US = SOMETIMES_FOR_US  # Campay may not list younger payments yet
-NEVER_SENT_US = 120 * SECOND_US  # if a payment is pending for longer, its gateway crashed before it asked Campay
+
+# Campay may not list younger payments yet.
+UNKNOWN_AFTER_US = SOMETIMES_FOR_US
+
+# If a payment is pending for longer than this, its gateway crashed before it asked Campay.
+NEVER_SENT_US = 120 * SECOND_US
+
 CURRENCY = "XAF"
 
 
@@ -57,7 +62,8 @@ class Verdict(StrEnum):
     WAIT = "wait"
     COMPLETE = "complete"
     FAIL = "fail"
-    FOREIGN = "foreign"  # the record is about another payment or amount, so an operator must check it
+    # The record is about another payment or another amount, so an operator must check it.
+    FOREIGN = "foreign"
 
 
 @dataclass(frozen=True)
@@ -67,7 +73,8 @@ class Expected:
     reference: str
     payment_id: str
     amount_xaf: int
-    is_demo: bool = False  # Campay's demo may record an amount of 0, whatever was requested
+    # Campay's demo may record an amount of 0, whatever was requested.
+    is_demo: bool = False
 
 
 @dataclass(frozen=True)
@@ -92,7 +99,8 @@ class Listed:
     payment_id: str
     amount_xaf: int | None
     status: str
-    at: int = 0  # 0 if Campay's time cannot be read
+    # The time is 0 if Campay's text for it cannot be read.
+    at: int = 0
     phone: str = ""
     provider: str = ""
     description: str = ""

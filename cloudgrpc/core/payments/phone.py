@@ -15,7 +15,10 @@ if TYPE_CHECKING:
 COUNTRY = "237"
 LOCAL_DIGITS = 9
 LOCAL = re.compile(r"6[0-9]{8}")
-BETWEEN = re.compile(r"[\s().\-/]+")  # separators between digits; \s includes narrow and no-break spaces
+
+# These separators may stand between digits. \s includes narrow and no-break spaces.
+BETWEEN = re.compile(r"[\s().\-/]+")
+
 LONGEST = 40
 
 # Both dicts have the operators' names in the protocol as keys. The values are the names that people see, and the codes

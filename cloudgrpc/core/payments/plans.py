@@ -19,7 +19,8 @@ from cloudgrpc.core.clock import DAY_US
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
-REMINDER_DAYS = (7, 1)  # before the end
+# The owner is reminded so many days before the end.
+REMINDER_DAYS = (7, 1)
 
 
 @dataclass(frozen=True)

@@ -8,7 +8,10 @@ import unicodedata
 LETTERS = "0123456789ABCDEFGHJKMNPQRSTVWXYZ"
 LENGTH = 16
 GROUP = 4
-ID_LENGTH = 12  # of the digest; operators name a voucher by it
+
+# Operators name a voucher by so many characters of its digest.
+ID_LENGTH = 12
+
 _MISREAD = str.maketrans("OIL", "011")
 
 

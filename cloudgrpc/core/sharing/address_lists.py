@@ -18,10 +18,19 @@ _MAILTO = re.compile(r"mailto:([^\s?<>()\"]*)(?:\?[^\s<>()\"]*)?", re.IGNORECASE
 _QUOTED = re.compile(r'"([^"]*)"(\s*<)?')
 _BRACKETED = re.compile(r"<([^<>]*)>")
 _WORD = re.compile(r"[^\s,;:|()\[\]<>]+")
-_DOMAIN = re.compile(r"\w\.[a-z]{2,}\Z")  # in a word without @, it hints at a mistyped address
-_INNER = re.compile(r"[^\w+@]*+([^@]*+@.*[^\W_])")  # without quotes, bullets, emoji and marks for bold
-_NUMBERED = re.compile(r"^ *\d{1,3}[.-][^\s@,;:|()\[\]<>\"]+@", re.MULTILINE)  # "1.name@" may be a whole address
-_BROKEN = re.compile(r"(?<!\S)[a-z]{2,}\. [^\s,;<]+@[^\s,;]+")  # phones put a space after each dot
+
+# In a word without @, a domain hints at a mistyped address.
+_DOMAIN = re.compile(r"\w\.[a-z]{2,}\Z")
+
+# This finds an address without the quotes, bullets, emoji and marks for bold around it.
+_INNER = re.compile(r"[^\w+@]*+([^@]*+@.*[^\W_])")
+
+# This finds a line such as "1.name@…", whose number may also be a part of the address.
+_NUMBERED = re.compile(r"^ *\d{1,3}[.-][^\s@,;:|()\[\]<>\"]+@", re.MULTILINE)
+
+# This finds an address that a phone has broken, by putting a space after a dot.
+_BROKEN = re.compile(r"(?<!\S)[a-z]{2,}\. [^\s,;<]+@[^\s,;]+")
+
 _PLAIN = {"\u2019": "'", "\uff0c": ",", "\uff1b": ";", "\uff20": "@", "&lt;": "<", "&gt;": ">"}
 
 
@@ -37,7 +46,8 @@ def parse(text: str, field: str) -> AddressList:
     """Read a list. Names beside an address are ignored. Raises: InvalidField if it is empty or too long."""
     if len(text) > MAX_LETTERS:
         raise InvalidField(field=field, reason=faults.ListTooLong(maximum=MAX_LETTERS, unit="characters"))
-    visible = "".join(letter for letter in text if unicodedata.category(letter) != "Cf")  # phones add direction marks
+    # Invisible characters are dropped, because phones add direction marks.
+    visible = "".join(letter for letter in text if unicodedata.category(letter) != "Cf")
     for typed, plain in _PLAIN.items():
         visible = visible.replace(typed, plain)
     emails = dict[str, None]()
@@ -91,7 +101,8 @@ def _of_person(text: str) -> list[str]:
             found.append(part.strip().strip("'").strip())
         else:
             words = map(_bare, _WORD.findall(part))
-            is_name = at + 1 < len(parts)  # a bracket follows
+            # A text that is followed by a bracket is a person's name.
+            is_name = at + 1 < len(parts)
             found += [word for word in words if "@" in word or (_DOMAIN.search(word) and not is_name)]
     if any("@" in one for one in found):
         return list(filter(None, found))
@@ -101,7 +112,8 @@ def _of_person(text: str) -> list[str]:
 def _bare(word: str) -> str:
     if not (inner := _INNER.match(word)):
         return word.strip("'.")
-    return inner[1].lstrip("_") if "_" in word[inner.end() :] else inner[1]  # _italic_ in a chat
+    # A chat writes _italic_ text between underscores, which are not part of the address.
+    return inner[1].lstrip("_") if "_" in word[inner.end() :] else inner[1]
 
 
 def _is_glued(candidate: str) -> bool:

@@ -12,11 +12,17 @@ from cloudgrpc.errors import InvalidField
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-Names = tuple[str, ...]  # a path below /dav
+# These are the names of a path below /dav.
+Names = tuple[str, ...]
 
-ETAG_DIGITS = 32  # some clients cut off an If header that has longer tags
+# Entity tags are short, because some clients cut off an If header that has longer ones.
+ETAG_DIGITS = 32
+
 NOTHING = Validators(exists=False)
-MAX_CLAUSES = 100  # each may cost a look-up while the drive is locked
+
+# The number is limited, because each clause may cost a lookup while the drive is locked.
+MAX_CLAUSES = 100
+
 _TEST = re.compile(r"\s*+(not)?\s*+(?:<([^<>]++)>|\[([^\[\]]++)\])", re.IGNORECASE)
 _CLAUSE = re.compile(rf"\s*+(?:<(?P<url>[^<>]++)>)?\s*+\((?P<tests>(?:{_TEST.pattern})+)\s*+\)\s*+", re.IGNORECASE)
 
@@ -25,7 +31,8 @@ _CLAUSE = re.compile(rf"\s*+(?:<(?P<url>[^<>]++)>)?\s*+\((?P<tests>(?:{_TEST.pat
 class State:
     """What conditions can ask about a path."""
 
-    validators: Validators = NOTHING  # only files have entity tags
+    # Only files have entity tags.
+    validators: Validators = NOTHING
     tokens: frozenset[str] = frozenset()
 
 
@@ -47,13 +54,15 @@ class Test:
 class Clause:
     """Tests that must all hold for one path."""
 
-    names: Names | None  # None for an address outside /dav
+    # This is None for an address outside /dav.
+    names: Names | None
     tests: tuple[Test, ...]
 
 
 @dataclass(frozen=True)
 class Conditions:
-    clauses: tuple[Clause, ...] = ()  # one of them must hold
+    # At least one of the clauses must hold.
+    clauses: tuple[Clause, ...] = ()
     http: Preconditions = NO_PRECONDITIONS
 
     @property

@@ -10,22 +10,28 @@ from cloudgrpc.core.files.paths import name_key
 if TYPE_CHECKING:
     from collections.abc import Container, Iterable, Sequence
 
-LONGEST_S = 3600  # a client that crashed blocks a file for this long at most
+# A client that has crashed blocks a file for at most this long.
+LONGEST_S = 3600
 
 
 @dataclass(frozen=True)
 class LockTerms:
     is_exclusive: bool
-    is_deep: bool  # also for everything below a folder
-    owner_xml: str  # how the client describes its user
-    seconds: int  # until it expires
+    # The lock also covers everything below a folder.
+    is_deep: bool
+    # The client describes its user with this XML.
+    owner_xml: str
+    # The lock expires after this time.
+    seconds: int
 
 
 @dataclass(frozen=True)
 class Lock:
     token: str
-    holder_id: str  # the only account that may use the token
-    path: str  # see `lock_path`
+    # Only this account may use the lock's token.
+    holder_id: str
+    # The path has the form of `lock_path`.
+    path: str
     terms: LockTerms
 
     def covers(self, path: str) -> bool:
