@@ -38,7 +38,8 @@ MODULES = {
     "gateway": "cloudgrpc.servers.gateway.role",
     "node": "cloudgrpc.servers.node.role",
     "shell": "cloudgrpc.shell.role",
-    "pay": "cloudgrpc.shell.role",  # the shell runs its own command `pay`
+    # The shell runs this role as its own command `pay`.
+    "pay": "cloudgrpc.shell.role",
     "admin": "cloudgrpc.admin.role",
     "certs": "cloudgrpc.admin.certs.role",
     "secrets": "cloudgrpc.admin.secrets.role",
@@ -59,8 +60,13 @@ ABOUT = {
 }
 ON_WINDOWS = {MODULES["shell"], MODULES["admin"], ABOUT["version"], ABOUT["completion"]}
 SERVERS = (("gateway",), ("node",), ("demo-cluster",), ("pay", "sandbox"))
-VIEWS = ("status", "users", "nodes", "payments", "events", "monitor")  # `admin status` means `admin --status`
-DECODER = "decode-previews"  # the gateway starts this role, and no help shows it
+
+# Each view is also a subcommand, so `admin status` means `admin --status`.
+VIEWS = ("status", "users", "nodes", "payments", "events", "monitor")
+
+# Only the gateway starts this role, and no help shows it.
+DECODER = "decode-previews"
+
 SANDBOX = "cloudgrpc.servers.demo.campay_sandbox"
 DESCRIPTION = """A self-hosted cloud drive on its own self-healing storage nodes.
 
@@ -86,11 +92,13 @@ def main(argv: Sequence[str] | None = None) -> NoReturn:
     gc.disable()
     try:
         executable.settle_in()
-        if sys.argv[1:] == [DECODER]:  # before any settings are read, because they hold secrets
+        # The decoder starts before any settings are read, because they hold secrets.
+        if sys.argv[1:] == [DECODER]:
             _resume_collection()
             sys.exit(importlib.import_module("cloudgrpc.decoder.worker").run())
         sys.exit(_run_with_streams(sys.argv[1:] if argv is None else argv))
-    except KeyboardInterrupt:  # Ctrl-C before the role started
+    except KeyboardInterrupt:
+        # Ctrl-C came before the role had started.
         sys.exit(Exit.INTERRUPTED)
     finally:
         gc.enable()
@@ -104,7 +112,8 @@ def _run_with_streams(argv: Sequence[str]) -> int:
         try:
             exit_code = run(argv)
         finally:
-            with suppress(OSError):  # the reader has ended, or this is a server's log
+            # Flushing may fail if the reader has ended, or if the output is a server's log.
+            with suppress(OSError):
                 sys.stdout.flush()
     except OutputFailed as error:
         _print_error(error)
@@ -137,7 +146,8 @@ def run(argv: Sequence[str]) -> int:
         return _print_error(error)
     except KeyboardInterrupt:
         return Exit.INTERRUPTED
-    except BrokenPipeError:  # the program that reads the output has ended, as `head` does
+    except BrokenPipeError:
+        # The program that reads the output has ended, as `head` does.
         os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
         return Exit.OK
     except Exception as error:

@@ -70,7 +70,8 @@ MOVED = {
 
 def moved(module: str, name: str) -> object:
     """Return the object that had the path `module`.`name` before. Warn about its new path."""
-    if name.startswith("__"):  # the import system asks for such names
+    # The import system asks for such names.
+    if name.startswith("__"):
         raise AttributeError(name)
     place, _, new = MOVED.get(f"{module}.{name}", f"{MOVED[module]}.{name}").rpartition(".")
     try:

@@ -36,7 +36,8 @@ def bundle() -> Bundle:
     if FILE.is_file():
         return msgspec.json.decode(FILE.read_bytes(), type=Bundle)
     if getattr(sys, "frozen", False):
-        return Bundle("", [])  # the executable was built without bundle.json
+        # This executable was built without bundle.json.
+        return Bundle("", [])
     return of_this_checkout()
 
 

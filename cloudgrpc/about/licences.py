@@ -95,9 +95,11 @@ def packages() -> Iterator[metadata.Distribution]:
         try:
             package = metadata.distribution(name)
         except metadata.PackageNotFoundError:
-            continue  # this package is needed only on other systems or with other versions of Python
+            # This package is needed only on other systems, or with other versions of Python.
+            continue
         yield package
-        if key != "pyinstaller":  # what PyInstaller itself requires is not part of the executable
+        # What PyInstaller itself requires is not part of the executable.
+        if key != "pyinstaller":
             wanted += _names(package.requires or [])
 
 
@@ -139,7 +141,8 @@ def _own_licence() -> Licence:
 
 def _python_licence() -> Licence:
     version = ".".join(map(str, sys.version_info[:3]))
-    library = Path(re.__file__).parents[1]  # folder of Python's standard library
+    # This is the folder of Python's standard library.
+    library = Path(re.__file__).parents[1]
     debians = Path(f"/usr/share/doc/python{sys.version_info.major}.{sys.version_info.minor}/copyright")
     for path in (library / "LICENSE.txt", library / "LICENSE", debians):
         if path.is_file():

@@ -40,7 +40,10 @@ if TYPE_CHECKING:
     from cloudgrpc.core.encryption.rotation import AnySecret
 
 BIG_BYTES = 256 << 20
-SMALL_BYTES = 256 << 10  # of the program's own files, only those up to this size are uploaded
+
+# Of the program's own files, only those up to this size are uploaded.
+SMALL_BYTES = 256 << 10
+
 BLOCK_BYTES = 4 << 20
 COPIES = 2
 CODE_S = 10.0
@@ -257,7 +260,8 @@ class _Nodes:
         self._trust = trust
         self._ports = dict(ports)
         self._secret = secret
-        self.known: set[str] = set()  # IDs of all chunks that any node has listed so far
+        # These are the IDs of all chunks that any node has listed so far.
+        self.known: set[str] = set()
 
     def forget(self, name: str) -> None:
         del self._ports[name]

@@ -20,7 +20,8 @@ from cloudgrpc.shell.shell import Shell
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-NOWHERE = "127.0.0.1:1"  # any address: the shell's commands need one to be created, but nothing connects to it
+# The shell's commands need an address to be created, but nothing connects to it.
+NOWHERE = "127.0.0.1:1"
 
 
 @dataclass(frozen=True)

@@ -21,9 +21,16 @@ if TYPE_CHECKING:
     from cloudgrpc.client.session import Gateway
 
 PAGE = 500
-VIEW_TIMEOUT_S = 5.0  # for calls that the dashboard and similar views repeat often
-COUNT_TIMEOUT_S = 60.0  # for calls that count rows for the whole cluster
-CAMPAY_TIMEOUT_S = 90.0  # for calls during which the gateway waits for the payment provider Campay
+
+# This timeout is for calls that the dashboard and similar views repeat often.
+VIEW_TIMEOUT_S = 5.0
+
+# This timeout is for calls that count rows for the whole cluster.
+COUNT_TIMEOUT_S = 60.0
+
+# This timeout is for calls during which the gateway waits for the payment provider Campay.
+CAMPAY_TIMEOUT_S = 90.0
+
 RESTORE_TIMEOUT_S = 24 * 3600.0
 RECLAIM_TIMEOUT_S = 3600.0
 
@@ -293,7 +300,7 @@ class AdminClient:
     def payment_totals(self, wanted: PaymentFilter) -> pb.PaymentTotalsResponse:
         """Return totals over payments of all statuses. Of the filter, only the user and the times apply."""
         request = pb.PaymentTotalsRequest(admin_key=self._key, user=wanted.user, since=wanted.since, until=wanted.until)
-        # a long timeout, because the gateway requests the balance from Campay
+        # The timeout is long, because the gateway requests the balance from Campay.
         return self._gateway.call(self._admin.GetPaymentTotals, request, CAMPAY_TIMEOUT_S)
 
     def payment(self, beginning: str) -> pb.PaymentRecord:

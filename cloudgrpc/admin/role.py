@@ -40,7 +40,8 @@ def _show_view(config: Config, args: argparse.Namespace) -> int:
     wanted = view.wanted(args)
     with gateway_of(config, args) as gateway:
         client = AdminClient(gateway, admin_key(config))
-        if args.since or args.until:  # the options are valid, but spans count from the cluster's time
+        # The options were valid, but are read again, because spans count from the cluster's time.
+        if args.since or args.until:
             wanted = view.wanted(args, client.now())
         return view.show(client, wanted) or Exit.OK
 
@@ -52,7 +53,8 @@ def _run_dashboard(config: Config, args: argparse.Namespace) -> int:
         raise UsageWrong(reason=f"the dashboard needs a terminal; scripts can use {flags} with --json")
     with gateway_of(config, args) as gateway:
         client = AdminClient(gateway, admin_key(config))
-        client.status()  # raises errors such as a wrong key before the dashboard fills the screen
+        # This call raises errors, such as that of a wrong key, before the dashboard fills the screen.
+        client.status()
         from cloudgrpc.admin.dashboard import app
 
         app.run(client)
@@ -76,7 +78,8 @@ def parsed(words: Sequence[str]) -> argparse.Namespace:
         known = ", ".join({**selection.VIEWS, **SUBCOMMANDS})
         raise UsageWrong(reason=f"unknown subcommand {words[0]!r}; choose from: {known}")
     module = importlib.import_module(SUBCOMMANDS[words[0]])
-    has_checks = hasattr(module, "parsed")  # that its parser cannot make
+    # A module has the function `parsed` if it makes checks that its parser cannot make.
+    has_checks = hasattr(module, "parsed")
     options: argparse.Namespace = (
         module.parsed(words) if has_checks else module.parser_of(words[0]).parse_args(words[1:])
     )

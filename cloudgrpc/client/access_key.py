@@ -32,7 +32,8 @@ def given_key(file: str | Path | None = None) -> str:
         return _checked(text_files.read(Path(file).expanduser()), str(file))
     except OSError as error:
         raise LocalFile(path=file, reason=error.strerror or error) from error
-    except (ValueError, RuntimeError) as error:  # RuntimeError: ~ of a user without a home
+    except (ValueError, RuntimeError) as error:
+        # Expanding ~ raises RuntimeError for a user without a home folder.
         raise LocalFile(path=file, reason=error) from error
 
 

@@ -31,7 +31,8 @@ class Address:
     """A path as a tuple of names, whether something exists there or not."""
 
     names: tuple[str, ...] = ()
-    is_shared: bool = False  # within what others share; the first name is then the owner's e-mail address
+    # The path lies within what others share. Its first name is then the owner's e-mail address.
+    is_shared: bool = False
 
     @property
     def is_shared_list(self) -> bool:

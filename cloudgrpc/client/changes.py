@@ -22,7 +22,8 @@ class Target:
     """The folder and the name that a moved or copied item gets."""
 
     folder: RemotePlace
-    name: str  # "" keeps the old name
+    # With "", the item keeps its old name.
+    name: str
 
     def path(self, source: RemotePlace) -> str:
         return inside(self.folder, self.name or source.name)
@@ -54,7 +55,8 @@ def make_folders(places: Places, word: str, on_made: Callable[[RemotePlace], Non
     try:
         made = make_folder(places, word)
     except NameTaken:
-        return places.folder(word)  # succeeds if another client has just created the folder
+        # This succeeds if another client has just created the folder.
+        return places.folder(word)
     on_made(made)
     return made
 

@@ -21,7 +21,8 @@ def usual_address(store: SessionStore, default: str, *, is_terminal: bool) -> st
         last = store.last_address() or default
         if last == default or is_terminal or not store.known(default):
             return last
-    except LocalFile:  # commands that need a session report this
+    except LocalFile:
+        # The commands that need a session report this error themselves.
         return default
     print(f"Using {default}. For the gateway of your last sign-in, add --gateway {last}", file=sys.stderr)  # noqa: T201
     return default

@@ -21,9 +21,14 @@ if TYPE_CHECKING:
 
 VARIABLE = "CLOUDGRPC_DIRECT"
 CONNECT_S = 2.0
-PROBE_S = 0.25  # the longest that a transfer waits for nodes behind a firewall
+
+# A transfer waits at most this long for nodes behind a firewall.
+PROBE_S = 0.25
+
 REMEMBERED_S = 600.0
-LEFT_OUT_S = 60.0  # for a node that has failed
+
+# A node that has failed is left out for this long.
+LEFT_OUT_S = 60.0
 
 
 class NodeReach:
@@ -31,13 +36,15 @@ class NodeReach:
 
     def __init__(self, address: str, list_nodes: Callable[[str], pb.ListDirectNodesResponse], *, is_tls: bool) -> None:
         self._is_local = all(rpc.is_loopback(one.rpartition(":")[0]) for one in address.split(","))
-        self.is_line_quick = self._is_local  # until a download shows it
+        # The line to another machine counts as slow, until a download shows that it is quick.
+        self.is_line_quick = self._is_local
         self._is_enabled = os.environ.get(VARIABLE, "").lower() not in {"0", "false", "no", "off"}
         self._is_tls = is_tls
         self._list_nodes = list_nodes
         self._listed = pb.ListDirectNodesResponse()
         self._context: ssl.SSLContext | None = None
-        self._left_out: dict[tuple[str, str, int], float] = {}  # until when
+        # The values say until when each node is left out.
+        self._left_out: dict[tuple[str, str, int], float] = {}
         self._lock = threading.Lock()
         self._explored = threading.Event()
         self._known_until = -math.inf
@@ -76,12 +83,14 @@ class NodeReach:
 
     def connect(self, node: pb.DirectNode) -> ChunkConnection:
         """Connect to a node. With TLS it must prove that it is this node. Raises: OSError."""
-        from cloudgrpc.network import chunk_http  # it imports ssl, which most commands do not need
+        # This import is late, because it loads ssl, which most commands do not need.
+        from cloudgrpc.network import chunk_http
 
         return chunk_http.connect(node.host, node.port, self._context, node.certificate_name, CONNECT_S)
 
     def _is_allowed(self, node: pb.DirectNode) -> bool:
-        if rpc.is_loopback(node.host):  # an address that means the gateway's machine
+        # A loopback address of a node means the gateway's machine.
+        if rpc.is_loopback(node.host):
             return self._is_local and (self._context is not None or not self._is_tls)
         # Plaintext leaves this machine only if the connection to the gateway does so, too.
         return self._context is not None or not (self._is_tls or self._is_local)
@@ -89,7 +98,8 @@ class NodeReach:
     def _explore(self, token: str) -> None:
         try:
             self._probe_all(self._list_nodes(token))
-        except (CloudError, OSError, ValueError):  # an older gateway, or a fault that the transfer will report
+        except (CloudError, OSError, ValueError):
+            # The gateway is an older one, or there is a fault that the transfer itself will report.
             self._known_until = time.monotonic() + LEFT_OUT_S
         finally:
             self._explored.set()

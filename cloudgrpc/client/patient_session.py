@@ -38,6 +38,7 @@ class PatientSession(Session):
 
 
 def _had_no_effect(request: object, error: CloudError) -> bool:
-    from cloudgrpc.network.failover_channel import may_repeat  # only now, because it is slow to import
+    # This import is late, because it is slow.
+    from cloudgrpc.network.failover_channel import may_repeat
 
     return may_repeat(cast("grpc.Call", error.__cause__), request)

@@ -16,8 +16,12 @@ if TYPE_CHECKING:
 
     from cloudgrpc.client.session import Gateway, Session
 
-SHOWN_ID = 12  # digits of a payment ID to show, enough to tell payments apart
-MIN_ID_DIGITS = 6  # a user must type at least so many digits of a payment ID
+# So many digits of a payment's ID are shown, which is enough to tell payments apart.
+SHOWN_ID = 12
+
+# A user must type at least so many digits of a payment's ID.
+MIN_ID_DIGITS = 6
+
 WHOLE_ID = 32
 PAGE = 200
 

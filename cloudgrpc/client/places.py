@@ -33,21 +33,31 @@ if TYPE_CHECKING:
     from cloudgrpc.client.session import Session
 
 PAGE = 1000
-UNTOLD = -1  # the `file_count` of a folder where the gateway does not report it
-NO_NAMES = {".", ".."}  # valid names may begin with these, but a gateway refuses them as a prefix
+
+# A folder has this `file_count` if the gateway does not report the number.
+UNTOLD = -1
+
+# Valid names may begin with these, but a gateway refuses them as a prefix.
+NO_NAMES = {".", ".."}
 
 
 @dataclass(frozen=True)
 class RemotePlace:
     """A file, a folder or a list of shares that exists at the gateway."""
 
-    entry_id: str  # "" for the root folder; for a list of shares its path, which is not an ID
-    name: str  # "" for the root folder
-    path: str  # as a person types it
+    # The root folder has "". A list of shares has its path here, which is not an ID.
+    entry_id: str
+    # The root folder has the name "".
+    name: str
+    # This is the path as a person types it.
+    path: str
     file: pb.FileEntry | None = None
-    folder: pb.FolderEntry | None = None  # None for a file, the root folder and lists of shares
-    permission: str = "own"  # "own", "write" or "read"
-    owner_email: str = ""  # "" if the gateway did not report it
+    # This is None for a file, for the root folder and for lists of shares.
+    folder: pb.FolderEntry | None = None
+    # The permission is "own", "write" or "read".
+    permission: str = "own"
+    # This is "" if the gateway did not report the owner.
+    owner_email: str = ""
 
     @property
     def is_folder(self) -> bool:
@@ -97,9 +107,12 @@ class Places:
 
     session: Session
     working: WorkingFolder
-    is_loose: bool = True  # also find a name that differs only in its kinds of spaces or in direction marks
-    _shares: dict[str, Shares] = field(default_factory=dict, init=False)  # by consent
-    _listing: pb.ListFilesRequest | None = field(default=None, init=False)  # to make with the next lookup
+    # A name is also found if it differs only in its kinds of spaces or in direction marks.
+    is_loose: bool = True
+    # The shares are cached separately for each state of consent.
+    _shares: dict[str, Shares] = field(default_factory=dict, init=False)
+    # This request for a list is sent together with the next lookup.
+    _listing: pb.ListFilesRequest | None = field(default=None, init=False)
     _first_page: tuple[pb.ListFilesRequest, pb.ListFilesResponse] | None = field(default=None, init=False)
 
     def find(self, word: str) -> RemotePlace:
@@ -216,7 +229,8 @@ class Places:
             except Overloaded:
                 if not following:
                     raise
-                page = self.session.call(method, request)  # this waits
+                # Unlike the request that was sent ahead, this call waits until the gateway is ready.
+                page = self.session.call(method, request)
 
     def address(self, word: str) -> Address:
         """Return the address of a path that was typed in the current folder, whether it exists or not."""

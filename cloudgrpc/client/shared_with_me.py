@@ -21,11 +21,13 @@ PAGE = 1000
 class Share:
     """A file or folder that somebody shares with this person."""
 
-    name: str  # as used in paths
+    # This is the name that is used in paths.
+    name: str
     entry: pb.SharedFileEntry
 
 
-Shares = dict[str, dict[str, Share]]  # by the owner's e-mail address, then by `name_key` of the name
+# The outer keys are the owners' e-mail addresses, and the inner ones are the `name_key` of each name.
+Shares = dict[str, dict[str, Share]]
 
 
 def shared_with_me(session: Session, consent: str = "") -> Shares:

@@ -23,7 +23,8 @@ from cloudgrpc.text import text_files
 if TYPE_CHECKING:
     from cloudgrpc.config import Config
 
-OWN_CA = Path("certs", "ca.crt")  # the cluster's authority, in the data folder of a gateway or a node
+# The cluster's authority has this path in the data folder of a gateway or a node.
+OWN_CA = Path("certs", "ca.crt")
 
 
 class KnownGateways:
@@ -96,7 +97,8 @@ def connect(config: Config, address: str, *, wants_system: bool = False, remembe
     known = KnownGateways(config_folder())
     roots = _chosen_authorities(config, wants_system=wants_system)
     if roots is None and address == config.gateway_address:
-        roots = _local_authorities(config, address)  # prefer them to remembered authorities, which may be outdated
+        # The local authorities are preferred to remembered ones, which may be outdated.
+        roots = _local_authorities(config, address)
     is_remembered = roots is None
     entry = known.entry_for(address) if is_remembered else address
     if roots is None:
@@ -112,7 +114,8 @@ def connect(config: Config, address: str, *, wants_system: bool = False, remembe
     def remember_gateway() -> None:
         try:
             known.remember(address, used)
-        except LocalFile as error:  # only warn, because the call itself succeeded
+        except LocalFile as error:
+            # This is only a warning, because the call itself has succeeded.
             print(f"That {address} speaks TLS is not remembered: {error}", file=sys.stderr)  # noqa: T201
 
     return Gateway(
@@ -139,7 +142,8 @@ def _local_authorities(config: Config, address: str) -> str | None:
 
 def _authorities(path: Path) -> str:
     try:
-        pem = text_files.read(path).encode("ascii", "ignore").decode()  # comments may have other letters
+        # Comments in the file may contain letters outside ASCII.
+        pem = text_files.read(path).encode("ascii", "ignore").decode()
     except ValueError as error:
         raise SettingsWrong(faults=f"{path}: contains no PEM certificate") from error
     except OSError as error:

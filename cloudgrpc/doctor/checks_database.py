@@ -21,8 +21,12 @@ if TYPE_CHECKING:
 
 CHECK = "database"
 CHECK_S = 5.0
-OLDEST = 13  # oldest supported major version of PostgreSQL
-NEEDED = db.CONNECTIONS + 1  # connections of one gateway; the additional one waits for events
+
+# This is the oldest major version of PostgreSQL that is supported.
+OLDEST = 13
+
+# One gateway needs so many connections. The additional one waits for events.
+NEEDED = db.CONNECTIONS + 1
 
 
 def look(config: Config) -> Iterator[Finding]:

@@ -30,7 +30,9 @@ ACROSS_A_NETWORK = {"nfs", "nfs4", "cifs", "smb3", "smbfs", "9p", "fuse.sshfs", 
 SLOW_FLUSH_S = 0.5
 FILE_SKEW_S = 5.0
 BLOCK = 4096
-FEW_NAMES = 10_000  # warn below this number of free inodes; each chunk, of up to 4 MiB, is a file and needs one
+
+# A warning appears below this number of free inodes. Each chunk, of up to 4 MiB, is a file and needs one.
+FEW_NAMES = 10_000
 
 
 def look(config: Config) -> Iterator[Finding]:

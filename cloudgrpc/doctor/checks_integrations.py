@@ -15,7 +15,9 @@ if TYPE_CHECKING:
 
     from cloudgrpc.config import Config
 
-MAX_TIMEOUT_S = 8.0  # longest timeout of a call to the mail server or to Campay
+# A call to the mail server or to Campay gets at most this timeout.
+MAX_TIMEOUT_S = 8.0
+
 MODES = {
     "sandbox": "is a sandbox on this machine, which charges no money",
     "demo": "is the demo environment, which charges real money, at most {most} XAF",

@@ -22,14 +22,18 @@ if TYPE_CHECKING:
     from cloudgrpc.doctor.findings import Finding
 
 OLDEST = (3, 11)
-# limits for warnings; a gateway opens 20 connections to the database and 2 to each node
+
+# These are the limits for warnings. A gateway opens 20 connections to the database, and 2 to each node.
 FEW_FILES = 256
 FILES = 1024
 # Limits for warnings; during transfers, a gateway needs 150 MiB or more, and a node 100 MiB.
 MIN_MEMORY = 64 * MIB
 MEMORY = 300 * MIB
 CGROUP = Path("/sys/fs/cgroup")
-SKEW_S = 30.0  # a larger error makes sign-in codes and new certificates invalid
+
+# A larger error of the clock makes sign-in codes and new certificates invalid.
+SKEW_S = 30.0
+
 # For adjtimex(2): a buffer larger than its struct, and its result "clock not synchronized".
 
 
@@ -80,7 +84,8 @@ def _free_memory() -> int | None:
     with contextlib.suppress(OSError, ValueError):
         lines = Path("/proc/meminfo").read_text(encoding="ascii").splitlines()
         free = next(int(line.split()[1]) * 1024 for line in lines if line.startswith("MemAvailable:"))
-        with contextlib.suppress(OSError, ValueError):  # there is no container, or it has no limit
+        # There may be no container, or it may have no limit.
+        with contextlib.suppress(OSError, ValueError):
             limit, used = ((CGROUP / name).read_text(encoding="ascii") for name in ("memory.max", "memory.current"))
             free = min(free, int(limit) - int(used))
         return free

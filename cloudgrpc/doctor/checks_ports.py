@@ -33,7 +33,9 @@ WEB_FLAG = "[web] port"
 CALL_S = 3.0
 # Address on which a server listens -> address to which a client on this machine connects.
 ANYWHERE = {"0.0.0.0": "127.0.0.1", "::": "::1", "[::]": "[::1]"}
-LISTENING = "0A"  # the state of a listening socket in /proc/net/tcp
+
+# A listening socket has this state in /proc/net/tcp.
+LISTENING = "0A"
 
 
 def look(config: Config) -> Iterator[Finding]:
@@ -189,7 +191,8 @@ def holder(port: int) -> str:
     """Return the name of the program that listens on a port of this machine, or "" if it is unknown."""
     sockets = {f"socket:[{inode}]" for inode in _inodes(port)}
     for process in Path("/proc").glob("[0-9]*") if sockets else ():
-        with contextlib.suppress(OSError):  # the process has ended, or is another user's
+        # The process may have ended, or may belong to another user.
+        with contextlib.suppress(OSError):
             if not sockets.isdisjoint(_open_files(process)):
                 return f"{(process / 'comm').read_text(encoding='utf-8').strip()} (process {process.name})"
     return ""

@@ -24,7 +24,9 @@ if TYPE_CHECKING:
     from cloudgrpc.config import Config
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
-BACKUP_HOURS = 26  # a nightly backup, with time to finish
+# This allows for a nightly backup, and for the time that it needs to finish.
+BACKUP_HOURS = 26
+
 SPACE = "spare space"
 
 

@@ -34,7 +34,9 @@ CERTIFICATES = "certificates"
 # Days before an authority expires at which to warn; early, because replacing it takes a while.
 SHORT_DAYS = 30
 LONG_DAYS = 365
-OWN_DAYS = 14  # days before a certificate from an external issuer expires at which to warn
+
+# A warning appears so many days before a certificate from an external issuer expires.
+OWN_DAYS = 14
 
 
 def look_at_secrets(config: Config) -> Iterator[Finding]:
@@ -76,7 +78,8 @@ def _foreign_folder(check: str, folder: Path) -> Finding | None:
     The other checks must not run then. They would advise changing the owner, and the service could no longer read its
     files.
     """
-    with contextlib.suppress(OSError):  # another check reads the folder, too, and reports the error
+    # Another check reads the folder, too, and reports the error.
+    with contextlib.suppress(OSError):
         if (owner := folder.stat().st_uid) != os.geteuid():
             words = f"{folder} belongs to another user (uid {owner}) and was not checked"
             return note(check, words, "Run doctor as the same user as the gateway or node.")
@@ -229,7 +232,8 @@ def _check_client_certificate(config: Config) -> Iterator[Finding]:
 def _unusable(certificate: Path, key: Path) -> str:
     try:
         ssl.create_default_context(ssl.Purpose.CLIENT_AUTH).load_cert_chain(certificate, key)
-    except OSError as error:  # includes ssl.SSLError
+    except OSError as error:
+        # OSError includes ssl.SSLError.
         return error.strerror or str(error)
     return ""
 

@@ -14,8 +14,10 @@ if TYPE_CHECKING:
 
 class CheckStatus(StrEnum):
     OK = "ok"
-    NOTE = "note"  # it works, but the user should know about a weakness
-    WRONG = "wrong"  # it does not work, or will soon stop working
+    # The checked thing works, but the user should know about a weakness.
+    NOTE = "note"
+    # The checked thing does not work, or will soon stop working.
+    WRONG = "wrong"
 
 
 @dataclass(frozen=True)

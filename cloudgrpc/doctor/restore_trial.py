@@ -26,7 +26,10 @@ if TYPE_CHECKING:
     from cloudgrpc.config import Config
 
 CHECK = "restore"
-RECORD = "restore-tried"  # its time of change is that of the trial
+
+# The modification time of this file is that of the last successful trial.
+RECORD = "restore-tried"
+
 VALID_DAYS = 90
 ADVICE = "Fetch a backup from where you keep it, and run: cloudgrpc doctor --try-restore FILE"
 
@@ -60,7 +63,8 @@ def attempt(config: Config, path: Path) -> Finding:
 
 def _restore(config: Config, path: Path, folder: Path) -> restoring.Restored:
     key_file = file_of(config, MASTER)
-    keys = NO_KEYS if key_file and not key_file.exists() else master_keys(config)  # which would create one
+    # `master_keys` is not called for a missing file, because it would create one.
+    keys = NO_KEYS if key_file and not key_file.exists() else master_keys(config)
     sealing.bind(lambda: keys)
     try:
         with path.open("rb") as file, closing(db.open_database(Database(), folder)) as database:

@@ -27,7 +27,9 @@ if TYPE_CHECKING:
 
     from cloudgrpc.config import Config
 
-PATIENCE_S = 12.0  # time limit for all checks together, because they run in parallel
+# This time limit is for all checks together, because they run in parallel.
+PATIENCE_S = 12.0
+
 # The module and function of each check, in the order of the output. Each check's thread imports its module, so that an
 # import error is reported like any other problem.
 CHECKS: dict[str, tuple[str, str]] = {
@@ -53,8 +55,12 @@ PRODUCTION_CHECKS: dict[str, tuple[str, str]] = {
     "restore": ("cloudgrpc.doctor.restore_trial", "look"),
 }
 OF_NODES = ("machine", "data folder", "secrets", "certificates", "gateway")
-MARGIN = 21  # column in which the descriptions begin
-SIGNS = {CheckStatus.OK: "32", CheckStatus.NOTE: "33", CheckStatus.WRONG: "1;31"}  # ANSI styles
+
+# The descriptions begin in this column.
+MARGIN = 21
+
+# The values are codes of ANSI styles.
+SIGNS = {CheckStatus.OK: "32", CheckStatus.NOTE: "33", CheckStatus.WRONG: "1;31"}
 
 
 def run(load: Callable[[list[str]], Config], args: argparse.Namespace) -> int:
@@ -67,7 +73,8 @@ def run(load: Callable[[list[str]], Config], args: argparse.Namespace) -> int:
     if args.try_restore:
         from cloudgrpc.doctor import restore_trial
 
-        found.append(restore_trial.attempt(config, args.try_restore))  # without a time limit
+        # This trial has no time limit.
+        found.append(restore_trial.attempt(config, args.try_restore))
     checks = _start_checks(config, args)
     deadline = time.monotonic() + PATIENCE_S
     if not args.json:
@@ -87,7 +94,8 @@ def run(load: Callable[[list[str]], Config], args: argparse.Namespace) -> int:
     sys.stdout.flush()
     code = Exit.FAILED if any(each.status is CheckStatus.WRONG for each in found) else Exit.OK
     if any(check.is_running for check in checks):
-        os._exit(code)  # a normal exit would wait for threads that hang, for example in a DNS lookup
+        # A normal exit would wait for threads that hang, for example in a DNS lookup.
+        os._exit(code)
     return code
 
 

@@ -230,7 +230,8 @@ class SessionEnded(NotSignedIn):
     hint = "Sign in with: cloudgrpc shell login"
     # Only the message differs, because clients rely on this code for every session that has ended.
     DISABLED = "An operator disabled this account, so your session has ended."
-    is_disabled: bool = False  # a new sign-in would not help
+    # The account is disabled, so a new sign-in would not help.
+    is_disabled: bool = False
 
     @property
     def advice(self) -> str:

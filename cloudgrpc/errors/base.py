@@ -36,7 +36,8 @@ class Exit:
     OK = 0
     FAILED = 1
     USAGE = 2
-    MISSING = 3  # MISSING and LOST are results of a health report, not errors
+    # MISSING and LOST are results of a health report, not errors.
+    MISSING = 3
     LOST = 4
     UNAVAILABLE = 10
     NOT_SIGNED_IN = 11
@@ -58,7 +59,8 @@ class CloudError(Entry, Exception):
     status: ClassVar[Status]
     exit_code: ClassVar[int]
     more: ClassVar[str] = ""
-    is_told = False  # made by `told`
+    # This is true for an error that `told` has made.
+    is_told = False
     __str__ = Exception.__str__
     __repr__ = Exception.__repr__
 
@@ -96,7 +98,8 @@ class Missing(CloudError):
     status = Status.NOT_FOUND
     exit_code = Exit.NOT_FOUND
     hint = "List your files with: cloudgrpc shell ls"
-    what: str = ""  # most subclasses have other facts
+    # Most subclasses have other facts than this one.
+    what: str = ""
 
 
 class Exists(CloudError):
@@ -108,7 +111,8 @@ class Limit(CloudError):
     status = Status.RESOURCE_EXHAUSTED
     exit_code = Exit.LIMIT
     more = "[ What is shared with you uses the storage of its owner, {owner}, not yours.]"
-    owner: str | None = None  # of the drive, if that is somebody else
+    # This names the owner of the drive, if that is somebody else than the caller.
+    owner: str | None = None
 
     @property
     def advice(self) -> str:

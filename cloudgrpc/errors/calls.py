@@ -9,7 +9,8 @@ class InvalidField(BadInput):
     words = "{field}: {reason}."
     hint = "Correct it and try again."
     field: str
-    reason: Entry | str  # an entry of `core.faults`, or words for a mistake that only programs make
+    # The reason is an entry of `core.faults`, or plain words for a mistake that only programs make.
+    reason: Entry | str
 
 
 class RequestIdReused(BadInput):

@@ -201,4 +201,5 @@ class PaymentLeft(CloudError):
     exit_code = Exit.INTERRUPTED
     hint = "Check it later with: cloudgrpc pay status{which}   or cancel it with: cloudgrpc pay cancel"
     how: str
-    which: str  # " --payment-id ID" or ""
+    # This is either " --payment-id ID" or "".
+    which: str

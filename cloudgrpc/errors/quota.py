@@ -20,7 +20,8 @@ class QuotaExceeded(Limit):
         "[ The trash holds {trash}, and older versions hold {versions}.][ Unfinished uploads hold {uploads}.]"
         "[ With {enough} more, everything fits, and so do the next photos.]"
     )
-    ended: str | None = None  # only the drive's owner gets this and the next four
+    # Only the drive's owner gets this fact and the next four.
+    ended: str | None = None
     trash: Entry | None = None
     versions: Entry | None = None
     uploads: Entry | None = None

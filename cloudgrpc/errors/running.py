@@ -54,7 +54,8 @@ class SettingsWrong(CloudError):
     status = Status.FAILED_PRECONDITION
     exit_code = Exit.USAGE
     hint = "See what every setting means with: cloudgrpc config"
-    faults: str  # one per line
+    # Each line names one fault.
+    faults: str
 
 
 class ChildFailed(CloudError):

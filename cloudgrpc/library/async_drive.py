@@ -23,7 +23,8 @@ if TYPE_CHECKING:
 P = ParamSpec("P")
 T = TypeVar("T")
 
-THREADS = 16  # its own, so that long transfers do not hold up the loop's name look-ups
+# The drive has threads of its own, so that long transfers do not hold up the event loop's name lookups.
+THREADS = 16
 
 
 def _awaited(
@@ -94,7 +95,8 @@ class AsyncDrive:
             cancelled.set_result(RuntimeError("the task was cancelled"))
             stop.set()
             if not running.cancel():
-                with suppress(Exception):  # wait, so that nothing is written after the task has ended
+                # The task waits for the thread, so that nothing is written after the task has ended.
+                with suppress(Exception):
                     await asyncio.wrap_future(running)
             raise
 

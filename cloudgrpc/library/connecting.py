@@ -26,7 +26,8 @@ def open_session(
 ) -> Session:
     """Prepare a connection; this sends nothing yet. Raises: SessionEnded without a key or sign-in; SettingsWrong."""
     if key is not None and not key.strip():
-        raise InvalidField(field="key", reason="must not be empty")  # it must not mean the whole drive of a sign-in
+        # An empty key must not fall back to a sign-in, which would open the whole drive.
+        raise InvalidField(field="key", reason="must not be empty")
     key = key.strip() if key else given_key()
     retry_s = chosen_retry_s(retry_s)
     given: set[config.Key] = set()
@@ -35,7 +36,8 @@ def open_session(
         Path(file) if file else None,
         {name: value for name, value in os.environ.items() if name.startswith(VARIABLES)},
         {("tls", "ca_file"): os.fspath(ca_file)} if ca_file else None,
-        folder=Path(__file__).parent,  # has no settings; those in the working folder are the other program's
+        # This folder has no settings. Those in the working folder belong to the calling program.
+        folder=Path(__file__).parent,
         given=given,
     )
     store = SessionStore(config_folder())

@@ -15,7 +15,8 @@ if TYPE_CHECKING:
 class FileReader(io.BufferedReader):
     """A file that is open for reading. `size` is its length in bytes."""
 
-    fs: object = None  # the fsspec file system that opened it
+    # This is the fsspec file system that opened the file.
+    fs: object = None
 
     def __init__(self, raw: RemoteFile) -> None:
         super().__init__(raw)
@@ -30,7 +31,8 @@ class FileWriter(io.BufferedWriter):
     """
 
     mode = "wb"
-    fs: object = None  # the fsspec file system that opened it
+    # This is the fsspec file system that opened the file.
+    fs: object = None
 
     def __init__(self, path: str, store: Callable[[int], object]) -> None:
         """`store` uploads the content of a file descriptor."""
@@ -39,7 +41,8 @@ class FileWriter(io.BufferedWriter):
         super().__init__(tempfile.TemporaryFile(buffering=0))  # noqa: SIM115 - closed with this object
         self.path = path
         self._store = store
-        self.is_deferred = False  # `close` leaves the file open, for `commit` or `discard`
+        # With this flag, `close` leaves the file open for `commit` or `discard`.
+        self.is_deferred = False
 
     @property
     def name(self) -> str:
@@ -72,7 +75,8 @@ class FileWriter(io.BufferedWriter):
 
     def __del__(self) -> None:
         if self.fs is not None and not self.is_deferred:
-            self.commit()  # fsspec relies on this: its compressors leave the file below them open
+            # fsspec relies on this commit, because its compressors leave the file below them open.
+            self.commit()
         elif not self.closed:
             self.discard()
             warnings.warn(f"{self.name} was never closed, so it was not stored", RuntimeWarning, stacklevel=1)

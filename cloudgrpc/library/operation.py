@@ -12,7 +12,8 @@ if TYPE_CHECKING:
 
     from cloudgrpc.client.transfers.transfer import Transfers
 
-Progress = Callable[[int, int], object]  # gets the bytes that are done, and all bytes
+# This function receives the bytes that are done, and all bytes.
+Progress = Callable[[int, int], object]
 
 # AsyncDrive completes this future when the task that waits for the current call is cancelled.
 CANCELLED: ContextVar[Future[BaseException]] = ContextVar("cancelled")

@@ -21,7 +21,8 @@ from cloudgrpc.system.files import SEPARATORS, SHORT_NAME, is_short_name
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-Info = dict[str, Any]  # as `info` returns it; empty where no listing has provided it
+# This is what `info` returns. It is empty where no listing has provided it.
+Info = dict[str, Any]
 
 
 class Pair(NamedTuple):

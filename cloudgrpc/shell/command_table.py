@@ -38,7 +38,8 @@ NAMES = {
 class CommandGroup(Struct, frozen=True):
     """Commands that are loaded together, from the same module."""
 
-    title: str  # heading of the group in the list of commands
+    # The title is the group's heading in the list of commands.
+    title: str
     names: tuple[str, ...]
     load: Callable[[], list[Command]]
 

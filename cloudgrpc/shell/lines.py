@@ -10,7 +10,9 @@ from cloudgrpc.errors import OperatorUnsupported, UsageWrong
 from cloudgrpc.system.console import ESCAPE
 from cloudgrpc.terminal.home_paths import expand_home, expand_joined
 
-LOCAL = "!"  # the rest of the line is for the system's shell
+# After this character, the rest of the line is for the system's shell.
+LOCAL = "!"
+
 QUOTED = re.compile(r"""\\.|'[^']*'|"(?:\\.|[^"\\])*["]""" if ESCAPE else r"""'[^']*'|"[^"]*["]""", re.DOTALL)
 WORD = re.compile(r"[^ \t\r\n]+")
 # Only where it can hardly be part of a name: R&D, a;b.txt and Ndi & Sons need no quotes.

@@ -48,10 +48,15 @@ if TYPE_CHECKING:
 log = logging.getLogger(__name__)
 
 PROBE_TIMEOUT_S = 5.0
-PROMPT_LETTERS = 40  # the prompt shortens longer paths of the current folder
+
+# The prompt shortens a longer path of the current folder.
+PROMPT_LETTERS = 40
+
 # These would send a code or use the stored sign-in before the gateway could refuse the key.
 NOT_FOR_KEYS = (*NAMES["session"], "account", "pay")
-KEY_HOLDER = "access key"  # stands in the prompt in place of an e-mail address
+
+# With an access key, this stands in the prompt in place of an e-mail address.
+KEY_HOLDER = "access key"
 
 
 class Shell:
@@ -59,15 +64,19 @@ class Shell:
 
     def __init__(self, gateway: Gateway, store: SessionStore, key: str = "") -> None:
         self.gateway = gateway
-        self.exit_code: int = Exit.OK  # exit code of the last command
-        self.is_prompting = False  # the user types commands at the prompt; False for a script and a single command
-        self._line = 0  # number of the script's current line; 0 if no script runs
+        # This is the exit code of the last command.
+        self.exit_code: int = Exit.OK
+        # This is true while the user types commands at the prompt, and false for a script or a single command.
+        self.is_prompting = False
+        # This is the number of the script's current line, or 0 if no script runs.
+        self._line = 0
         self._store = store
         self._key = SignIn(KEY_HOLDER, key) if key else None
         self._user = AtStdin()
         self._outages = Outages(gateway, self._retry_s(), self._user.tell, math.inf if can_ask() else DEFAULT_RETRY_S)
         self._sign_in = SignInFlow(gateway, store, self._user)
-        self._folders: dict[str, WorkingFolder] = {}  # current folder of each user, by e-mail address
+        # This holds the current folder of each user, by e-mail address.
+        self._folders: dict[str, WorkingFolder] = {}
         self.commands = CommandTable(self._parts())
 
     @property
@@ -190,7 +199,8 @@ class Shell:
         """
         try:
             self._run(words)
-        except NotOffered:  # by an older gateway, or by another server, such as a node
+        except NotOffered:
+            # The server is an older gateway, or no gateway at all, such as a node.
             if self._known() is None:
                 self._check_gateway()
             raise
@@ -218,7 +228,8 @@ class Shell:
         try:
             args = command.parser.parse_args(words[1:])
         except SystemExit:
-            return  # argparse printed the --help text; for wrong arguments `Parser` raises UsageWrong instead
+            # argparse has printed the text of --help. For wrong arguments, `Parser` raises UsageWrong instead.
+            return
         if self._key and command.name in NOT_FOR_KEYS:
             raise SessionNeeded
         command.run(args)

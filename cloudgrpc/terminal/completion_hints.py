@@ -16,17 +16,25 @@ class Completes(Enum):
     They are stored in the argument's attribute `completes`.
     """
 
-    REMOTE = auto()  # paths in the drive, including what other users share
+    # Tab offers paths in the drive, including what other users share.
+    REMOTE = auto()
     REMOTE_FOLDER = auto()
-    LOCAL = auto()  # paths on this computer
+    # Tab offers paths on this computer.
+    LOCAL = auto()
     LOCAL_FOLDER = auto()
-    LOCAL_TO_REMOTE = auto()  # first word: a local path; further words: a local path or one in the drive
+    # The first word is a local path. Further words are local paths, or paths in the drive.
+    LOCAL_TO_REMOTE = auto()
     REMOTE_TO_LOCAL = auto()
-    SIDE = auto()  # for `sync`: a folder in the drive after "drive:" or "shared:", otherwise a local folder
-    COMMAND = auto()  # names of the shell's commands
-    TRASH = auto()  # names of items in the trash
-    TIER = auto()  # IDs of storage tiers
-    PAYMENT = auto()  # IDs of the user's payments
+    # For `sync`, Tab offers a folder in the drive after "drive:" or "shared:", and otherwise a local folder.
+    SIDE = auto()
+    # Tab offers the names of the shell's commands.
+    COMMAND = auto()
+    # Tab offers the names of items in the trash.
+    TRASH = auto()
+    # Tab offers the IDs of storage tiers.
+    TIER = auto()
+    # Tab offers the IDs of the user's payments.
+    PAYMENT = auto()
 
     def on(self, action: argparse.Action) -> None:
         """Make Tab offer values of this kind for an argument."""

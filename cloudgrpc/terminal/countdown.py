@@ -45,7 +45,8 @@ def line(title: str, left_s: float, width: int) -> str:
     """
     seconds = max(0, round(left_s))
     clock = f"{seconds // 60}:{seconds % 60:02}"
-    title_width = width - len(clock) - 2  # one cell for the space, and one because terminals wrap after the last cell
+    # One cell is for the space, and one stays free, because terminals wrap after the last cell.
+    title_width = width - len(clock) - 2
     return f"{title[: max(0, title_width)]} {clock}"
 
 

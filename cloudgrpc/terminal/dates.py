@@ -61,7 +61,8 @@ def _parse(word: str, now: datetime, direction: int, into_day: timedelta) -> tup
     try:
         moment = _moment(plain_number(word), now, direction, into_day)
         return moment, moment.astimezone(UTC).isoformat(timespec="seconds").replace("+00:00", "Z")
-    except (ValueError, OverflowError, OSError) as error:  # OSError: before 1970 on Windows
+    except (ValueError, OverflowError, OSError) as error:
+        # Windows raises OSError for a time before 1970.
         reason = f"{word} is not a time; write it as 2026-12-31, '2026-12-31 18:00', 30m, 12h, 7d or 4w"
         raise UsageWrong(reason=reason) from error
 

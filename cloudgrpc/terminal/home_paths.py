@@ -14,7 +14,8 @@ def expand_home(word: str) -> str:
     """Replace a leading `~` or `~user`. Unlike `Path.expanduser`, keep `./~user` and the names of unknown users."""
     try:
         return os.path.expanduser(word)  # noqa: PTH111 - see above
-    except ValueError:  # no user can have this name
+    except ValueError:
+        # No user can have this name.
         return word
 
 

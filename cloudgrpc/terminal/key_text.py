@@ -34,7 +34,8 @@ def add_options(parser: argparse.ArgumentParser) -> None:
 
 def options(args: argparse.Namespace, now: Callable[[], datetime]) -> pb.AccessKeyOptions:
     """Return what `add_options` has parsed. Raises: UsageWrong."""
-    if not args.folder.startswith("/"):  # an empty variable in a script must not open the whole drive
+    # An empty variable in a script must not open the whole drive.
+    if not args.folder.startswith("/"):
         raise UsageWrong(reason="--folder needs a path that begins with /, such as /backup")
     until = "" if args.until == "never" else dates.end(args.until, now())
     return pb.AccessKeyOptions(

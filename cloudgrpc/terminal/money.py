@@ -10,7 +10,9 @@ from cloudgrpc.terminal import render
 if TYPE_CHECKING:
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
-PROVIDERS = {"mtn": "mtn_momo", "orange": "orange_money"}  # value of --provider -> name in the gRPC request
+# This maps each value of --provider to its name in the gRPC request.
+PROVIDERS = {"mtn": "mtn_momo", "orange": "orange_money"}
+
 # Descriptions of the modes (`PaymentRecord.mode`) in which no storage is really sold.
 NO_SALE = {
     "demo": "Demo mode: nothing is really sold",

@@ -19,7 +19,8 @@ from cloudgrpc.terminal import sizes
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-COLUMNS = 79  # width of help texts
+# Help texts have this width.
+COLUMNS = 79
 
 
 class Parser(argparse.ArgumentParser):

@@ -47,7 +47,8 @@ class SpeedMeter:
 
     def __init__(self) -> None:
         self._moved = 0
-        self._lock = threading.Lock()  # several threads call `moved`
+        # Several threads call `moved`.
+        self._lock = threading.Lock()
         self._samples: deque[tuple[float, int]] = deque()
 
     def moved(self, count: int) -> None:

@@ -23,8 +23,10 @@ if TYPE_CHECKING:
 
     from cloudgrpc.errors import CloudError
 
-PIPE_WIDTH = 100_000  # columns to assume in a pipe, so that no line wraps
-# codes of ANSI styles
+# A pipe is assumed to have so many columns, so that no line wraps.
+PIPE_WIDTH = 100_000
+
+# These are codes of ANSI styles.
 BOLD = "1"
 DIM = "2"
 FOLDER = "1;34"
@@ -50,7 +52,8 @@ def local_time(rfc3339: str) -> str:
         return printable(rfc3339)
     try:
         return moment.astimezone().strftime(LOCAL_TIME)
-    except OSError:  # Windows knows no time zone before 1970
+    except OSError:
+        # Windows knows no time zone before 1970.
         return moment.astimezone(datetime.now().astimezone().tzinfo).strftime(LOCAL_TIME)
 
 

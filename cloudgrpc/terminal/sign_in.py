@@ -28,7 +28,10 @@ if TYPE_CHECKING:
     from cloudgrpc.client.session import Gateway, SessionStore
 
 CODE_DIGITS = 6
-NEW_CODE = ""  # `_read_code` returns this if the user wants a new code
+
+# `_read_code` returns this if the user wants a new code.
+NEW_CODE = ""
+
 NEW_CODE_WORDS = {"", "resend"}
 LEAVING_WORDS = {"exit", "quit"}
 
@@ -59,7 +62,8 @@ class SignInFlow:
 
         Raises: SignInLeft if the user cancelled, TermsDeclined, AlreadyEnrolled, and other errors of the gateway.
         """
-        version = self._ask_for_terms()  # first, because a code expires while people read
+        # The terms come first, because a code would expire while the user reads them.
+        version = self._ask_for_terms()
         return self._accept(self._enroll(email, full_name, self.prove(email)), version)
 
     def _ask_for_terms(self) -> str:
@@ -80,7 +84,8 @@ class SignInFlow:
     def _accept(self, sign_in: SignIn, version: str) -> SignIn:
         if version:
             request = pb.AcceptTermsRequest(session_token=sign_in.session_token, version=version)
-            with suppress(TermsChanged):  # the next sign-in asks again
+            # If the terms have just changed, the next sign-in asks again.
+            with suppress(TermsChanged):
                 self._gateway.call(self._gateway.auth.AcceptTerms, request)
         return sign_in
 
@@ -109,7 +114,8 @@ class SignInFlow:
             raise AccountUnknown(email=email) from error
         sign_in = self._store_session(email, reply.session_token)
         auth = self._gateway.auth
-        with suppress(TermsDeclined):  # nobody is locked out
+        # Declining the terms locks nobody out.
+        with suppress(TermsDeclined):
             if self._gateway.call(auth.WhoAmI, pb.WhoAmIRequest(session_token=reply.session_token)).terms_due:
                 self._accept(sign_in, self._ask_for_terms())
         return sign_in

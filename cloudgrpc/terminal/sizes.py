@@ -14,11 +14,16 @@ if TYPE_CHECKING:
     from collections.abc import Container, Sequence
 
 SIZE = re.compile(r"([\d.,][\d., ']{0,40}?)\s*([kmgtp]?)(?:i?[bo]|bytes?|octets?)?", re.ASCII | re.IGNORECASE)
-UNIT = re.compile(r"[kKMGTP]i?[Bo]")  # as a word of its own; `go` and `M` may be names
+
+# This matches a unit that is a word of its own. It is strict, because `go` and `M` may be names.
+UNIT = re.compile(r"[kKMGTP]i?[Bo]")
+
 DECIMAL = re.compile(r"\d*[.,]?\d+")
 GROUPED = re.compile(r"(?P<whole>[1-9]\d{0,2}([., '])\d{3}(?:\2\d{3})*)(?:(?!\2)[.,](?P<fraction>\d+))?")
 FACTORS = {"": 1, "k": 1 << 10, "m": 1 << 20, "g": 1 << 30, "t": 1 << 40, "p": 1 << 50}
-MAX_SIZE_BYTES = (1 << 63) - 1  # the largest int64, because the gRPC API sends sizes as int64
+
+# This is the largest int64, the type in which the gRPC API sends sizes.
+MAX_SIZE_BYTES = (1 << 63) - 1
 
 
 def size(word: str) -> int:

@@ -16,7 +16,9 @@ if TYPE_CHECKING:
     from collections.abc import Collection, Sequence
 
 GAP = "  "
-MIN_FOLD = 16  # terminal cells; if the last column is narrower, let the terminal wrap it
+
+# If the last column has fewer terminal cells than this, the terminal wraps it instead.
+MIN_FOLD = 16
 
 
 class StreamTable:
@@ -68,7 +70,8 @@ class StreamTable:
 def _print_lines(lines: Sequence[str]) -> None:
     try:
         print("\n".join(lines))
-    except UnicodeEncodeError:  # print what comes before, and let the error name only its own line
+    except UnicodeEncodeError:
+        # Printing line by line shows what comes before the failure, and lets the error name only its own line.
         for line in lines:
             print(line)
 

@@ -43,19 +43,22 @@ def prepare(*, is_server: bool) -> None:
 
     `is_server`: the output is only a log, and the process must go on without it.
     """
-    if sys.stdout is not sys.__stdout__:  # a program that calls this one has its own streams
+    # A program that calls this one has its own streams.
+    if sys.stdout is not sys.__stdout__:
         return
     # In this order each gets its usual descriptor, which a socket or a user's file would get otherwise.
     for name, mode, access in (
         ("stdin", "r", os.O_RDONLY),
-        ("stdout", "w", os.O_WRONLY if is_server else os.O_RDONLY),  # read-only, so that writing still fails
+        # A closed stdout is opened read-only for a client, so that writing to it still fails.
+        ("stdout", "w", os.O_WRONLY if is_server else os.O_RDONLY),
         ("stderr", "w", os.O_WRONLY),
     ):
         if getattr(sys, name) is None:
             setattr(sys, name, os.fdopen(os.open(os.devnull, access), mode, errors="backslashreplace", closefd=False))
     is_console = console.adapt_streams()
     if isinstance(sys.stdin, io.TextIOWrapper):
-        sys.stdin.reconfigure(errors="surrogateescape")  # as for arguments, so that the command can name the fault
+        # Undecodable bytes are kept as they are in arguments, so that the command can name the fault.
+        sys.stdin.reconfigure(errors="surrogateescape")
     old = sys.stdout
     if not isinstance(old, io.TextIOWrapper):
         return
@@ -83,13 +86,15 @@ def _escape(error: UnicodeError) -> tuple[str | bytes, int]:
     if not isinstance(error, UnicodeEncodeError):
         raise error
     letter = error.object[error.start]
-    if "\udc80" <= letter <= "\udcff":  # a byte of an argument or a local name that Python could not decode
+    # This is a byte of an argument or of a local name that Python could not decode.
+    if "\udc80" <= letter <= "\udcff":
         return os.fsencode(letter), error.start + 1
     _explain_escapes()
     return json.dumps(letter)[1:-1], error.start + 1
 
 
-@functools.cache  # once is enough
+# The cache makes this run only once.
+@functools.cache
 def _explain_escapes() -> None:
     print(
         f"The output's encoding, {sys.stdout.encoding}, lacks some characters, so they appear as \\uXXXX."

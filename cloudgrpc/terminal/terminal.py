@@ -21,7 +21,10 @@ if TYPE_CHECKING:
 YES = {"y", "yes"}
 UNCHANGED = "Nothing was changed."
 DRAWN_EVERY_S = 0.2
-LOGGED_EVERY_S = 10.0  # in a log, progress cannot overwrite a line, so print it less often
+
+# In a log, progress cannot overwrite a line, so it is printed less often.
+LOGGED_EVERY_S = 10.0
+
 FROM_THE_START = "\r"
 CLEAR = "\x1b[K"
 
@@ -70,10 +73,12 @@ def hint(*lines: str) -> None:
 
 def shell_quoted(word: str) -> str:
     """Return a word as the user must type it in a command line, with quotes if it needs them."""
-    if not console.ESCAPE and '"' not in word:  # the shells of Windows know only double quotes
+    # The shells of Windows know only double quotes.
+    if not console.ESCAPE and '"' not in word:
         return word if re.fullmatch(r"[\w@+=:./\\-]+", word) else f'"{word}"'
     if "'" in word and not set(word) & set('"\\$`!'):
-        return f'"{word}"'  # easier to read than the quotes of shlex: 'it'"'"'s'
+        # This is easier to read than the quotes of shlex, which would write 'it'"'"'s'.
+        return f'"{word}"'
     return shlex.quote(word)
 
 

@@ -7,7 +7,10 @@ import unicodedata
 SPACES = "\u00a0\u2000\u2001\u2002\u2003\u2004\u2005\u2006\u2007\u2008\u2009\u200a\u202f\u205f\u3000"
 # Usual in Hebrew and Arabic. U+202E is not among them: it reverses letters, so that `gpj.exe` looks like `exe.jpg`.
 DIRECTION_MARKS = "\u061c\u200e\u200f\u202a\u202b\u202c\u202d\u2066\u2067\u2068\u2069"
-JOINERS = "\u200c\u200d"  # composed emoji and several scripts need them
+
+# Composed emoji and several scripts need these characters.
+JOINERS = "\u200c\u200d"
+
 _AS_SEEN = str.maketrans(SPACES, " " * len(SPACES), DIRECTION_MARKS)
 
 

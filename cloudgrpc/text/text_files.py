@@ -39,7 +39,8 @@ def decode(content: bytes) -> str:
             content = content.decode(encoding).encode()
         except UnicodeError:
             raise ValueError(f"is not valid {encoding[:6].upper()}; {ADVICE}") from None
-    lines = re.split(rb"\r\r\n|\r\n?|\n", content.removesuffix(b"\x1a"))  # `copy` of Windows ends files with Ctrl-Z
+    # The command `copy` of Windows ends files with Ctrl-Z.
+    lines = re.split(rb"\r\r\n|\r\n?|\n", content.removesuffix(b"\x1a"))
     # Each line on its own, because another program may have appended to the file.
     return "\n".join(_line(line.removeprefix(codecs.BOM_UTF8), number) for number, line in enumerate(lines, 1))
 

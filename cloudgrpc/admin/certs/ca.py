@@ -29,8 +29,12 @@ if TYPE_CHECKING:
     from cloudgrpc.trust.authority import Authority, Known
 
 PROG = "cloudgrpc certs"
-SPREAD_S = 10  # seconds until all nodes have received a new authority: two heartbeats, by default
-RENEWED_S = 60  # seconds until running processes have renewed their certificates
+
+# After this time, which is two heartbeats by default, all nodes have received a new authority.
+SPREAD_S = 10
+
+# After this time, running processes have renewed their certificates.
+RENEWED_S = 60
 
 
 def show(config: Config, _args: argparse.Namespace, _role_args: argparse.Namespace) -> None:

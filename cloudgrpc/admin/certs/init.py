@@ -36,7 +36,8 @@ def init(config: Config, args: argparse.Namespace, _role_args: argparse.Namespac
             reason="cannot ask for confirmation without a terminal; add --yes, or --backup FILE to save the secrets"
         )
     for name in args.names:
-        general_name(name)  # report an invalid name before creating anything
+        # This reports an invalid name before anything is created.
+        general_name(name)
     if args.backup and not _make_secrets(config):
         reason = "the gateway creates the secrets at its first start; leave out --backup, and run afterwards"
         raise LocalFile(

@@ -30,12 +30,15 @@ PIECE_BYTES = 1 << 20
 class Content:
     """The facts about a backup, from its header and its rows."""
 
-    made_at: str  # RFC 3339, in UTC
+    # The time is in the format of RFC 3339, in UTC.
+    made_at: str
     cluster_id: str
-    program: str  # version of CloudGrpc that wrote the backup
+    # This version of CloudGrpc wrote the backup.
+    program: str
     engine: str
     size: int
-    rows: dict[str, int]  # number of rows in each table
+    # This counts the rows of each table.
+    rows: dict[str, int]
 
 
 def check_target(path: Path, may_replace: bool) -> None:

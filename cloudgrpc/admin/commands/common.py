@@ -14,7 +14,8 @@ if TYPE_CHECKING:
 
     from cloudgrpc.admin.client import AdminClient
 
-    Handler = Callable[[AdminClient, argparse.Namespace], int | None]  # returns the exit code, or None for success
+    # A handler returns the exit code, or None for success.
+    Handler = Callable[[AdminClient, argparse.Namespace], int | None]
 
 POLL_S = 1.0
 # While waiting, ignore these errors: the gateway may be restarting, and the cluster continues its work.

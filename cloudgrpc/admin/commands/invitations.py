@@ -50,7 +50,8 @@ def _list(client: AdminClient, args: argparse.Namespace) -> None:
 
 
 def _add(client: AdminClient, args: argparse.Namespace) -> None:
-    emails = " ".join(args.emails).replace(",", " ").replace(";", " ").split()  # as pasted from a mail program
+    # Commas and semicolons are allowed, so that a list can be pasted from a mail program.
+    emails = " ".join(args.emails).replace(",", " ").replace(";", " ").split()
     if not common.confirm_unless_yes(args, emails, "Invite them?"):
         return
     reply = client.invite(emails, notify=not args.no_mail)

@@ -17,7 +17,9 @@ if TYPE_CHECKING:
 
 PROG = "cloudgrpc admin links"
 LINK = "a link's ID, as in a visitor's report, or its address"
-MAX_SHOWN = 10  # before the question
+
+# So many links are listed before the question.
+MAX_SHOWN = 10
 
 
 def parser_of(_subcommand: str) -> Parser:

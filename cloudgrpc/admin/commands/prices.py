@@ -84,7 +84,8 @@ def _add_example(client: AdminClient, args: argparse.Namespace) -> None:
     example = {tier.tier_id: pb.TierSetting(**_facts(tier)) for tier in EXAMPLE_TIERS}
     lines = [*map(_words, example.values()), "These prices are an example. Check them against your costs."]
     if common.confirm_unless_yes(args, lines, "Sell these too?"):
-        tiers = _tiers(client)  # those with the same ID stay as the operator set them
+        # Existing tiers with the same ID as an example stay as the operator set them.
+        tiers = _tiers(client)
         _print(client.set_site(tiers=(tiers | example | tiers).values()))
 
 

@@ -44,7 +44,8 @@ def warning(client: AdminClient) -> list[str]:
     """Return what an operator must know about the access that works again after a restore."""
     try:
         state = client.restored_access(with_accounts=True, page_size=1)
-    except NotOffered:  # by an older gateway
+    except NotOffered:
+        # An older gateway lacks this RPC.
         return [UNKNOWN]
     working = state.working
     lines = [UNKNOWN, revocations_line(state.revocations), f"These came back from the backup: {_counted(working)}."]

@@ -26,7 +26,9 @@ COLUMNS = (
     *("amount_xaf", "provider", "transaction_ref", "status", "refunded_at", "refund_reason", "payment_id"),
     *("fee_xaf", "operator_reference"),
 )
-FORMULA = ("=", "+", "-", "@")  # a spreadsheet would run a cell that begins like this
+
+# A spreadsheet would run a cell that begins with one of these as a formula.
+FORMULA = ("=", "+", "-", "@")
 
 
 def parser_of(_subcommand: str) -> Parser:

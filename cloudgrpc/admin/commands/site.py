@@ -112,7 +112,8 @@ def _read_logo(path: Path) -> bytes:
             picture = file.read(LOGO_BYTES + 1)
     except OSError as error:
         raise LocalFile(path=path, reason=error.strerror or error) from error
-    logo_type(picture)  # an empty file would otherwise remove the logo
+    # The picture is checked here, because an empty file would otherwise remove the logo.
+    logo_type(picture)
     return picture
 
 

@@ -75,7 +75,8 @@ class ActionDialog(ModalScreen[None]):
             self.dismiss()
 
     def _take(self, step: Callable[[], Step]) -> None:
-        notify = partial(self.app.notify, markup=False, timeout=10)  # also if the dialog is closed meanwhile
+        # The application shows the result, so that it appears even if the dialog is closed meanwhile.
+        notify = partial(self.app.notify, markup=False, timeout=10)
 
         def run() -> None:
             try:
@@ -88,7 +89,8 @@ class ActionDialog(ModalScreen[None]):
             self.post_message(self.Reached(following))
 
         self._show(WAITING)
-        threading.Thread(target=run, daemon=True).start()  # a call that hangs must not delay the exit
+        # The thread is a daemon, because a call that hangs must not delay the exit.
+        threading.Thread(target=run, daemon=True).start()
 
     def _show(self, step: Choice | Prompt) -> None:
         self._step = step

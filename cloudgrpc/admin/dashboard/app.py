@@ -36,7 +36,10 @@ if TYPE_CHECKING:
 
 FEED_S = 0.25
 CLOCK_S = 1.0
-TALL = 30  # lines; a higher terminal shows more warnings
+
+# A terminal with more lines than this shows more warnings.
+TALL = 30
+
 KEYS = [
     ("s", "status of the cluster"),
     ("u", "users; / searches, Enter shows details"),
@@ -65,7 +68,8 @@ def run(client: AdminClient) -> None:
 class Dashboard(App[CloudError | None]):
     TITLE = "CloudGrpc"
     ENABLE_COMMAND_PALETTE = False
-    AUTO_FOCUS = None  # None, because otherwise a hidden search field would receive the keys
+    # Nothing gets the focus automatically, because a hidden search field would receive the keys.
+    AUTO_FOCUS = None
     CSS = """
     Screen { background: #10151f; }
     #banner { height: 1; background: #1c2536; }
@@ -101,7 +105,8 @@ class Dashboard(App[CloudError | None]):
         self._client = client
         self._poller = Poller(client, lambda news: self.post_message(self.Heard(news)))
         self._snapshot: ClusterSnapshot | None = None
-        self._question: Question | None = None  # the question that the current page asks the gateway repeatedly
+        # The current page asks the gateway this question repeatedly.
+        self._question: Question | None = None
         self._link = Link.CONNECTING
         self._is_paused = False
         self._seen_at = ""
@@ -207,7 +212,8 @@ class Dashboard(App[CloudError | None]):
     # Results from the poller
 
     def on_dashboard_heard(self, heard: Heard) -> None:
-        if not self.is_running:  # the application is closing, so parts of the screen are already gone
+        # While the application is closing, parts of the screen are already gone.
+        if not self.is_running:
             return
         match heard.news:
             case ClusterSnapshot() as snapshot:
@@ -245,7 +251,8 @@ class Dashboard(App[CloudError | None]):
                 page.happened(events)
 
     def _draw_head(self) -> None:
-        if not self.is_running:  # timers and resizes can call this while the application is closing
+        # Timers and resizes can call this while the application is closing.
+        if not self.is_running:
             return
         link = Link.PAUSED if self._is_paused else self._link
         status = self._snapshot.status if self._snapshot else None

@@ -51,7 +51,8 @@ class EventsPage(Page):
         self._client = client
         self._all: deque[pb.SystemEvent] = deque(maxlen=KEPT_EVENTS)
         self._runs: list[Run] = []
-        self._found: list[pb.SystemEvent] = []  # past events of the type to which the user has filtered
+        # These are the past events of the type to which the user has filtered.
+        self._found: list[pb.SystemEvent] = []
         self._type = ""
         groups = sorted({f"{kind.partition('.')[0]}." for kind in KINDS})
         self._filter = Input(

@@ -17,8 +17,12 @@ if TYPE_CHECKING:
 
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
-INK = "#10151f"  # colour of text on a coloured background
-WIDE_COLUMNS = 110  # a wider terminal explains the keys in more words
+# Text on a coloured background has this colour.
+INK = "#10151f"
+
+# A wider terminal explains the keys in more words.
+WIDE_COLUMNS = 110
+
 # Key, its meaning, and what wide terminals add to the meaning.
 KEYS = [
     ("s", "Status", ""),

@@ -30,11 +30,17 @@ if TYPE_CHECKING:
     from cloudgrpc.admin.views.event_text import Run
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
-WIDE = 120  # columns; a wider terminal shows the speeds beside the figures, not below them
+# A terminal with more columns than this shows the speeds beside the figures, not below them.
+WIDE = 120
+
 LABEL_LETTERS = 10
 MIN_EVENTS = 4
-WIDE_BAR = 12  # width of a node's bar on a wide terminal
-TALL = 4  # height of a speed graph with its title, on a wide terminal
+
+# On a wide terminal, a node's bar has this width.
+WIDE_BAR = 12
+
+# On a wide terminal, a graph of speeds has this height, including its title.
+TALL = 4
 
 
 @dataclass(frozen=True)
@@ -106,7 +112,8 @@ def _wide_top(status: pb.SystemStatusResponse, width: int) -> list[Text]:
         *_graph("Up", status_text.ups(status), span, UP, width - left - 2),
         *_graph("Down", status_text.downs(status), span, DOWN, width - left - 2),
     ]
-    height = max(len(figures_there), len(right)) + 1  # one more for an empty line
+    # The additional line stays empty.
+    height = max(len(figures_there), len(right)) + 1
     beside = zip(_filled(figures_there, height), _filled(right, height), strict=True)
     return [Text.assemble(_padded(fitted(one, left), left + 2), other) for one, other in beside]
 

@@ -25,8 +25,12 @@ if TYPE_CHECKING:
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 WHY = "Why"
-BAR = 12  # width of a node's bar
-EVENTS = 30  # highest number of events in the details of a node
+
+# A node's bar has this width.
+BAR = 12
+
+# The details of a node show at most so many events.
+EVENTS = 30
 
 
 class NodesPage(Page):

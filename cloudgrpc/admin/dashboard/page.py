@@ -20,8 +20,8 @@ if TYPE_CHECKING:
     from cloudgrpc.errors import CloudError
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
-
-WIDE = 100  # columns; on a wider terminal, tables contain bars
+# On a terminal with more columns than this, tables contain bars.
+WIDE = 100
 
 
 class Page(Vertical):
@@ -98,7 +98,8 @@ class Table(DataTable[Text]):
 
     def __init__(self) -> None:
         super().__init__(cursor_type="row", zebra_stripes=True, cell_padding=1)
-        self._shape: list[tuple[str, int]] = []  # titles and widths of the current columns
+        # These are the titles and the widths of the current columns.
+        self._shape: list[tuple[str, int]] = []
 
     def show_rows(self, titles: Sequence[str], rows: Mapping[str, Sequence[str]], right: Collection[str] = ()) -> None:
         """Show these rows, whose keys identify them. The columns whose titles are in `right` are aligned right."""

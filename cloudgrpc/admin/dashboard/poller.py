@@ -82,9 +82,11 @@ class Poller:
         self._stopped = threading.Event()
         self._wake = threading.Event()
         self._is_paused = False
-        self._polls_now = False  # poll once without delay, even while paused
+        # This flag asks for one poll without delay, even while polling is paused.
+        self._polls_now = False
         self._question: Question | None = None
-        self._asked_at = 0.0  # monotonic time at which the question was last asked; 0.0: ask it again now
+        # The question was last asked at this monotonic time. With 0.0, it is asked again now.
+        self._asked_at = 0.0
         # New events that the dashboard has not fetched yet.
         self._events: deque[pb.SystemEvent] = deque(maxlen=KEPT_EVENTS)
 
@@ -167,9 +169,11 @@ class Poller:
         while not self._stopped.is_set():
             try:
                 self._follow_on()
-            except InvalidField:  # the gateway has another database now, in which the last event ID does not exist
+            except InvalidField:
+                # The gateway has another database now, in which the last event's ID does not exist.
                 self._stopped.wait(RETRY_S)
-            except NotOffered:  # an older gateway has no event stream; everything else works
+            except NotOffered:
+                # An older gateway has no stream of events, but everything else works.
                 return
 
     def _follow_on(self) -> None:

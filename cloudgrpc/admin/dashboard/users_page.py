@@ -29,9 +29,13 @@ if TYPE_CHECKING:
     from cloudgrpc.admin.client import AdminClient
     from cloudgrpc.errors import CloudError
 
-MAX_USERS = 200  # highest number of users in the list; the search finds the others
+# The list shows at most so many users. The search finds the others.
+MAX_USERS = 200
+
 EVERY_S = 5.0
-BAR = 12  # width of the bar that shows a user's used quota
+
+# The bar that shows a user's used quota has this width.
+BAR = 12
 
 
 class UsersPage(Page):

@@ -13,7 +13,9 @@ if TYPE_CHECKING:
 
     from cloudgrpc.config import Config
 
-OTHERS = 0o077  # file permissions of all users except the owner
+# These are the file permissions of all users except the owner.
+OTHERS = 0o077
+
 ELSEWHERE = "Move the file off this machine to a private place. Anyone who has it has full access."
 
 

@@ -19,7 +19,9 @@ if TYPE_CHECKING:
 
 MANY = {"chunks.collected", "copy.bad", "copy.made"}
 TYPE_LETTERS = 18
-OPERATOR = "operator"  # in an event caused with an admin key, `by` is this word and the key's name
+
+# In an event that was caused with an admin key, `by` is this word and the key's name.
+OPERATOR = "operator"
 
 
 class Weight(Enum):

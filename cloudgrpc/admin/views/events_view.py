@@ -23,14 +23,18 @@ if TYPE_CHECKING:
 
 LINES = 50
 LARGEST_ID = 1 << 63
-STYLES = {Weight.GRAVE: "31", Weight.GOOD: "32", Weight.ACTION: "35", Weight.PLAIN: ""}  # ANSI styles
+
+# The values are codes of ANSI styles.
+STYLES = {Weight.GRAVE: "31", Weight.GOOD: "32", Weight.ACTION: "35", Weight.PLAIN: ""}
 
 
 @dataclass(frozen=True)
 class EventsOptions:
     kinds: Kinds
-    start: Start | None  # None: print only the newest events
-    lines: int  # highest number of events to print; 0: all
+    # With None, only the newest events are printed.
+    start: Start | None
+    # At most so many events are printed. With 0, all are.
+    lines: int
     is_json: bool
 
 

@@ -23,7 +23,8 @@ if TYPE_CHECKING:
 @dataclass(frozen=True)
 class MonitorOptions:
     kinds: Kinds
-    start: Start | None  # None: print only new events
+    # With None, only new events are printed.
+    start: Start | None
     is_json: bool
 
 

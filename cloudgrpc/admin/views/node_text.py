@@ -18,7 +18,10 @@ if TYPE_CHECKING:
 
 TITLES = ["Node", "State", "Way", "Zone", "Health", "Full", "Used", "Chunks", "Latency", "Seen"]
 RIGHT = ["Health", "Used", "Chunks", "Latency", "Seen"]
-BAR = 5  # width of the bar that shows how full a node is
+
+# The bar that shows how full a node is has this width.
+BAR = 5
+
 ONLINE = "online"
 OFFLINE = "offline"
 WAYS = {INBOUND: "inbound: the gateway calls its address", TUNNEL: "tunnel: the node connects to the gateway"}

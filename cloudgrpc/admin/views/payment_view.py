@@ -29,7 +29,8 @@ TITLES = ["ID", "When", "Tier", "Amount", "Status", "From", "Who"]
 DAYS = 14
 FULL = "█"
 EIGHTHS = " ▏▎▍▌▋▊▉"
-# limits for the width of the longest bar
+
+# The width of the longest bar lies between these limits.
 MIN_BAR = 10
 MAX_BAR = 60
 GAP = "  "
@@ -38,9 +39,11 @@ GAP = "  "
 @dataclass(frozen=True)
 class PaymentsOptions:
     wanted: PaymentFilter
-    lines: int  # highest number of payments to print; 0: all
+    # At most so many payments are printed. With 0, all are.
+    lines: int
     is_json: bool
-    last_day: date  # last day in the revenue chart, in UTC
+    # The chart of revenue ends with this day, in UTC.
+    last_day: date
 
 
 def wanted(args: argparse.Namespace, now: datetime | None = None) -> PaymentsOptions:

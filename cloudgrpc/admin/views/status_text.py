@@ -16,7 +16,8 @@ from cloudgrpc.terminal.render import count
 if TYPE_CHECKING:
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
-RESTORED = "restored"  # value of SystemStatusResponse.mode after a restore
+# `SystemStatusResponse.mode` has this value after a restore.
+RESTORED = "restored"
 
 
 class State(Enum):

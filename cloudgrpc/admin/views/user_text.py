@@ -16,7 +16,9 @@ if TYPE_CHECKING:
 
 TITLES = ["Who", "Full", "Used", "Files", "Signed in", "State and name"]
 RIGHT = ["Used", "Files", "Signed in"]
-BAR = 5  # width of the bar that shows the used quota
+
+# The bar that shows the used quota has this width.
+BAR = 5
 
 
 def titles(bar: int = BAR) -> list[str]:

@@ -21,7 +21,8 @@ if TYPE_CHECKING:
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 LABEL_LETTERS = 14
-# highest number of files and events to print; --json returns more
+
+# At most so many files and events are printed. --json returns more.
 FILES = 10
 EVENTS = 20
 

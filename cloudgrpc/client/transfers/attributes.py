@@ -115,7 +115,8 @@ def restore(what: Path | int, attributes: Attributes) -> None:
                 # The next download must be able to write there. Setgid and the sticky bit are a local matter.
                 mode |= stat.S_IRWXU | (stat.S_IMODE(state.st_mode) & ~MODE_BITS)
             if (mode ^ state.st_mode) & MODE_BITS:
-                with suppress(OSError):  # FAT has no modes, but it has times
+                # FAT has no modes, but the time must still be set there.
+                with suppress(OSError):
                     os.chmod(what, mode)  # noqa: PTH101 - may be a descriptor
         if attributes.modified_ns is not None and attributes.modified_ns != state.st_mtime_ns:
             files.set_time(what, state, attributes.modified_ns)
@@ -140,7 +141,8 @@ def update_in_drive(session: Session, entry: pb.FileEntry | pb.FolderEntry, want
 
 def keeps_attributes(session: Session) -> bool:
     """Ask whether the gateway keeps attributes. An older one would store a link as a text file."""
-    request = pb.SetAttributesRequest(session_token=session.token)  # names no file, so it changes nothing
+    # This request names no file, so it changes nothing.
+    request = pb.SetAttributesRequest(session_token=session.token)
     try:
         session.call(session.gateway.files.SetAttributes, request, is_repeatable=True)
     except CloudError as error:

@@ -30,7 +30,8 @@ if TYPE_CHECKING:
     from cloudgrpc.client.transfers.partial_file import PartialFile
     from cloudgrpc.client.transfers.retries import Calls
 
-WRITERS = 2  # batches whose files are open at once; macOS allows a process 256 descriptors
+# Only so many batches have their files open at once, because macOS allows a process 256 descriptors.
+WRITERS = 2
 
 
 class BatchDownloads:
@@ -39,9 +40,11 @@ class BatchDownloads:
     def __init__(self, session: Session, calls: Calls) -> None:
         self._session = session
         self._calls = calls
-        self._is_possible = True  # not with an older gateway, or on a line that is too slow
+        # Batches are impossible with an older gateway, and on a line that is too slow.
+        self._is_possible = True
         self._writers = threading.Semaphore(WRITERS)
-        self._creating = threading.Lock()  # threads that alternate at every system call only slow each other down
+        # One thread at a time creates files. Threads that alternate at every system call only slow each other down.
+        self._creating = threading.Lock()
 
     def run(self, files: Sequence[tuple[pb.FileEntry, Path]]) -> list[Downloaded | CloudError | None]:
         """Write each file to its path. An outcome of None means that the file needs a download of its own."""
@@ -109,5 +112,6 @@ def _flush(parts: Sequence[PartialFile]) -> None:
         flush_all([part.handle for part in parts])
     except OSError:
         for part in parts:
-            part.start_over()  # a second flush of the same bytes may report success without writing them
+            # The files start over, because a second flush of the same bytes may report success without writing them.
+            part.start_over()
         raise

@@ -23,7 +23,8 @@ if TYPE_CHECKING:
     from cloudgrpc.client.transfers.file_source import OnGrown
     from cloudgrpc.client.transfers.retries import Calls
 
-TIMEOUT_S = 300.0  # enough for four concurrent batches of 1 MiB on a line of 128 kbit/s
+# This is enough for four concurrent batches of 1 MiB on a line of 128 kbit/s.
+TIMEOUT_S = 300.0
 
 
 @dataclass

@@ -22,7 +22,8 @@ class CacheFile(Generic[Value]):
     def __init__(self, topic: str, key: bytes, kind: type[Value]) -> None:
         self.content: dict[str, Value] = {}
         self._path: Path | None = None
-        with suppress(OSError, RuntimeError, ValueError, msgspec.DecodeError):  # RuntimeError: a user without a home
+        # A user without a home folder causes RuntimeError.
+        with suppress(OSError, RuntimeError, ValueError, msgspec.DecodeError):
             self._path = cache_folder() / topic / f"{blake3(key).hexdigest(16)}.json"
             self.content = msgspec.json.decode(self._path.read_bytes(), type=dict[str, kind])  # type: ignore[valid-type]
 

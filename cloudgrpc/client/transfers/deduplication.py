@@ -17,7 +17,9 @@ if TYPE_CHECKING:
     from cloudgrpc.client.transfers.retries import Calls
 
 VARIABLE = "CLOUDGRPC_DEDUPLICATE"
-MIN_BYTES = 32 << 10  # a smaller file is sent sooner than two calls are answered
+
+# Sending a smaller file takes less time than the two calls that would avoid it.
+MIN_BYTES = 32 << 10
 
 
 class Deduplication:
@@ -52,6 +54,7 @@ class Deduplication:
         gateway = self._session.gateway
         try:
             return self._calls.persistently(lambda: gateway.call(gateway.uploads.FindContents, request), AWAY).found
-        except NotOffered:  # an older gateway
+        except NotOffered:
+            # An older gateway lacks this RPC.
             self._is_on = False
             return []

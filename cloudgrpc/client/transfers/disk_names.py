@@ -25,8 +25,13 @@ if TYPE_CHECKING:
 
 FORBIDDEN = re.compile(r'[\\:*?"<>|]')
 DEVICE = re.compile(r"(CON|PRN|AUX|NUL|CONIN\$|CONOUT\$|(COM|LPT)[1-9¹²³]) *(\..*)?", re.IGNORECASE)
-UNSEEN = re.compile("[\u200c-\u200f\u202a-\u202e\u206a-\u206f\ufeff]")  # HFS+ of older Macs ignores these in names
-PART_LETTERS = 20  # the name of a partial file is about so much longer
+
+# HFS+, the file system of older Macs, ignores these characters in names.
+UNSEEN = re.compile("[\u200c-\u200f\u202a-\u202e\u206a-\u206f\ufeff]")
+
+# The name of a partial file is about so much longer than that of its file.
+PART_LETTERS = 20
+
 NO_LINKS = "Windows cannot hold links"
 
 
@@ -95,7 +100,8 @@ class DiskFolder:
 
     def fault_beside_present(self, name: str) -> str:
         """Do as `faults` for one name, but list the folder only if it has the name in several spellings."""
-        swapped = name.encode().swapcase().decode()  # only ASCII, because few disks take "ß" for "SS"
+        # Only ASCII letters are swapped, because few disks take "ß" for "SS".
+        swapped = name.encode().swapcase().decode()
         is_doubtful = not windows_fault(name) and os.path.lexists(self._path / swapped)
         return self.faults([name], names_in(self._path) if is_doubtful else ()).get(name, "")
 
@@ -122,7 +128,8 @@ class DiskFolder:
             if name.isascii() and other != name and os.path.lexists(folder / name):
                 return other not in present and os.path.lexists(folder / other)
         with suppress(OSError):
-            probe = folder / f".case.{os.urandom(4).hex()}.part"  # an upload skips this name
+            # An upload skips a file with such a name.
+            probe = folder / f".case.{os.urandom(4).hex()}.part"
             probe.touch(exist_ok=False)
             try:
                 return os.path.lexists(folder / probe.name.upper())

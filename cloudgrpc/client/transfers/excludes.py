@@ -26,7 +26,8 @@ class Excludes:
         self._patterns = patterns
         self._spec = None
         if patterns:
-            from pathspec import GitIgnoreSpec  # most transfers need not wait for this import
+            # This import is late, so that most transfers need not wait for it.
+            from pathspec import GitIgnoreSpec
 
             try:
                 self._spec = GitIgnoreSpec.from_lines(map(name_key, patterns), backend="simple")

@@ -37,10 +37,14 @@ if TYPE_CHECKING:
     from cloudgrpc.client.transfers.rate_limit import RateLimit
     from cloudgrpc.client.transfers.retries import Calls
 
-MIN_RANGE_BYTES = 64 << 10  # the gateway reads a whole chunk for each range
+# A range has a minimum size, because the gateway reads a whole chunk for each range.
+MIN_RANGE_BYTES = 64 << 10
+
 # A line is quick if a chunk takes less. Slower ones gain nothing from the nodes, which deliver only whole chunks.
 QUICK_S = 0.5
-LITTER_BYTES = 8 << 20  # after larger downloads, partial files of other versions are deleted
+
+# After a larger download than this, the partial files of other versions are deleted.
+LITTER_BYTES = 8 << 20
 
 
 @dataclass(frozen=True)
@@ -51,7 +55,8 @@ class Downloaded:
     checksum: str
     size: int
     version: int
-    kept_bytes: int  # bytes that an earlier process had left and that were not transferred again
+    # An earlier process had left so many bytes, which were not transferred again.
+    kept_bytes: int
 
 
 class Reader:
@@ -178,7 +183,8 @@ class FileDownload:
         self._meter = meter
         self._part: PartialFile | None = None
         self._attributes = NO_ATTRIBUTES
-        self._resumed_bytes = 0  # bytes that an earlier process left
+        # An earlier process has left so many bytes.
+        self._resumed_bytes = 0
 
     @property
     def kept_bytes(self) -> int:
@@ -256,7 +262,8 @@ class Extent:
     """A part of a file: `length` bytes from byte `start` on."""
 
     start: int = 0
-    length: int | None = None  # None: to the end
+    # With None, the part reaches to the end of the file.
+    length: int | None = None
 
 
 def copy_out(reader: Reader, calls: Calls, out: BinaryIO, extent: Extent, meter: Meter) -> pb.FileInfo:
@@ -276,7 +283,8 @@ def copy_out(reader: Reader, calls: Calls, out: BinaryIO, extent: Extent, meter:
             for piece in pieces:
                 if done + len(piece) > wanted:
                     raise ContentDiffers(name=info.filename)
-                out.write(piece if piece.readonly else bytes(piece))  # `out` may keep what it gets
+                # A piece in a reused buffer is copied, because `out` may keep what it gets.
+                out.write(piece if piece.readonly else bytes(piece))
                 digest.update(piece)
                 done += len(piece)
                 meter.moved(len(piece))

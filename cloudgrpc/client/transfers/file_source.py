@@ -34,11 +34,17 @@ if TYPE_CHECKING:
 
     from cloudgrpc.client.transfers.rate_limit import RateLimit
 
-    OnProgress = Callable[[int], None]  # the number of further bytes; negative for bytes that must be sent again
-    OnGrown = Callable[[Path, int], None]  # a file that has grown, and how many of its bytes were read
+    # This function receives the number of further bytes. The number is negative for bytes that must be sent again.
+    OnProgress = Callable[[int], None]
+    # This function receives a file that has grown, and how many of its bytes were read.
+    OnGrown = Callable[[Path, int], None]
 
-LONG_BYTES = 8 << 20  # larger uploads can be resumed; smaller ones are quickly sent again
-APPEND_S = 0.1  # an append changes a file's time first, and its size a moment later
+# Larger uploads than this can be resumed. Smaller ones are quickly sent again.
+LONG_BYTES = 8 << 20
+
+# An append changes a file's time first, and its size up to this much later.
+APPEND_S = 0.1
+
 FIRST_PIECE_BYTES = 256 << 10
 MIN_PIECE_BYTES = 64 << 10
 # If a message takes less than QUICK_S to send, the next one is larger. If it takes more than SLOW_S, the next one is
@@ -53,14 +59,17 @@ class Source:
     def __init__(self, path: Path, handle: int, on_grown: OnGrown | None = None) -> None:
         """With `on_grown`, other programs may append to the file. Without it, the file must not change at all."""
         self.path = path
-        self.name = path.name  # in the drive
+        # The file gets this name in the drive.
+        self.name = path.name
         self._on_grown = on_grown
         self.state = os.fstat(handle)
         self.attributes = local_attributes(self.state)
-        self.hashed = 0  # how many bytes were hashed, from the beginning
+        # So many bytes were hashed, counted from the beginning.
+        self.hashed = 0
         self._handle = handle
         self._digest = blake3()
-        self._lock = threading.Lock()  # an abandoned stream may still be reading when the next one begins
+        # The lock is needed, because an abandoned stream may still be reading when the next one begins.
+        self._lock = threading.Lock()
 
     @property
     def size(self) -> int:
@@ -205,7 +214,8 @@ class Pieces:
         self._end = end
         self._on_progress = on_progress
         self._chunk_bytes = chunk_bytes
-        self._lock = threading.Lock()  # shared by gRPC's thread and the one that waits for the answer
+        # gRPC's thread shares this lock with the thread that waits for the answer.
+        self._lock = threading.Lock()
         self._is_stopped = False
         self._piece_bytes = FIRST_PIECE_BYTES
         self.fault: CloudError | None = None

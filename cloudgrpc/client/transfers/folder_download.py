@@ -49,19 +49,22 @@ if TYPE_CHECKING:
     from cloudgrpc.client.transfers.transfer import Transfers
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
-TOP = PurePosixPath()  # for the paths that patterns see, which are those of the drive
+# Patterns see the paths of the drive, relative to this root.
+TOP = PurePosixPath()
 
 
 @dataclass
 class RemoteTree:
     """Files and folders to download. Each folder comes after the folder that contains it."""
 
-    top: Path | None = None  # the folder that a person chose; None if the folders of all files exist
+    # This is the folder that a person chose. It is None if the folders of all files exist.
+    top: Path | None = None
     folders: list[RemoteEntry] = field(default_factory=list)
     files: list[RemoteEntry] = field(default_factory=list)
     failures: list[CloudError] = field(default_factory=list)
     excluded: list[RemoteEntry] = field(default_factory=list)
-    listed: dict[Path, RemoteEntry] = field(default_factory=dict)  # also what needs no download; set by `index`
+    # `index` fills this with all entries, including those that need no download.
+    listed: dict[Path, RemoteEntry] = field(default_factory=dict)
 
     def index(self) -> Self:
         self.listed = {entry.path: entry for entry in (*self.folders, *self.files)}
@@ -154,7 +157,8 @@ class TreeDownload:
         self._is_keeping_times = is_keeping_times
         self._pool = WorkerPool(transfers)
         self._written: set[Path] = set()
-        self.checksums: dict[str, str] = {}  # of the files that a sync has written, by `digest_cache.stamp_of`
+        # These are the checksums of the files that a sync has written, by `digest_cache.stamp_of`.
+        self.checksums: dict[str, str] = {}
 
     def run(self, found: RemoteTree) -> Outcome:
         """Download everything, and return the outcome with all failures. Ctrl-C ends all transfers and is raised."""
@@ -171,7 +175,8 @@ class TreeDownload:
         links = [file for file in files if file.link_target]
         hops = {link.path: foreign_links.hops(link, found.listed) for link in links}
         for _, level in groupby(sorted(links, key=lambda link: hops[link.path]), lambda link: hops[link.path]):
-            self._pool.move(level, partial(self._make_link, found))  # each after the link that it leads to
+            # Each link is created after the link that it leads to.
+            self._pool.move(level, partial(self._make_link, found))
         for folder in found.folders:
             if folder.path not in missing:
                 restore(folder.path, Attributes(folder.attributes.modified_ns))
@@ -293,7 +298,8 @@ def _list_folder(places: Places, folder: RemoteEntry, found: RemoteTree, lists: 
             if by_name.setdefault(name_key(place.name), entry) is not entry:
                 found.failures.append(LocalFile(path=path, reason="another file has this name on this computer"))
     except Missing as error:
-        found.failures.append(error)  # it was deleted after its parent was listed
+        # The folder was deleted after its parent was listed.
+        found.failures.append(error)
     return list(by_name.values())
 
 

@@ -32,7 +32,9 @@ if TYPE_CHECKING:
     from cloudgrpc.client.transfers.transfer import Transfers, Unfinished
 
 PAGE = 1000
-FEW = 16  # up to this many named files are looked up one by one, because their target folder may be huge
+
+# Up to so many named files are looked up one by one, because their target folder may be huge.
+FEW = 16
 
 
 class TreeUpload:
@@ -57,8 +59,10 @@ class TreeUpload:
         self._unfinished = unfinished
         self._is_skipping = is_skipping
         self._pool = WorkerPool(transfers)
-        self.checksums: dict[LocalEntry, str] = {}  # of the files that were sent
-        self._existing_files: dict[LocalFolder, dict[str, pb.FileEntry]] = {}  # files in the drive, by `name_key`
+        # These are the checksums of the files that were sent.
+        self.checksums: dict[LocalEntry, str] = {}
+        # These are the files that the drive has in each folder, by `name_key`.
+        self._existing_files: dict[LocalFolder, dict[str, pb.FileEntry]] = {}
 
     def run(self, found: LocalTree) -> Outcome:
         """Upload everything, and return the outcome with all failures. Ctrl-C ends all transfers and is raised."""

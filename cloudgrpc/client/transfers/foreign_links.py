@@ -17,7 +17,8 @@ if TYPE_CHECKING:
 
     from cloudgrpc.client.transfers.remote_entry import RemoteEntry
 
-MAX_HOPS = 40  # as in Linux
+# Linux has the same limit.
+MAX_HOPS = 40
 
 
 def hops(link: RemoteEntry, listed: Mapping[Path, RemoteEntry]) -> int:

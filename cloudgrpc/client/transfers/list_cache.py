@@ -40,7 +40,8 @@ class ListCache:
             return found
         self._has_listed = True
         found = [one for page in self._places.pages(folder, with_stamps=True) for one in page]
-        if stamp:  # an older gateway has none
+        # An older gateway reports no stamps.
+        if stamp:
             files = [one.file for one in found if one.file]
             folders = [one.folder for one in found if one.folder]
             page = pb.ListFilesResponse(files=files, folders=folders)

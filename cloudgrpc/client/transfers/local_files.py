@@ -70,7 +70,8 @@ def has_content(path: Path, size: int, checksum: str, on_read: Callable[[int], N
         if checksum and path.lstat().st_size == size and checksum_of(path, note) == checksum:
             return True
     except (OSError, LocalFile):
-        pass  # the transfer that follows will report why
+        # The transfer that follows will report the reason.
+        pass
     on_read(-read)
     return False
 

@@ -38,7 +38,8 @@ class LocalEntry:
     modified_ns: int
     folder: LocalFolder
     attributes: Attributes = NO_ATTRIBUTES
-    stamp: str = ""  # see `digest_cache.stamp_of`
+    # `digest_cache.stamp_of` makes this stamp.
+    stamp: str = ""
 
 
 @dataclass(eq=False)
@@ -48,8 +49,10 @@ class LocalFolder:
     path: Path
     name: str
     parent: LocalFolder | None
-    drive_path: str  # without a slash at its end; "" is the drive's root
-    folder_id: str | None = None  # None: not created yet; "" is the drive's root
+    # The path has no slash at its end, so the drive's root is "".
+    drive_path: str
+    # The ID is None until the folder is created. The drive's root has "".
+    folder_id: str | None = None
     attributes: Attributes = NO_ATTRIBUTES
 
 
@@ -59,10 +62,12 @@ class LocalTree:
 
     folders: list[LocalFolder] = field(default_factory=list)
     files: list[LocalEntry] = field(default_factory=list)
-    left_out: list[Path] = field(default_factory=list)  # links that lead out, special files, unfinished downloads
+    # These are links that lead out of the tree, special files, and unfinished downloads.
+    left_out: list[Path] = field(default_factory=list)
     failures: list[CloudError] = field(default_factory=list)
     excluded: list[Path] = field(default_factory=list)
-    misnamed: dict[Path, str] = field(default_factory=dict)  # with what is wrong with the name, as in "is not UTF-8"
+    # The values say what is wrong with each name, as in "is not UTF-8".
+    misnamed: dict[Path, str] = field(default_factory=dict)
 
     @property
     def size(self) -> int:

@@ -28,9 +28,15 @@ if TYPE_CHECKING:
 
 # The content of one batch. A gateway accepts twice as much, but a slow line must deliver it within its deadline.
 TOGETHER_BYTES = 1 << 20
-WORKERS = 32  # small files mostly wait: 16 threads moved about 163 of them per second, 32 threads 177
-BATCHES = 4  # concurrent batches: the gateway works on two, and the next two arrive meanwhile
-LARGE_WORKERS = 4  # threads that also transfer large files; each needs about 16 MiB of memory, and four fill most lines
+
+# Small files mostly wait, so many threads help. 16 threads moved about 163 files per second, and 32 threads 177.
+WORKERS = 32
+
+# So many batches run concurrently. The gateway works on two, and the next two arrive meanwhile.
+BATCHES = 4
+
+# So many threads also transfer large files. Each needs about 16 MiB of memory, and four fill most lines.
+LARGE_WORKERS = 4
 
 
 class Sized(Protocol):
@@ -54,11 +60,16 @@ Many = Callable[[Sequence[Item]], Sequence[bool | CloudError | None]]
 class Outcome:
     """The result of a transfer of many files."""
 
-    files: int = 0  # files that were transferred
-    size: int = 0  # total size of the transferred files, in bytes
-    there: int = 0  # files that the destination already had
-    folders: int = 0  # folders that were created
-    failures: list[CloudError] = field(default_factory=list)  # in the order in which they happened
+    # So many files were transferred.
+    files: int = 0
+    # This is the total size of the transferred files, in bytes.
+    size: int = 0
+    # The destination already had so many files.
+    there: int = 0
+    # So many folders were created.
+    folders: int = 0
+    # The failures stand in the order in which they happened.
+    failures: list[CloudError] = field(default_factory=list)
 
 
 class WorkerPool:

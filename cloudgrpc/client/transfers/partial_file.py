@@ -36,7 +36,9 @@ NAME = re.compile(r"\..*\.[0-9a-f]{8}(v\d+)?\.part\Z", re.DOTALL)
 # In the name of the partial file, the target's name is cut to this length. Otherwise the whole name could exceed the
 # 255 bytes that file systems allow.
 MAX_BYTES = 200
-WRITE_BYTES = 1 << 20  # writes of 4 MiB cost three times the CPU time
+
+# Writes of 4 MiB cost three times the CPU time of these.
+WRITE_BYTES = 1 << 20
 
 
 class PartialFile:
@@ -46,11 +48,14 @@ class PartialFile:
         """Use an open file. `is_lasting`: a later process can find and continue it. Raises: OSError."""
         self.path = path
         self.is_lasting = is_lasting
-        self.size = 0  # bytes that were written and hashed
-        self.unread = os.fstat(handle).st_size  # bytes that an earlier process left and that are not hashed yet
+        # So many bytes were written and hashed.
+        self.size = 0
+        # So many bytes were left by an earlier process, and are not hashed yet.
+        self.unread = os.fstat(handle).st_size
         self.handle = handle
         self._digest = blake3()
-        self._hasher: ThreadPoolExecutor | None = None  # its thread ends with this object
+        # The executor's thread ends with this object.
+        self._hasher: ThreadPoolExecutor | None = None
 
     @property
     def checksum(self) -> str:
@@ -72,7 +77,8 @@ class PartialFile:
             self._append(piece)
             return
         self._hasher = self._hasher or ThreadPoolExecutor(1, thread_name_prefix="hash")
-        hashing = self._hasher.submit(self._digest.update, piece)  # on another core, while this thread writes
+        # Another core hashes the piece while this thread writes it.
+        hashing = self._hasher.submit(self._digest.update, piece)
         try:
             self._append(piece)
         finally:

@@ -15,8 +15,10 @@ FORM = re.compile(r"(\d{1,18})-(\d{1,18})?|-(\d{1,18})", re.ASCII)
 class Range:
     """A range of bytes of a file whose size need not be known yet."""
 
-    first: int | None  # None: the last `last` bytes
-    last: int | None  # None: to the end
+    # With None, the range consists of the file's last `last` bytes.
+    first: int | None
+    # With None, the range reaches to the end.
+    last: int | None
 
     def within(self, size: int) -> tuple[int, int]:
         """Return the range's first byte and its length in a file of `size` bytes.

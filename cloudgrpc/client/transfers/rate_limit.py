@@ -11,7 +11,9 @@ if TYPE_CHECKING:
 
 MIN_BYTES_S = 1 << 10
 PIECES_PER_S = 8
-CATCH_UP_S = 1.0  # time that a round trip took is made up for, but a long pause earns no burst
+
+# Up to this much lost time is made up for. That covers a round trip, but a long pause earns no burst.
+CATCH_UP_S = 1.0
 
 
 class RateLimit:

@@ -21,8 +21,10 @@ class RemoteEntry:
 
     place: RemotePlace
     path: Path
-    depth: int = 0  # the number of folders between it and the folder that a person named
-    is_different: bool = False  # `path` is known not to have this content
+    # So many folders lie between this entry and the folder that a person named.
+    depth: int = 0
+    # `path` is known not to have this content.
+    is_different: bool = False
 
     @property
     def attributes(self) -> Attributes:

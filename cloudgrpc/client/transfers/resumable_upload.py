@@ -42,10 +42,17 @@ if TYPE_CHECKING:
     from cloudgrpc.client.transfers.sending import Sender
 
 FINISH_TIMEOUT_S = 600.0
-READ_BACK_BYTES_S = 16 << 10  # the gateway may have to read the whole content back, also from slow nodes
-MIN_SHARE = 0.5  # of nodes to reach for a direct upload; with fewer, these would get too many of the chunks
+
+# The timeout assumes this speed, because the gateway may have to read the whole content back from slow nodes.
+READ_BACK_BYTES_S = 16 << 10
+
+# A direct upload must reach this share of the nodes. If it reached fewer, those would get too many of the chunks.
+MIN_SHARE = 0.5
+
 DIRECT_TRIES = 2
-ASK_TIMEOUT_S = 5.0  # for calls after Ctrl-C, when a person waits
+
+# This timeout is for the calls after Ctrl-C, while a person waits.
+ASK_TIMEOUT_S = 5.0
 
 # After these errors the upload can never be resumed, so it is cancelled. UploadEnded is not among them, because another
 # process may have continued the upload.
@@ -58,8 +65,10 @@ class UploadProgress:
 
     path: Path
     size: int
-    stored_bytes: int | None  # None: the gateway could not be asked
-    ends_at: str  # when the upload expires, in RFC 3339 format
+    # This is None if the gateway could not be asked.
+    stored_bytes: int | None
+    # The upload expires at this time, in the format of RFC 3339.
+    ends_at: str
 
 
 class ResumableUpload:
@@ -85,10 +94,13 @@ class ResumableUpload:
         self._meter = meter
         self._status = unfinished or pb.UploadStatus()
         self._is_begun = unfinished is not None
-        self._is_stale = unfinished is not None  # whether `_status` may be out of date
+        # This is true while `_status` may be out of date.
+        self._is_stale = unfinished is not None
         self._kept_bytes = self._status.stored_bytes
-        self._reported_bytes = 0  # bytes that were reported to the meter
-        self._direct_tries = 0 if sender.calls.limit else DIRECT_TRIES  # only the gateway's stream is paced
+        # So many bytes were reported to the meter.
+        self._reported_bytes = 0
+        # A limit on the rate rules direct uploads out, because only the stream to the gateway is paced.
+        self._direct_tries = 0 if sender.calls.limit else DIRECT_TRIES
         self._chunk_ids_digest = b""
 
     def run(self) -> Uploaded:
@@ -139,7 +151,8 @@ class ResumableUpload:
             self._session.gateway.call(self._uploads.CancelUpload, request, ASK_TIMEOUT_S)
 
     def _begin_with_retries(self) -> pb.UploadStatus:
-        self._is_begun = True  # assumed until the gateway answers
+        # The upload counts as begun until the gateway's answer says otherwise.
+        self._is_begun = True
         try:
             return self._sender.calls.persistently(self._begin, AWAY)
         except AWAY_OR_SLOW:

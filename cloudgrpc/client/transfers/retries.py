@@ -30,16 +30,20 @@ if TYPE_CHECKING:
 
 T = TypeVar("T")
 
-RETRY_PAUSES_S = (0.2, 0.5, 1.0, 2.0, 4.0)  # in total, longer than a gateway takes to restart
+# Together these pauses are longer than a gateway takes to restart.
+RETRY_PAUSES_S = (0.2, 0.5, 1.0, 2.0, 4.0)
 
 # The errors after which a transfer is repeated: AWAY if it must start over, AWAY_OR_SLOW if it can resume.
 AWAY: tuple[type[CloudError], ...] = (Unavailable,)
 AWAY_OR_SLOW: tuple[type[CloudError], ...] = (Unavailable, PeerSilent, CallTooSlow)
 # After these errors every further file would fail in the same way, each after its own long wait.
 HOPELESS = (GatewayUnreachable, NodesTooFew, NotSignedIn, AccessKeyReadOnly, AccessKeyFolderGone)
-LINE_FAULTS = (GatewayUnreachable, GatewayStopping, PeerSilent, CallTooSlow)  # what a dropped line looks like
 
-STOP: ContextVar[threading.Event] = ContextVar("stop")  # ends the waiting of this thread's calls
+# A dropped line shows as one of these errors.
+LINE_FAULTS = (GatewayUnreachable, GatewayStopping, PeerSilent, CallTooSlow)
+
+# Setting this event ends the waiting of the current thread's calls.
+STOP: ContextVar[threading.Event] = ContextVar("stop")
 
 
 class Live(Protocol):
@@ -64,7 +68,8 @@ class Calls:
         stop: threading.Event | None = None,
     ) -> None:
         self._outages = outages
-        self.is_flushing = is_flushing  # whether large downloads wait for the disk, too
+        # With this flag, large downloads wait for the disk, too.
+        self.is_flushing = is_flushing
         self._live: set[Live] = set()
         self._lock = threading.Lock()
         self._is_stopped = stop or threading.Event()

@@ -25,7 +25,9 @@ class Reuse:
     """Runs steps of the kinds COPY, MOVE and UPDATE in the drive. The folders must have been created."""
 
     def __init__(self, session: Session, transfers: Transfers, local: LocalSide, drive: DriveSide) -> None:
-        self.to_send: list[Item] = []  # files whose content has changed or gone in the drive since it was listed
+        # These files must be sent after all, because their content has changed or gone in the drive since it was
+        # listed.
+        self.to_send: list[Item] = []
         self._session = session
         self._transfers = transfers
         self._local = local

@@ -20,7 +20,8 @@ if TYPE_CHECKING:
 
 Reply = TypeVar("Reply")
 
-SMALL_TIMEOUT_S = 60.0  # deadline for a small file; larger files have none, because they can take long on a slow line
+# Only a small file has a deadline. Larger files can take very long on a slow line.
+SMALL_TIMEOUT_S = 60.0
 
 
 @dataclass(frozen=True)
@@ -31,7 +32,8 @@ class Uploaded:
     checksum: str
     size: int
     version: int
-    kept_bytes: int = 0  # bytes that were not sent, because an earlier attempt or another file had stored them
+    # So many bytes were not sent, because an earlier attempt or another file had stored them.
+    kept_bytes: int = 0
 
     def check(self, checksum: str, name: str) -> None:
         """Compare with the digest of the local file. Raises: UploadDiffers if the gateway stored another content."""

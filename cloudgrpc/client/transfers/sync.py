@@ -199,8 +199,10 @@ def compared(way: Up | Down, meter: Meter, doubts: Sequence[Item], *, is_deletin
             + list(spared.values()),
             way.drive.items,
             {key: checksum for key, checksum in checksums.items() if key not in in_drive},
-            min_copy_bytes=SMALL_FILE_BYTES,  # a batch of small files is faster than a call for each
-            may_move=not way.local.failures,  # a file in a folder that cannot be read only seems to be gone
+            # A batch of small files is faster than a call to copy each of them.
+            min_copy_bytes=SMALL_FILE_BYTES,
+            # A file in a folder that cannot be read only seems to be gone, so it must not be moved.
+            may_move=not way.local.failures,
         )
         found.steps = sync_names.sparing_twins(found.steps, way.drive.items, way.local)
     else:
@@ -246,7 +248,8 @@ class Done:
     """The result of a sync."""
 
     outcome: Outcome
-    reused: Counter[Action]  # files that needed no transfer
+    # This counts the files that needed no transfer.
+    reused: Counter[Action]
     deleted: int
     failures: list[CloudError]
 
@@ -266,7 +269,8 @@ def carry_out(
         return Done(outcome, reused, cleared.done, failures)
     deleted = delete(way, comparison, Action.DELETE)
     try:
-        way.update_folders()  # last, because a deletion changes the time of its folder
+        # The folders come last, because a deletion changes the time of its folder.
+        way.update_folders()
     except CloudError as error:
         deleted.failures.append(error)
     return Done(outcome, reused, cleared.done + deleted.done, deleted.failures)

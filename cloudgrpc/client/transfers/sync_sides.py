@@ -42,14 +42,16 @@ class LocalSide:
         self.folders: dict[Key, LocalFolder] = {}
         self.files: dict[Key, LocalEntry] = {}
         self.digests = DigestCache(path)
-        self.twins: list[Item] = []  # left out, and not among `items`, because another item has the same key
+        # These items are not among `items`, because another item has the same key.
+        self.twins: list[Item] = []
         self._with_links = with_links
         self._tree = LocalTree()
         if path.is_dir():
             walk(LocalFolder(path, "", None, ""), self._tree, excludes, with_links=with_links)
         elif path.exists() or path.is_symlink():
             raise UsageWrong(reason=f"{path} is not a folder; sync takes two folders")
-        self.items = list(self._items())  # each folder before its contents; empty if the folder does not exist
+        # Each folder comes before its contents. The list is empty if the folder does not exist.
+        self.items = list(self._items())
         self._sorted = sorted(self.items, key=lambda item: item.key)
 
     @property
@@ -150,17 +152,21 @@ class DriveSide:
         `is_target`: the folder may be missing if its parent exists.
         Raises: UsageWrong if it is not a folder; Missing.
         """
-        self.parent: RemotePlace | None = None  # set only if the folder must still be created
+        # The parent is set only if the folder must still be created.
+        self.parent: RemotePlace | None = None
         self.places: dict[Key, RemotePlace] = {}
-        self.has_purged = False  # a key for backups deletes permanently
-        self.is_busy = False  # it kept changing, so something that was moved may be missing from `items`
+        # This becomes true if a deletion was permanent, as it is with a key for backups.
+        self.has_purged = False
+        # The folder kept changing while it was listed, so something that was moved may be missing from `items`.
+        self.is_busy = False
         self._is_target = is_target
         self._session = places.session
         self._tree = RemoteTree()
         try:
             top = places.folder(word)
         except Missing:
-            if not is_target or places.address(word).parent.is_shared_list:  # a share cannot be created
+            # Only a target can be created, and a share never can.
+            if not is_target or places.address(word).parent.is_shared_list:
                 raise
             self.parent, self.name = places.new(word)
             self.path = f"{self.parent.path.rstrip('/')}/{self.name}"
@@ -168,8 +174,10 @@ class DriveSide:
             self.path = top.path
             self.name = top.name
             self._list(places, top, excludes)
-        self.listed = self._tree.index().listed  # by their paths within the folder
-        self.items = list(self._items())  # each folder before its contents; empty if the folder does not exist
+        # The keys are the paths within the folder.
+        self.listed = self._tree.index().listed
+        # Each folder comes before its contents. The list is empty if the folder does not exist.
+        self.items = list(self._items())
 
     @property
     def failures(self) -> list[CloudError]:
@@ -195,7 +203,8 @@ class DriveSide:
             file_id=place.entry_id,
             expected_version=place.file.version or None if place.file else None,
         )
-        with suppress(Missing):  # gone already, perhaps by an attempt whose answer was lost
+        # The item may be gone already, perhaps by an attempt whose answer was lost.
+        with suppress(Missing):
             method = self._session.gateway.files.DeleteFile
             if self._session.call(method, request, TREE_TIMEOUT_S, is_repeatable=True).permanent:
                 self.has_purged = True

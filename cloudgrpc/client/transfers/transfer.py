@@ -37,7 +37,8 @@ if TYPE_CHECKING:
 
 UNWATCHED = Unwatched()
 
-Unfinished = Mapping[str, pb.UploadStatus]  # unfinished uploads by their fingerprint
+# The keys are the fingerprints of the unfinished uploads.
+Unfinished = Mapping[str, pb.UploadStatus]
 
 
 class Transfers:
@@ -73,10 +74,13 @@ class Transfers:
         self._on_grown = on_grown
         self._sender = Sender(session, self._calls)
         self._deduplication = Deduplication(session, self._calls)
-        self._uploads: set[ResumableUpload] = set()  # running or interrupted
+        # These uploads are running or interrupted.
+        self._uploads: set[ResumableUpload] = set()
         self._downloads: set[FileDownload] = set()
-        self._packing = threading.Lock()  # one batch at a time, so that the first is sent while the next is read
-        self._takes_batches = True  # whether the gateway accepts batches; older ones do not
+        # One batch is packed at a time, so that the first is sent while the next is read.
+        self._packing = threading.Lock()
+        # This becomes false with an older gateway, which accepts no batches.
+        self._takes_batches = True
 
     def upload_file(
         self,
@@ -223,7 +227,8 @@ class Transfers:
         if not any(self._deduplication.find([(metadata, "")])):
             return None
         checksum = source.whole_checksum(lambda _: self._calls.check_running())
-        if not source.is_as_opened():  # its upload decides whether it may change
+        # If the file has changed meanwhile, its upload decides whether that is allowed.
+        if not source.is_as_opened():
             return None
         if copied := self._deduplication.copy(metadata, checksum):
             meter.kept(source.size)
@@ -234,7 +239,8 @@ class Transfers:
         try:
             found = self._deduplication.find([(parcel.message.metadata, parcel.checksum) for parcel in parcels])
         except CloudError:
-            return  # the batch reports it for each file
+            # The batch will report this error for each file.
+            return
         for parcel in compress(parcels, found):
             try:
                 parcel.outcome = self._deduplication.copy(parcel.message.metadata, parcel.checksum)

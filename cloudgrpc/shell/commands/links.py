@@ -102,7 +102,8 @@ class LinkCommands:
         change = actions.add("change", self._change, words, "links change 8c0e5f2d --downloads 10")
         REMOTE.on(change.add_argument("link", metavar="LINK", help=LINK))
         _add_options(change)
-        change.usage = "%(prog)s [OPTION ...] LINK"  # argparse does not break the long group of options
+        # The usage is written by hand, because argparse does not wrap the long group of options.
+        change.usage = "%(prog)s [OPTION ...] LINK"
         end = actions.add("end", self._end, "End a link permanently.", "links end 8c0e5f2d")
         REMOTE.on(end.add_argument("link", metavar="LINK", help=LINK))
         end.add_argument("--json", action="store_true", help="print as JSON")

@@ -48,7 +48,8 @@ class LocalCommands:
     def _lcd(self, args: argparse.Namespace) -> None:
         target = {None: expand_home("~"), "-": self._previous}.get(args.path, args.path)
         before = self._previous
-        with suppress(LocalFile):  # the user must be able to leave a deleted folder
+        # The user must be able to leave a folder that was deleted.
+        with suppress(LocalFile):
             before = _current_folder()
         try:
             os.chdir(target)
@@ -80,7 +81,8 @@ def run_local(command: str, *, is_prompting: bool) -> None:
     except OSError as error:
         raise LocalFile(path=error.filename or "The system's shell", reason=error.strerror or error) from error
     while is_prompting and process.returncode is None:
-        with suppress(KeyboardInterrupt):  # Ctrl-C is for the command, which may go on, as an editor does
+        # Ctrl-C is meant for the command, which may keep running, as an editor does.
+        with suppress(KeyboardInterrupt):
             process.wait()
     if process.wait() and not is_prompting:
         raise LocalCommandFailed(returncode=process.returncode)

@@ -83,7 +83,8 @@ class OverviewCommands:
         usage = storage_usage(session)
         try:
             offer = tiers(session.gateway, session.token)
-        except SessionNeeded:  # an access key sees no payments
+        except SessionNeeded:
+            # An access key may see no payments.
             offer = None
         if args.json:
             render.print_json(storage_bar.facts(info, usage) | sources.facts(offer))

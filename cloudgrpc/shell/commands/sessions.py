@@ -22,7 +22,8 @@ if TYPE_CHECKING:
     from cloudgrpc.pb import cloud_storage_pb2 as pb
     from cloudgrpc.terminal.sign_in import SignInFlow, SignInPrompts
 
-SHOWN_ID = 8  # digits of a session ID to show, enough to tell a user's sessions apart
+# So many digits of a session's ID are shown, which is enough to tell a user's sessions apart.
+SHOWN_ID = 8
 
 
 def _enroll_parser() -> Parser:

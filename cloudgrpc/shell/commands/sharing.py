@@ -141,7 +141,8 @@ class SharingCommands:
         return parser
 
     def _share(self, args: argparse.Namespace) -> None:
-        if args.who == "-" and self._is_in_script():  # the rest of the script would be read as the list
+        # In a script, the rest of the script would be read as the list.
+        if args.who == "-" and self._is_in_script():
             raise UsageWrong(reason="- does not work in a script; run: cloudgrpc shell share - PATH < list.txt")
         until = "" if args.until is None else dates.end(args.until, self._session().now())
         self._sharing().share(args.who, args.path, "write" if args.write else "read", until, notify=args.notify)

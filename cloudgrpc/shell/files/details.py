@@ -76,7 +76,8 @@ class Details:
         if mode := mode_cell(place):
             yield "Mode", mode
         yield "Owner", place.owner_email
-        if not self._is_key:  # the permission is that of the account, and a key may allow less
+        # The permission is that of the account, and a key may allow less.
+        if not self._is_key:
             yield "You may", MAY.get(place.permission, place.permission)
         for share, through in self._shares(place):
             may = f"may {MAY.get(share.permission, share.permission)}"

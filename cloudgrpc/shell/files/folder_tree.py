@@ -18,17 +18,21 @@ Thing = TypeVar("Thing")
 
 @dataclass(frozen=True)
 class Branch:
-    lines: str  # the tree's lines to draw before the name, such as "│   ├── "
+    # These lines of the tree are drawn before the name, such as "│   ├── ".
+    lines: str
     place: RemotePlace
-    depth: int  # 1 for an item directly in the drawn folder
+    # An item directly in the drawn folder has the depth 1.
+    depth: int
 
 
 @dataclass
 class Tree:
     places: Places
-    depth: int  # number of levels to draw; 0: all
+    # So many levels are drawn. With 0, all are.
+    depth: int
     are_files_left_out: bool
-    folders: int = field(default=0, init=False)  # folders drawn so far
+    # So many folders were drawn so far.
+    folders: int = field(default=0, init=False)
     files: int = field(default=0, init=False)
 
     def branches(self, top: RemotePlace) -> Iterator[Branch]:

@@ -129,7 +129,8 @@ class Listing:
         if page[0].is_shared_list:
             return {}
         without = LONG if self._options.is_long else SHORT
-        if self._options.is_long and sys.stdout.isatty():  # scripts count the columns
+        # Only a terminal gets this column, because scripts count the columns.
+        if self._options.is_long and sys.stdout.isatty():
             without = {"Mode": mode_cell, **without}
         columns = {**without, "ID": id_cell}
         if not sys.stdout.isatty() or self._options.with_trash:

@@ -25,7 +25,8 @@ if TYPE_CHECKING:
 class Manner:
     is_recursive: bool
     is_permanent: bool
-    is_sure: bool  # delete without asking for confirmation
+    # The items are deleted without a question.
+    is_sure: bool
     if_version: int | None
 
 

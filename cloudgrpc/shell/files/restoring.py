@@ -27,9 +27,12 @@ if TYPE_CHECKING:
 class RestoreOptions:
     """The folder and the name that a restored item gets."""
 
-    folder: RemotePlace | None = None  # None: its former folder
-    name: str = ""  # "" keeps the old name
-    is_anyway: bool = False  # if the name is taken, choose a free one; if the folder is gone, use the root folder
+    # With None, the item returns to its former folder.
+    folder: RemotePlace | None = None
+    # With "", the item keeps its old name.
+    name: str = ""
+    # If the name is taken, a free one is chosen. If the folder is gone, the root folder is used.
+    is_anyway: bool = False
 
 
 class Restoring:

@@ -26,12 +26,15 @@ if TYPE_CHECKING:
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 PERMISSIONS = {"read": "read-only", "write": "for reading and writing"}
-ANSWERS = {  # the help, and what is printed
+
+# Each answer has its help text, and the message that is printed afterwards.
+ANSWERS = {
     "accept": ("Accept what somebody shares, now and later.", "Shares from {} now reach your devices."),
     "decline": ("End the waiting shares from somebody.", "The waiting shares from {} have ended."),
     "block": ("End all shares from somebody, also on your devices, and hide later ones.", "{} is blocked."),
     "unblock": ("Let shares from somebody wait for your answer again.", "{} is not blocked."),
 }
+
 LIST = re.compile(r"[\s,;<]|mailto:", re.IGNORECASE)
 
 

@@ -20,7 +20,8 @@ CELLS = 50
 class BarSegment:
     words: str
     size: int
-    sign: str  # the character with which this segment of the bar is drawn
+    # This segment of the bar is drawn with this character.
+    sign: str
     style: str
 
 

@@ -26,7 +26,9 @@ if TYPE_CHECKING:
     from cloudgrpc.errors import CloudError
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
-SHOWN_ID = 8  # digits of an ID to show, enough to tell the items in a user's trash apart
+# So many digits of an ID are shown, which is enough to tell the items in a user's trash apart.
+SHOWN_ID = 8
+
 SOME_OF_ID = re.compile(r"[0-9a-fA-F]{8,32}")
 MAX_CHOICES = 9
 

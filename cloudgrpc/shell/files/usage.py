@@ -14,7 +14,8 @@ if TYPE_CHECKING:
 
 @dataclass
 class Sum:
-    size: int = 0  # in bytes, without older versions
+    # The size is in bytes, and leaves older versions out.
+    size: int = 0
     files: int = 0
 
 

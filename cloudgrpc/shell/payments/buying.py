@@ -31,7 +31,9 @@ if TYPE_CHECKING:
     from cloudgrpc.pb import cloud_storage_pb2 as pb
     from cloudgrpc.terminal.sign_in import SignInPrompts
 
-BEGIN_TIMEOUT_S = 60.0  # long, because the gateway waits for Campay during this call
+# The timeout is long, because the gateway waits for Campay during this call.
+BEGIN_TIMEOUT_S = 60.0
+
 RETRY_PAUSE_S = 1.0
 PROVIDER_WORDS = " or ".join(PROVIDERS)
 
@@ -47,7 +49,8 @@ class PurchaseOptions:
     tier_id: str | None
     provider: str | None
     phone: str | None
-    is_sure: bool  # buy without asking for confirmation
+    # The tier is bought without a question.
+    is_sure: bool
     quantity: int = 1
 
     def check(self, offer: pb.GetStorageTiersResponse) -> None:
@@ -165,7 +168,8 @@ class Buying:
             raise PaymentLost from error
         except KeyboardInterrupt:
             raise PaymentLeft(how="the payment may have started anyway", which="") from None
-        reply.is_repeat = False  # it would tell the user about an earlier purchase, but only this call was repeated
+        # This flag would tell the user about an earlier purchase, but only this call was repeated.
+        reply.is_repeat = False
         return reply
 
 

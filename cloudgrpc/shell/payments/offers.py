@@ -33,7 +33,8 @@ def times(offer: pb.GetStorageTiersResponse, tier: pb.StorageTier, quantity: int
     total = copy(tier)
     total.storage_bytes = quantity * tier.storage_bytes
     total.price_xaf = quantity * tier.price_xaf
-    caps = [one.amount_xaf for one in offer.tiers if one.amount_xaf < one.price_xaf]  # outside production
+    # Outside production, the amount that is charged may be capped.
+    caps = [one.amount_xaf for one in offer.tiers if one.amount_xaf < one.price_xaf]
     total.amount_xaf = min([total.price_xaf, *caps])
     return total
 
@@ -68,7 +69,8 @@ def purchase_words(offer: pb.GetStorageTiersResponse, tier: pb.StorageTier, quan
 
 
 def _replaced_bytes(offer: pb.GetStorageTiersResponse, tier: pb.StorageTier) -> int:
-    return offer.plan.storage_bytes if tier.days else 0  # a larger plan takes the present one's place
+    # A larger plan takes the place of the present one.
+    return offer.plan.storage_bytes if tier.days else 0
 
 
 def _gain_words(offer: pb.GetStorageTiersResponse, tier: pb.StorageTier, quantity: int) -> str:

@@ -63,7 +63,8 @@ class Purchase:
         known = self._under_way(tier.open_payment_id)
         if known and _may_replace(known, options):
             known = self._offer_cancel(known)
-        if known and (known.quantity or 1) == options.quantity:  # the gateway refuses another quantity
+        # An open payment is continued only for the same quantity. The gateway refuses another one.
+        if known and (known.quantity or 1) == options.quantity:
             self._tell_repeat(known)
             return known
         reply = buying.begin(offer, tier, options)
@@ -79,7 +80,8 @@ class Purchase:
             return payment
         try:
             self._payments.cancel(payment.payment_id)
-        except PaymentEnded:  # while the user thought about it
+        except PaymentEnded:
+            # The payment has ended while the user thought about the question.
             ended = self._payments.check(payment.payment_id).payment
             return None if ended.status == State.FAILED else ended
         self._user.tell(f"Payment {short(payment)} is cancelled. Do not confirm it on your phone.")

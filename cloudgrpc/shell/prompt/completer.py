@@ -35,20 +35,35 @@ if TYPE_CHECKING:
     from cloudgrpc.client.places import Places, RemotePlace
     from cloudgrpc.terminal.parser import Command
 
-DRIVE = "drive:"  # marks an argument of `sync` as a path in the drive
-SHOWN = 500  # most completions in a menu
-PAYMENTS = 20  # only so many of the newest payments are offered
-MIN_SHARED_LETTERS = 2  # `shared:` is offered after so many typed letters, because many names begin with the first one
-SPACES = " \t\r\n"  # characters that separate words; like shlex, treat other Unicode spaces as letters
+# This prefix marks an argument of `sync` as a path in the drive.
+DRIVE = "drive:"
+
+# A menu shows at most so many completions.
+SHOWN = 500
+
+# Only so many of the newest payments are offered.
+PAYMENTS = 20
+
+# `shared:` is offered only after so many typed letters, because many names begin with its first one.
+MIN_SHARED_LETTERS = 2
+
+# These characters separate words. Like shlex, the prompt treats other Unicode spaces as letters.
+SPACES = " \t\r\n"
+
 QUOTES = "'\""
-ESCAPED = SPACES + QUOTES + "\\&;|<>"  # characters that need a backslash in an unquoted word
+
+# These characters need a backslash in an unquoted word.
+ESCAPED = SPACES + QUOTES + "\\&;|<>"
 
 
 @dataclass(frozen=True)
 class Typed:
-    words: tuple[str, ...]  # complete words before the unfinished one
-    word: str  # the unfinished word at the cursor, without quotes
-    quote: str  # the quote that is still open, or ""
+    # These are the complete words before the unfinished one.
+    words: tuple[str, ...]
+    # This is the unfinished word at the cursor, without its quotes.
+    word: str
+    # This is the quote that is still open, or "".
+    quote: str
 
 
 def typed(line: str) -> Typed:
@@ -83,7 +98,8 @@ def typed(line: str) -> Typed:
 
 def continued(rest: str, quote: str) -> str:
     """Escape `rest`, which completes the unfinished word. `quote`: the quote that is still open, or ""."""
-    if not ESCAPE:  # only quotes can protect a letter
+    # Without an escape character, only quotes can protect a letter.
+    if not ESCAPE:
         if quote:
             return rest.replace(quote, f"{quote}{_quoted(quote)}{quote}")
         return _quoted(rest) if set(rest) & set(ESCAPED) - {"\\"} else rest
@@ -99,10 +115,13 @@ def _quoted(text: str) -> str:
 
 @dataclass(frozen=True)
 class Candidate:
-    rest: str  # what the completion adds to the typed word
-    name: str  # the text in the menu
+    # The completion adds this text to the typed word.
+    rest: str
+    # The menu shows this text.
+    name: str
     meaning: str = ""
-    is_whole: bool = True  # add a space after it; False for a folder, because its path can continue
+    # A space follows a whole word. A folder is not whole, because its path can continue.
+    is_whole: bool = True
 
 
 TOO_MANY = Candidate("", "...", f"more than {SHOWN}; type another letter", is_whole=False)
@@ -238,7 +257,8 @@ class Completer:
         found = sorted(islice(_beginning_with(places, folder, start), SHOWN + 1), key=natural_key)
         for number, place in enumerate(found):
             if is_folder_wanted and not place.is_folder:
-                return  # folders come before files, so no more folders follow
+                # Folders come before files, so no more folders follow.
+                return
             if number == SHOWN:
                 yield TOO_MANY
                 return
@@ -252,7 +272,8 @@ def _beginning_with(places: Places, folder: RemotePlace, start: str) -> Iterator
         yield first
         yield from exact
     elif sure_start(start) != start:
-        similar = islice(places.children(folder, sure_start(start)), PAGE)  # one request, because the user waits
+        # Only one page is requested, because the user waits.
+        similar = islice(places.children(folder, sure_start(start)), PAGE)
         yield from (place for place in similar if loose_key(place.name).startswith(loose_key(start)))
 
 

@@ -18,9 +18,12 @@ MAX_WORDS = {None: 1, argparse.OPTIONAL: 1, argparse.ZERO_OR_MORE: MANY, argpars
 class Expected:
     # The next positional argument, or the option whose value comes next; None if neither can follow.
     argument: argparse.Action | None
-    options: tuple[argparse.Action, ...] = ()  # options that can still follow
-    is_option_begun: bool = False  # the unfinished word starts with "-"
-    taken: int = 0  # how many words the line already gives for `argument`
+    # These options can still follow.
+    options: tuple[argparse.Action, ...] = ()
+    # The unfinished word starts with "-".
+    is_option_begun: bool = False
+    # The line already gives so many words for `argument`.
+    taken: int = 0
 
 
 @dataclass
@@ -28,9 +31,12 @@ class _State:
     arguments: deque[argparse.Action]
     options: dict[str, argparse.Action]
     used: list[argparse.Action] = field(default_factory=list)
-    awaiting: argparse.Action | None = None  # the option whose value comes next
-    taken: int = 0  # how many words the line already gives for the first of `arguments`
-    remaining: int = 0  # how many more words that argument accepts
+    # The value of this option comes next.
+    awaiting: argparse.Action | None = None
+    # The line already gives so many words for the first of `arguments`.
+    taken: int = 0
+    # That argument accepts so many more words.
+    remaining: int = 0
     are_options_over: bool = False
 
 

@@ -25,7 +25,8 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-ONE_COLUMN = 7  # up to this many completions are listed one per line, with their descriptions
+# Up to so many completions are listed one per line, with their descriptions.
+ONE_COLUMN = 7
 
 
 class Words(cmd2.Statement):

@@ -54,7 +54,8 @@ STDOUT = "-"
 
 class DownloadOptions(Struct, frozen=True):
     is_recursive: bool = False
-    version: int = 0  # 0: the newest version
+    # The number 0 stands for the newest version.
+    version: int = 0
     range: Range | None = None
     existing: Existing | None = None
 
@@ -239,10 +240,12 @@ class Downloading:
         wanted = []
         for entry in files:
             if blocked and entry.path.parent in blocked:
-                wanted.append(entry)  # the download refuses its folder, and counts it as missing
+                # The download will refuse this file's folder, and count the file as missing.
+                wanted.append(entry)
             elif fault := tree.link_fault(entry):
                 tell(f"{entry.place.path} {fault}")
-            elif entry.is_different:  # in a new folder
+            elif entry.is_different:
+                # The file lies in a new folder, so it can overwrite nothing.
                 wanted.append(entry)
             elif path := overwriting.path_for(entry.path, partial(is_equal, file=entry.file)):
                 wanted.append(replace(entry, path=path, is_different=path == entry.path))

@@ -45,7 +45,8 @@ class Overwriting:
         `is_equal` returns whether a local file has that content, so that repeated downloads do not pile up copies.
         """
         if not os.path.lexists(path) or not (path.is_symlink() or path.is_file()):
-            return path  # the download refuses to replace a folder or a special file
+            # No question is needed for a free path. A folder or a special file is refused by the download itself.
+            return path
         match self._choice or self._ask(path):
             case Existing.REPLACE:
                 return path
@@ -78,4 +79,5 @@ class Overwriting:
 
 
 def _key(path: Path) -> str:
-    return folded(str(path))  # some file systems ignore case
+    # The path is folded, because some file systems ignore case.
+    return folded(str(path))

@@ -39,15 +39,20 @@ KINDS = {
     Kind.EXCLUDED: "excluded",
 }
 REUSED = {Action.MOVE: "moved", Action.COPY: "copied", Action.UPDATE: "updated"}
-DRIVE = "drive:"  # marks the argument that is a path in the drive
+
+# This prefix marks the argument that is a path in the drive.
+DRIVE = "drive:"
 
 
 @dataclass(frozen=True)
 class SyncOptions:
     is_deleting: bool = False
-    is_dry: bool = False  # only show what would be done
-    is_checking: bool = False  # read the local files even if their digests are known
-    is_sure: bool = False  # delete files in the target even if the source is empty
+    # The sync only shows what it would do.
+    is_dry: bool = False
+    # The local files are read even if their digests are known.
+    is_checking: bool = False
+    # Files in the target are deleted even if the source is empty.
+    is_sure: bool = False
     is_json: bool = False
 
 

@@ -69,7 +69,8 @@ class UploadWords:
         if not found.is_folder:
             return None
         if word == "/" or (Path(word).is_dir() and not self._is_recursive):
-            return found  # it could not be uploaded
+            # The local folder could not be uploaded, so the word must mean the target.
+            return found
         both = f"{word} exists on this computer and in your drive"
         if can_ask():
             self.has_asked = True
@@ -82,7 +83,8 @@ class UploadWords:
             raise UsageWrong(
                 reason=f"{both}; write --to {shell_quoted(word)} to upload into it, or add --to . to upload it"
             )
-        return None  # scripts rely on `upload -r a b` sending both folders each time
+        # Scripts rely on `upload -r a b` sending both folders each time.
+        return None
 
     def _found(self, word: str, reason: str) -> RemotePlace:
         """Return a file or folder in the drive.

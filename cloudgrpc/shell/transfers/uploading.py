@@ -55,9 +55,12 @@ class UploadOptions:
     is_recursive: bool = False
     is_resuming: bool = False
     expected_version: int | None = None
-    is_forced: bool = False  # send a content even if the drive has it
-    name: str | None = None  # for what is read from stdin
-    is_typed: bool = False  # the command is a line of the prompt or of a script, not the program's arguments
+    # A content is sent even if the drive has it.
+    is_forced: bool = False
+    # What is read from stdin gets this name.
+    name: str | None = None
+    # The command is a line of the prompt or of a script, not the program's arguments.
+    is_typed: bool = False
 
 
 class Uploading:
@@ -114,7 +117,8 @@ class Uploading:
         name = STDIN_NAME if self._options.name is None else check_name(self._options.name, "--name")
         name = target.name if target.file else name
         with spooled(Path(name), pieces_of(Path(name), sys.stdin.fileno())) as source:
-            source.name = name  # a path of Windows would lose a part of "a:b"
+            # The name is set directly, because a path of Windows would lose a part of "a:b".
+            source.name = name
             yield source
 
     def _upload_one(self, source: Source, target: RemotePlace) -> None:
@@ -191,7 +195,8 @@ class Uploading:
         for path in found.left_out:
             tell(left_out_words(path, with_links=with_links))
         for folder in found.folders:
-            if folder.path.name != folder.name:  # it was named as . or ..
+            # The names differ if the user named the folder as . or ..
+            if folder.path.name != folder.name:
                 contents = line_of("sync", [], [str(folder.path), f"drive:{target.path}"])
                 tell(f"The folder {folder.path} becomes {folder.drive_path}. To send only its contents: {contents}")
         is_resuming = self._options.is_resuming

@@ -17,13 +17,17 @@ if TYPE_CHECKING:
 
 T = TypeVar("T")
 
-FRESH_S = TICKET_MS / 2000  # older tickets are replaced before they are used
-# short, because only quick lines download directly
+# Tickets that are older than this are replaced before they are used.
+FRESH_S = TICKET_MS / 2000
+
+# These timeouts are short, because only clients on quick lines download directly.
 FETCH_S = 15.0
 FETCH_SILENCE_S = 3.0
 SEND_S = REQUEST_MS / 1000
 SEND_SILENCE_S = 5.0
-IDLE_S = 4.0  # a node closes an idle connection a second later
+
+# An idle connection is reused for this long. A node closes it a second later.
+IDLE_S = 4.0
 
 
 class Reach(Protocol):
@@ -50,7 +54,8 @@ class NodeConnections:
     def __init__(self, reach: Reach) -> None:
         self._reach = reach
         self._lock = threading.Lock()
-        self._idle: dict[ChunkConnection, tuple[str, float]] = {}  # to which node, and since when
+        # The values say to which node each connection leads, and since when it is idle.
+        self._idle: dict[ChunkConnection, tuple[str, float]] = {}
         self._busy: set[ChunkConnection] = set()
         self._is_cancelled = False
 
@@ -128,7 +133,8 @@ class NodeConnections:
                 raise
             except OSError as error:
                 self.check_running()
-                if reused is None or isinstance(error, TimeoutError):  # else the node has closed an idle connection
+                # Any other failure of a reused connection only means that the node has closed it while it was idle.
+                if reused is None or isinstance(error, TimeoutError):
                     self._reach.leave_out(node)
                     raise
         raise ConnectionError("the node is left out")

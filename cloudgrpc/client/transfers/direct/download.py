@@ -23,8 +23,11 @@ if TYPE_CHECKING:
     from cloudgrpc.client.session import Session
     from cloudgrpc.client.transfers.retries import Calls
 
-CHUNKS_AT_ONCE = 3  # including the one that is being written
-MAX_DOUBTS = 3  # a node with so many bad copies of one file is left out
+# This number includes the chunk that is being written.
+CHUNKS_AT_ONCE = 3
+
+# A node with so many bad copies of one file is left out.
+MAX_DOUBTS = 3
 
 
 class DirectDownload:
@@ -81,7 +84,8 @@ class DirectDownload:
                 asked_at = time.monotonic()
                 try:
                     reply = self._ask(offset, end - offset)
-                except NotOffered:  # an older gateway has taken over
+                except NotOffered:
+                    # An older gateway has taken over.
                     return
                 page = deque(reply.chunks)
                 seal = Seal(reply.data_key)

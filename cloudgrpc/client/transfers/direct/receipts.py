@@ -13,18 +13,21 @@ from cloudgrpc.pb import cloud_storage_pb2 as pb
 if TYPE_CHECKING:
     from cloudgrpc.client.session import Session
 
-EVERY_S = 0.3  # chunks whose receipts a killed client has not brought are sent again
+# Receipts are brought often, because a client that is killed must send the chunks of the others again.
+EVERY_S = 0.3
 
 
 class Receipts:
     """The methods raise what the gateway reports."""
 
     def __init__(self, session: Session, upload_id: str) -> None:
-        self.has_failed = False  # whether a chunk must be sent again
+        # This becomes true if a chunk must be sent again.
+        self.has_failed = False
         self._session = session
         self._upload_id = upload_id
         self._waiting: list[pb.ChunkReceipts] = []
-        self._call: Any = None  # gRPC's future has no public type
+        # gRPC's future has no public type.
+        self._call: Any = None
         self._due_at = 0.0
 
     def add(self, chunk: pb.ChunkReceipts) -> None:

@@ -33,7 +33,10 @@ if TYPE_CHECKING:
     from cloudgrpc.client.transfers.retries import Calls
 
 CHUNKS_AT_ONCE = 4
-SLOW_S = 4.0  # if a chunk takes longer, chunks travel one by one, so that an interruption loses little
+
+# If a chunk takes longer than this, chunks travel one by one, so that an interruption loses little.
+SLOW_S = 4.0
+
 PROGRESS_S = 0.1
 
 
@@ -41,7 +44,8 @@ PROGRESS_S = 0.1
 class _Sending:
     chunk: pb.ChunkTickets
     buffer: memoryview
-    length: int  # before encryption
+    # This is the length before encryption.
+    length: int
     sent_bytes: int = 0
     reported_bytes: int = 0
     began: float = field(default_factory=time.monotonic)
@@ -54,7 +58,8 @@ class DirectUpload:
     """One attempt to fill one gap of an upload."""
 
     def __init__(self, session: Session, source: Source, upload_id: str, on_progress: OnProgress) -> None:
-        self.chunk_ids: list[str] = []  # of what was read, in order
+        # These are the IDs of the chunks that were read, in order.
+        self.chunk_ids: list[str] = []
         self._session = session
         self._source = source
         self._upload_id = upload_id
@@ -72,7 +77,8 @@ class DirectUpload:
         Raises: FileChanged, LocalFile, what the gateway reports; Stopped.
         """
         with (
-            suppress(NotOffered),  # an older gateway has taken over
+            # NotOffered means that an older gateway has taken over.
+            suppress(NotOffered),
             ThreadPoolExecutor(CHUNKS_AT_ONCE, thread_name_prefix="send") as threads,
             calls.under_way(self._connections),
             calls.under_way(self._receipts),
@@ -126,7 +132,8 @@ class DirectUpload:
     def _send(self, sending: _Sending) -> pb.ChunkReceipts:
         data = sending.buffer[: sending.length + TAG_BYTES]
         sent = pb.ChunkReceipts(chunk_id=sending.chunk.chunk_id, checksum=xxhash.xxh3_128_hexdigest(data))
-        for ticket in sending.chunk.tickets:  # one node is enough, because the nodes make the other copies
+        # One node is enough, because the nodes make the other copies.
+        for ticket in sending.chunk.tickets:
             with suppress(OSError):
                 receipts = self._connections.send(ticket, sent.chunk_id, data, sent.checksum, on_sent=sending.note)
                 sent.receipts.extend(pb.NodeReceipt(node_id=node, receipt=text) for node, text in receipts.items())
