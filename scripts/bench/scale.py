@@ -34,11 +34,12 @@ from cloudgrpc.meta.nodes.nodes import COPIES_AT_ONCE
 from cloudgrpc.meta.replication import audit, copies, orphans, spread
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin_key
-from support.cluster import CALM, Cluster
+from support.cluster import Cluster
 from support.metadata import generated
 from support.metadata.meta_database import settings_of
 from support.reaper import Reaper
 from support.servers.postgres import Postgres
+from support.settings import CALM
 
 if TYPE_CHECKING:
     import argparse

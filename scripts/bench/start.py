@@ -29,7 +29,8 @@ sys.path.insert(0, str(ROOT / "tests"))
 
 from cloudgrpc.client.session import SessionStore, SignIn
 from support.cluster import Cluster
-from support.program import clean_environment, free_port
+from support.processes.environment import clean_environment
+from support.program import free_port
 
 if TYPE_CHECKING:
     from collections.abc import Callable
