@@ -85,18 +85,23 @@ def restore_since(session: Session, since: str) -> pb.RestoreSinceResponse:
     return session.call(session.gateway.history.RestoreSince, request, TREE_TIMEOUT_S)
 
 
-def preview_rewind(session: Session, folder: RemotePlace | None = None, moment: str = "") -> pb.PreviewRewindResponse:
+def preview_rewind(
+    session: Session, folder: RemotePlace | None = None, moment: str = "", *, reveal: bool, trash_photos: bool
+) -> pb.PreviewRewindResponse:
     """Return what a rewind would change. Without folder and moment, it is the one that undoes the last."""
     if folder and (folder.is_shared_list or not folder.is_folder):
         raise UsageWrong(reason=f"{folder.path} is not a folder of your drive")
     folder_id = folder.entry_id if folder else ""
-    request = pb.PreviewRewindRequest(session_token=session.token, folder_id=folder_id, moment=moment)
+    options = pb.RewindOptions(reveal=reveal, trash_photos=trash_photos)
+    request = pb.PreviewRewindRequest(session_token=session.token, folder_id=folder_id, moment=moment, options=options)
     return session.call(session.gateway.history.PreviewRewind, request, TREE_TIMEOUT_S)
 
 
 def rewind(session: Session, preview: pb.PreviewRewindResponse, on_left: Callable[[int], object] = int) -> int:
     """Carry out a rewind, and return how many of its changes could not be made."""
-    request = pb.RewindRequest(session_token=session.token, folder_id=preview.folder_id, moment=preview.moment)
+    request = pb.RewindRequest(
+        session_token=session.token, folder_id=preview.folder_id, moment=preview.moment, options=preview.options
+    )
     while not (done := session.call(session.gateway.history.Rewind, request, TREE_TIMEOUT_S)).is_finished:
         on_left(done.left)
     return done.left

@@ -22,6 +22,7 @@ import msgspec
 
 from cloudgrpc import __version__
 from cloudgrpc.client.node_reach import NodeReach
+from cloudgrpc.core.accounts.clients import shell_name
 from cloudgrpc.errors import CallTooSlow, GatewayUnreachable, LocalFile, Missing, NotOffered, SessionEnded, Unavailable
 from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
@@ -404,7 +405,7 @@ def write_private(path: Path, pieces: Iterable[bytes]) -> None:
 
 def client_words(host: str) -> str:
     """Return how this program introduces itself to the gateway. gRPC metadata may contain printable ASCII only."""
-    text = f"shell {__version__} on {host}"
+    text = shell_name(__version__, host)
     return "".join(letter for letter in text if " " <= letter <= "~").strip()
 
 

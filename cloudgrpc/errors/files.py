@@ -101,6 +101,12 @@ class PlaceGone(NotNow):
     name: str
 
 
+class PlacePublished(PlaceGone):
+    code = "place_published"
+    words = "The folder that {name} was in has got a link or share since, whose people have never seen it."
+    hint = "Restore it there all the same with --to FOLDER, or to the root folder with --anyway."
+
+
 class VersionNewest(NotNow):
     code = "version_newest"
     words = "Version {version} of {name} is the newest. Only older versions can be deleted separately."

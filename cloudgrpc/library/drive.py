@@ -350,14 +350,29 @@ class Drive:
         """
         return history.restore_since(self._session, _time_text(since)).restored
 
-    def rewind(self, path: StrPath, moment: datetime, *, dry_run: bool = False) -> Rewind:
-        """Put a folder back to a moment of the last 30 days, and return what changes. `dry_run`: change nothing."""
-        preview = history.preview_rewind(self._session, self._paths.find(path), _time_text(moment))
+    def rewind(
+        self,
+        path: StrPath,
+        moment: datetime,
+        *,
+        dry_run: bool = False,
+        reveal: bool = False,
+        trash_photos: bool = False,
+    ) -> Rewind:
+        """Put a folder back to a moment of the last 30 days, and return what changes. `dry_run`: change nothing.
+
+        `reveal`: also bring back what a link or share would then show for the first time.
+        `trash_photos`: also move the photos and videos that were added since to the trash.
+        """
+        folder = self._paths.find(path)
+        preview = history.preview_rewind(
+            self._session, folder, _time_text(moment), reveal=reveal, trash_photos=trash_photos
+        )
         return records.rewind_of(preview, 0 if dry_run else history.rewind(self._session, preview))
 
-    def undo_rewind(self, *, dry_run: bool = False) -> Rewind:
+    def undo_rewind(self, *, dry_run: bool = False, reveal: bool = False) -> Rewind:
         """Rewind the folder of the last rewind to the moment before it."""
-        preview = history.preview_rewind(self._session)
+        preview = history.preview_rewind(self._session, reveal=reveal, trash_photos=False)
         return records.rewind_of(preview, 0 if dry_run else history.rewind(self._session, preview))
 
     def empty_trash(self) -> int:

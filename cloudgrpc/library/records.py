@@ -84,7 +84,7 @@ class TrashItem:
 
 @dataclass(frozen=True)
 class Rewind:
-    """What a rewind changes, by action: "reverted", "restored", "moved", "trashed" or "lost"."""
+    """What a rewind changes, by action: "reverted", "restored", "moved", "trashed", "lost", "withheld" or "kept"."""
 
     counts: dict[str, int]
     paths: dict[str, list[str]]  # up to 100 of each action

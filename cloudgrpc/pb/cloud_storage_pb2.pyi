@@ -3771,7 +3771,8 @@ class RestoreFileRequest(_message.Message):
     """"" keeps the name"""
     make_room: _builtins.bool
     """If the previous folder no longer exists, use the root folder. If the name is taken there, choose a free one, e.g.
-    "a (2).jpg". If false, these cases fail with FAILED_PRECONDITION and ALREADY_EXISTS.
+    "a (2).jpg". If false, these cases fail with FAILED_PRECONDITION and ALREADY_EXISTS. A previous folder that has got
+    a link or share since the deletion counts as gone. If the folder is restored within an hour, the item moves into it.
     """
     def __init__(
         self,
@@ -3829,7 +3830,7 @@ class RestoreSinceRequest(_message.Message):
     session_token: _builtins.str
     since: _builtins.str
     key_id: _builtins.str
-    """only what this access key deleted; "" for all"""
+    """only what the device of this MassDeletion deleted; "" for all"""
     def __init__(
         self,
         *,
@@ -3883,25 +3884,53 @@ class RewindRequest(_message.Message):
     SESSION_TOKEN_FIELD_NUMBER: _builtins.int
     FOLDER_ID_FIELD_NUMBER: _builtins.int
     MOMENT_FIELD_NUMBER: _builtins.int
+    OPTIONS_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     folder_id: _builtins.str
     """"" is the whole drive"""
     moment: _builtins.str
     """within the last 30 days"""
+    @_builtins.property
+    def options(self) -> Global___RewindOptions: ...
     def __init__(
         self,
         *,
         session_token: _builtins.str = ...,
         folder_id: _builtins.str = ...,
         moment: _builtins.str = ...,
+        options: Global___RewindOptions | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["options", b"options"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["folder_id", b"folder_id", "moment", b"moment", "session_token", b"session_token"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["folder_id", b"folder_id", "moment", b"moment", "options", b"options", "session_token", b"session_token"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
 Global___RewindRequest: _TypeAlias = RewindRequest  # noqa: Y015
+
+@_typing.final
+class RewindOptions(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    REVEAL_FIELD_NUMBER: _builtins.int
+    TRASH_PHOTOS_FIELD_NUMBER: _builtins.int
+    reveal: _builtins.bool
+    """Also bring back what a link or share would then show for the first time. Otherwise that is "withheld"."""
+    trash_photos: _builtins.bool
+    """Also move the photos and videos that were added since to the trash. Otherwise they are "kept"."""
+    def __init__(
+        self,
+        *,
+        reveal: _builtins.bool = ...,
+        trash_photos: _builtins.bool = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["reveal", b"reveal", "trash_photos", b"trash_photos"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___RewindOptions: _TypeAlias = RewindOptions  # noqa: Y015
 
 @_typing.final
 class PreviewRewindRequest(_message.Message):
@@ -3910,21 +3939,25 @@ class PreviewRewindRequest(_message.Message):
     SESSION_TOKEN_FIELD_NUMBER: _builtins.int
     FOLDER_ID_FIELD_NUMBER: _builtins.int
     MOMENT_FIELD_NUMBER: _builtins.int
+    OPTIONS_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     folder_id: _builtins.str
     """as in RewindRequest"""
     moment: _builtins.str
     """with "", the reply has the folder and moment that undo the last rewind"""
+    @_builtins.property
+    def options(self) -> Global___RewindOptions: ...
     def __init__(
         self,
         *,
         session_token: _builtins.str = ...,
         folder_id: _builtins.str = ...,
         moment: _builtins.str = ...,
+        options: Global___RewindOptions | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["options", b"options"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["folder_id", b"folder_id", "moment", b"moment", "session_token", b"session_token"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["folder_id", b"folder_id", "moment", b"moment", "options", b"options", "session_token", b"session_token"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -3954,17 +3987,43 @@ class PreviewRewindResponse(_message.Message):
         def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
         def WhichOneof(self, oneof_group: _Never) -> None: ...
 
+    @_typing.final
+    class AmountsEntry(_message.Message):
+        DESCRIPTOR: _descriptor.Descriptor
+
+        KEY_FIELD_NUMBER: _builtins.int
+        VALUE_FIELD_NUMBER: _builtins.int
+        key: _builtins.str
+        @_builtins.property
+        def value(self) -> Global___RewindAmount: ...
+        def __init__(
+            self,
+            *,
+            key: _builtins.str = ...,
+            value: Global___RewindAmount | None = ...,
+        ) -> None: ...
+        _HasFieldArgType: _TypeAlias = _typing.Literal["value", b"value"]  # noqa: Y015
+        def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+        _ClearFieldArgType: _TypeAlias = _typing.Literal["key", b"key", "value", b"value"]  # noqa: Y015
+        def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+        def WhichOneof(self, oneof_group: _Never) -> None: ...
+
     SUCCESS_FIELD_NUMBER: _builtins.int
     FOLDER_ID_FIELD_NUMBER: _builtins.int
     MOMENT_FIELD_NUMBER: _builtins.int
     LAST_REWOUND_AT_FIELD_NUMBER: _builtins.int
     COUNTS_FIELD_NUMBER: _builtins.int
     CHANGES_FIELD_NUMBER: _builtins.int
+    AMOUNTS_FIELD_NUMBER: _builtins.int
+    REACHES_OTHERS_FIELD_NUMBER: _builtins.int
+    OPTIONS_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     folder_id: _builtins.str
     moment: _builtins.str
     last_rewound_at: _builtins.str
     """"" if the drive was never rewound"""
+    reaches_others: _builtins.bool
+    """A link or share gets a file or folder back."""
     @_builtins.property
     def counts(self) -> _containers.ScalarMap[_builtins.str, _builtins.int]:
         """by action; a folder counts once"""
@@ -3972,6 +4031,14 @@ class PreviewRewindResponse(_message.Message):
     @_builtins.property
     def changes(self) -> _containers.RepeatedCompositeFieldContainer[Global___RewindChange]:
         """up to 100 of each action"""
+
+    @_builtins.property
+    def amounts(self) -> _containers.MessageMap[_builtins.str, Global___RewindAmount]:
+        """By action, with the contents of folders."""
+
+    @_builtins.property
+    def options(self) -> Global___RewindOptions:
+        """As in the request. Rewind needs the same to do what the preview shows."""
 
     def __init__(
         self,
@@ -3982,14 +4049,39 @@ class PreviewRewindResponse(_message.Message):
         last_rewound_at: _builtins.str = ...,
         counts: _abc.Mapping[_builtins.str, _builtins.int] | None = ...,
         changes: _abc.Iterable[Global___RewindChange] | None = ...,
+        amounts: _abc.Mapping[_builtins.str, Global___RewindAmount] | None = ...,
+        reaches_others: _builtins.bool = ...,
+        options: Global___RewindOptions | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["options", b"options"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["changes", b"changes", "counts", b"counts", "folder_id", b"folder_id", "last_rewound_at", b"last_rewound_at", "moment", b"moment", "success", b"success"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["amounts", b"amounts", "changes", b"changes", "counts", b"counts", "folder_id", b"folder_id", "last_rewound_at", b"last_rewound_at", "moment", b"moment", "options", b"options", "reaches_others", b"reaches_others", "success", b"success"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
 Global___PreviewRewindResponse: _TypeAlias = PreviewRewindResponse  # noqa: Y015
+
+@_typing.final
+class RewindAmount(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    FILES_FIELD_NUMBER: _builtins.int
+    BYTES_FIELD_NUMBER: _builtins.int
+    files: _builtins.int
+    bytes: _builtins.int
+    def __init__(
+        self,
+        *,
+        files: _builtins.int = ...,
+        bytes: _builtins.int = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["bytes", b"bytes", "files", b"files"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___RewindAmount: _TypeAlias = RewindAmount  # noqa: Y015
 
 @_typing.final
 class RewindChange(_message.Message):
@@ -4001,7 +4093,7 @@ class RewindChange(_message.Message):
     SOURCE_FIELD_NUMBER: _builtins.int
     action: _builtins.str
     """"reverted" to its earlier content, "restored" from the trash, "moved" back, "trashed", or "lost": it, or its
-    earlier content, was permanently deleted
+    earlier content, was permanently deleted. What is "withheld" or "kept" stays as it is, see RewindOptions.
     """
     path: _builtins.str
     is_folder: _builtins.bool
@@ -4215,6 +4307,7 @@ class VersionEntry(_message.Message):
     IS_NEWEST_FIELD_NUMBER: _builtins.int
     IS_EXTRA_FIELD_NUMBER: _builtins.int
     ATTRIBUTES_FIELD_NUMBER: _builtins.int
+    IS_UNPUBLISHED_FIELD_NUMBER: _builtins.int
     version: _builtins.int
     file_size: _builtins.int
     mime_type: _builtins.str
@@ -4225,6 +4318,8 @@ class VersionEntry(_message.Message):
     is_newest: _builtins.bool
     is_extra: _builtins.bool
     """kept beyond the version limit while there is free storage; it does not count in the quota"""
+    is_unpublished: _builtins.bool
+    """A link or share of the file has never shown this version, and would once it is restored. Only the owner is told."""
     @_builtins.property
     def attributes(self) -> Global___FileAttributes: ...
     def __init__(
@@ -4239,10 +4334,11 @@ class VersionEntry(_message.Message):
         is_newest: _builtins.bool = ...,
         is_extra: _builtins.bool = ...,
         attributes: Global___FileAttributes | None = ...,
+        is_unpublished: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["attributes", b"attributes"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["attributes", b"attributes", "checksum", b"checksum", "created_at", b"created_at", "file_size", b"file_size", "is_extra", b"is_extra", "is_newest", b"is_newest", "made_by_email", b"made_by_email", "mime_type", b"mime_type", "version", b"version"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["attributes", b"attributes", "checksum", b"checksum", "created_at", b"created_at", "file_size", b"file_size", "is_extra", b"is_extra", "is_newest", b"is_newest", "is_unpublished", b"is_unpublished", "made_by_email", b"made_by_email", "mime_type", b"mime_type", "version", b"version"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -6971,8 +7067,9 @@ class MassDeletion(_message.Message):
     TOTAL_BYTES_FIELD_NUMBER: _builtins.int
     OVERWRITTEN_FIELD_NUMBER: _builtins.int
     key_id: _builtins.str
+    """of an access key, or of the session of a shell"""
     device: _builtins.str
-    """the name of its key, or the address of the person with whom the files are shared"""
+    """the name of its key or shell, or the address of the person with whom the files are shared"""
     since: _builtins.str
     entries: _builtins.int
     """files and folders, with their contents, that are in the trash"""

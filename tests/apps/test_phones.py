@@ -347,6 +347,19 @@ def test_the_trash_lists_restores_and_deletes_only_what_is_in_it(either: App) ->
     assert len(app.listed("PROPFIND", trash, Depth="1")) == 1
 
 
+def test_a_file_that_is_restored_before_its_folders_ends_up_in_them(app: App) -> None:
+    trash = f"/remote.php/dav/trashbin/{app.user_id}/trash"
+    app("MKCOL", "/f", 201)
+    app("MKCOL", "/f/g", 201)
+    app("PUT", "/f/g/a", 201, b"abc")
+    for path in ("/f/g/a", "/f/g", "/f"):
+        app("DELETE", path, 204)
+    _, *newest_first = app.listed("PROPFIND", trash, Depth="1")
+    for href in reversed(newest_first):
+        app.send("MOVE", href, 201, Destination=f"{app.origin}/remote.php/dav/trashbin/{app.user_id}/restore/x")
+    app("GET", "/f/g/a", 200)
+
+
 def test_versions_of_one_second_are_told_apart_by_their_times(app: App) -> None:
     for data in (b"1", b"22", b"333"):
         app("PUT", "/a", 201 if data == b"1" else 204, data)

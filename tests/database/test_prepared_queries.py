@@ -82,7 +82,10 @@ def mistakes(query: prepared.Query[..., Any]) -> Iterator[str]:
     if (types := declared(query.kind, names)) is None:
         yield f"the row does not have the columns {names}"
         return
-    columns = built.lhs.selected_columns if isinstance(built, peewee.CompoundSelectQuery) else built.selected_columns
+    first = built
+    while isinstance(first, peewee.CompoundSelectQuery):
+        first = first.lhs
+    columns = first.selected_columns
     for name, column, hint in zip(names, columns, types, strict=True):
         if (wanted := python_type(column)) and not re.search(rf"\b({wanted})\b", str(hint)):
             yield f"{name} is {wanted}, not {hint}"

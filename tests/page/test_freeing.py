@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from datetime import UTC, datetime, timedelta
+
 import pytest
 from playwright.sync_api import expect
 
@@ -16,27 +18,61 @@ pytestmark = pytest.mark.slow
 LOOKS = pytest.mark.parametrize("look", [("phone", "fr"), ("desktop", "en")], ids=" ".join)
 
 
+def yesterday() -> str:
+    return (datetime.now(UTC) - timedelta(days=1)).strftime("%Y-%m-%dT%H:%M")
+
+
 @LOOKS
 def test_a_person_rewinds_a_folder_after_seeing_what_changes_and_undoes_it(visit, user, look):
     discard(user, "a.txt", 1)
     user.upload("b.txt", b"b")
+    folder = user.mkdir("Work")
+    for name in "cd":
+        user.upload(name, b"c", folder=folder)
     tab = visit(user, "/", *look)
-    tab.press("Rewind…")
-    tab.sees("Go to the trash: {n}", n=1)
+    tab.press("More for this folder")
+    tab.press("Rewind…", "menuitem")
     dialog = tab.page.get_by_role("dialog")
-    tab.field("Back to").fill("2999-01-01T00:00")
+    expect(tab.field("Undo all changes since")).to_have_value("")
+    expect(dialog.locator("[type=submit]")).to_be_disabled()
+    tab.field("Undo all changes since").fill("2999-01-01T00:00")
     expect(dialog.get_by_role("alert")).to_contain_text("30")
     expect(dialog.locator("[type=submit]")).to_be_disabled()
-    tab.press("Cancel")
-    tab.press("Rewind…")
-    tab.sees("Go to the trash: {n}", n=1)
+    tab.field("Undo all changes since").fill(yesterday())
+    expect(dialog.locator(".trashed summary")).to_contain_text("3 fi")
     tab.is_accessible()
-    dialog.locator("[type=submit]").click()
+    tab.press("Move {n} files to the trash", n=3)
     tab.sees("Rewound.")
     assert user.names() == []
     tab.press("Undo")
     expect(tab.page.get_by_role("row").filter(has_text="b.txt")).to_be_visible()
     assert trash(user) == ["/a.txt"]
+
+
+@LOOKS
+def test_photos_and_private_files_are_rewound_only_if_their_boxes_are_ticked(visit, user, look):
+    device = Dav(user)
+    trip = user.mkdir("Trip")
+    device("PUT", "/Trip/passport.pdf", 201, "private")
+    with user.cluster.transaction("rw") as cursor:
+        cursor.execute(f"UPDATE entry SET created_at = 1 WHERE account_id = '{user.user_id}'")
+    device("DELETE", "/Trip/passport.pdf", 204)
+    user.link(trip)
+    device("PUT", "/new.jpg", 201, "photo")
+    device("PUT", "/notes.txt", 201, "text")
+    tab = visit(user, "/trash", *look)
+    tab.press("Rewind…")
+    tab.field("Undo all changes since").fill(yesterday())
+    dialog = tab.page.get_by_role("dialog")
+    expect(dialog.locator(".withheld")).to_contain_text("/Trip/passport.pdf")
+    expect(dialog.locator(".kept")).to_contain_text("/new.jpg")
+    tab.is_accessible()
+    tab.field("Rewind private files, too").check()
+    tab.field("Move new photos and videos to the trash, too").check()
+    expect(dialog.locator(".restored")).to_contain_text("/Trip/passport.pdf")
+    tab.press("Restore, and trash {n} files", n=2)
+    tab.sees("Rewound.")
+    assert (user.names(), user.names(trip)) == ([], ["passport.pdf"])
 
 
 def test_a_person_rewinds_what_a_device_has_overwritten_or_says_that_it_was_intended(visit, make_cluster):
@@ -60,7 +96,7 @@ def test_a_person_rewinds_what_a_device_has_overwritten_or_says_that_it_was_inte
     tab = visit(user, "/", "phone", "fr")
     expect(tab.page.locator(".note")).to_contain_text("a écrasé 12 fichiers")
     tab.page.locator(".note .main").click()
-    tab.sees("Get their earlier content: {n}", n=12)
+    expect(tab.page.locator(".reverted summary")).to_contain_text("12 fichiers")
     tab.page.get_by_role("dialog").locator("[type=submit]").click()
     expect(tab.page.locator(".note")).to_have_count(0)
     assert {len(device.read(f"/{number}.txt")) for number in range(12)} == {5}

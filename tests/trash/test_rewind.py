@@ -8,6 +8,7 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
+from cloudgrpc.client.session import client_words
 from cloudgrpc.errors import Exit
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support import large_folder
@@ -34,7 +35,14 @@ def test_ransomware_is_undone_by_shell_and_library_and_a_device_sees_it(calm, tm
     device("DELETE", "/b", 204)
     tag = device("GET", "/a", 200).headers["ETag"]
     shown = shell.here("rewind", "/", "--to", "1h", "--dry-run")
-    assert "earlier content: 1\n  /a\nCome back from the trash: 1\n  /b\nGo to the trash: 1\n  /b.locked" in shown
+    assert shown.splitlines() == [
+        "Get their earlier content: 1 (1 file, 6 B)",
+        "  /a",
+        "Come back from the trash: 1 (1 file, 6 B)",
+        "  /b",
+        "Go to the trash: 1 (1 file, 9 B)",
+        "  /b.locked",
+    ]
     assert ada.names() == ["a", "b.locked"]
     assert "rewind --undo" in shell.here("rewind", "/", "--to", "1h")
     assert [device("GET", f"/{name}", 200).text for name in ada.names()] == ["good a", "good b"]
@@ -51,6 +59,56 @@ def test_ransomware_is_undone_by_shell_and_library_and_a_device_sees_it(calm, tm
     with refused("PERMISSION_DENIED"):
         token = ada.add_key(folder="/f").key
         calm.history.Rewind(pb.RewindRequest(session_token=token, moment=an_hour_ago().isoformat()))
+
+
+def test_the_shell_names_what_it_leaves_out_and_the_options_include_it(calm, tmp_path):
+    ada = someone(calm)
+    shell = shell_of(ada, tmp_path)
+    shell.here("mkdir", "/trip")
+    device = Dav(ada)
+    device("PUT", "/trip/passport", 201, "private")
+    with calm.transaction("rw") as cursor:
+        cursor.execute(f"UPDATE entry SET created_at = 1 WHERE account_id = '{ada.user_id}'")
+    device("DELETE", "/trip/passport", 204)
+    device("PUT", "/new.jpg", 201, "photo")
+    shell.here("share", "member@example.org", "/trip")
+    shown = shell.here("rewind", "/", "--to", "1h")
+    assert "--trash-photos: 1 (1 file, 5 B)\n  /new.jpg" in shown
+    assert "for the first time: 1 (1 file, 7 B)\n  /trip/passport" in shown
+    device("GET", "/trip/passport", 404)
+    shell.here("rewind", "/", "--to", "1h", "--reveal", "--trash-photos")
+    device("GET", "/trip/passport", 200)
+    device("GET", "/new.jpg", 404)
+
+
+@pytest.mark.parametrize(("size", "free_files"), [(1000, 11), (300_000, 4)])
+def test_what_a_signed_in_shell_overwrites_on_a_nearly_full_drive_is_protected_and_reported(
+    calm, tmp_path, size, free_files
+):
+    ada = someone(calm)
+    shell = shell_of(ada, tmp_path)
+    # The fixture signs in by itself, and not as the shell does.
+    calm.change(f"UPDATE session SET client = '{client_words('laptop')}' WHERE account_id = '{ada.user_id}'")
+    folder = tmp_path / "work"
+    folder.mkdir()
+
+    def sync(mark: bytes, exit_code: int | None) -> None:
+        for number in range(30):
+            (folder / str(number)).write_bytes((mark + bytes([number])) * (size // 2))
+        shell.here("sync", str(folder), "drive:/work", exit_code=exit_code)
+
+    sync(b"g", 0)
+    limit_quota(ada, (30 + free_files) * size)
+    # Uploads that were admitted before the protection began are still stored, so perhaps none is refused.
+    sync(b"x", None)
+    is_hers = f"account_id = '{ada.user_id}'"
+    calm.change(f"UPDATE deleting_key SET check_at = 0 WHERE {is_hers}")
+    calm.run_round("rewinds")
+    (report,) = ada.storage().mass_deletions
+    assert report.device.endswith("on laptop")
+    sync(b"y", Exit.LIMIT)
+    first_versions = f"SELECT COUNT(*) FROM version JOIN entry USING (entry_id) WHERE number = 1 AND {is_hers}"
+    assert calm.rows(f"{first_versions} AND purged_at IS NULL") == [(30,)]
 
 
 def overwritten(cluster, count):

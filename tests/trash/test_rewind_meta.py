@@ -5,15 +5,20 @@ from __future__ import annotations
 import asyncio
 import random
 from contextlib import suppress
+from dataclasses import replace
+from importlib import import_module
 from typing import TYPE_CHECKING
 
 import pytest
 
 from cloudgrpc import config
-from cloudgrpc.actions.files.rewinds import STEPS_AT_ONCE, Rewinds
-from cloudgrpc.errors import CloudError, InvalidField, Missing, OwnerOnly
+from cloudgrpc.actions.files.rewinds import STEPS_AT_ONCE, Preview, Rewinds
+from cloudgrpc.core.accounts.access_keys import KeyScope
+from cloudgrpc.core.files.rewind_changes import Amount, Change
+from cloudgrpc.core.files.rewinding import Options
+from cloudgrpc.errors import CloudError, InvalidField, Missing, OwnerOnly, QuotaExceeded
 from cloudgrpc.meta.db import now
-from cloudgrpc.meta.files import changes, rewinding, trash, versions
+from cloudgrpc.meta.files import auto_free, changes, rewinding, trash, versions
 from cloudgrpc.meta.sharing import sharing
 from support.metadata.meta_database import HOUR, LIMITS, Meta
 
@@ -22,10 +27,12 @@ if TYPE_CHECKING:
 
 pytestmark = pytest.mark.quick
 
+Tree = dict[str, tuple[str, str | None]]
 
-def tree_of(database: Meta, top_id: str) -> dict[str, tuple[str, str | None]]:
+
+def tree_of(database: Meta, top_id: str) -> Tree:
     """Return the entry and the version at each path."""
-    entries, found = database.rows("SELECT entry_id, parent_id, name, version_id FROM entry"), {}
+    entries, found = database.rows("SELECT entry_id, parent_id, name, version_id FROM entry ORDER BY name"), {}
     folders = [(top_id, "")]
     for folder_id, path in folders:
         for entry_id, parent_id, name, version_id in entries:
@@ -35,16 +42,23 @@ def tree_of(database: Meta, top_id: str) -> dict[str, tuple[str, str | None]]:
     return found
 
 
-def rewind(database: Meta, person: Caller, folder_id: str, moment: int | None) -> dict[str, list[str]]:
-    """Return the paths of the preview by action."""
+def previewed_rewind(database: Meta, person: Caller, folder_id: str, moment: int | None, **options: bool) -> Preview:
+    """Carry out a rewind as clients do, and return its preview. Without a moment, undo the last one."""
 
-    async def work() -> dict[str, list[str]]:
+    async def work() -> Preview:
         rewinds = Rewinds(database.database, config.Drive())
-        preview = await rewinds.preview(person, folder_id, moment)
-        assert await rewinds.rewind(person, preview.job.folder_id, preview.job.target_at) == (0, True)
-        return {action: [one.path for one in preview.steps if one.action == action] for action in preview.counts}
+        chosen = Options(**options)
+        preview = await rewinds.preview(person, folder_id, moment, chosen)
+        assert await rewinds.rewind(person, preview.job.folder_id, preview.job.target_at, chosen) == (0, True)
+        return preview
 
     return asyncio.run(work())
+
+
+def rewind(database: Meta, person: Caller, folder_id: str, moment: int | None, **options: bool) -> dict[str, list[str]]:
+    """Carry out a rewind, and return the paths of its preview by action."""
+    preview = previewed_rewind(database, person, folder_id, moment, **options)
+    return {action: [one.path for one in preview.changes if one.action == action] for action in preview.counts}
 
 
 def stir(database: Meta, person: Caller, chance: random.Random, kinds: str) -> None:
@@ -81,6 +95,133 @@ def test_any_changes_are_rewound_exactly_and_so_is_the_rewind(database: Meta, al
     rewind(database, alice, "", None)
     assert (tree_of(database, alice.root_id), database.used(alice.account_id)) == (after, used)
     database.check_books(alice)
+
+
+def predicted(before: Tree, listed: list[Change]) -> dict[str, str]:
+    """Return the entry at each path, if exactly what the preview says happens."""
+    placed = {one.entry_id: one.path for one in listed if one.action in {"moved", "restored"}}
+    trashed = {one.entry_id for one in listed if one.action == "trashed"}
+    paths = {"": ""}
+    for path, (entry_id, _) in sorted(before.items()):
+        folder, _, name = path.rpartition("/")
+        if entry_id in placed:
+            paths[path] = placed[entry_id]
+        elif folder in paths and entry_id not in trashed:
+            paths[path] = f"{paths[folder]}/{name}"
+    found = {new: before[old][0] for old, new in paths.items() if old}
+    return found | {path: entry_id for entry_id, path in placed.items()}
+
+
+def check_preview(before: Tree, listed: list[Change], after: Tree) -> None:
+    """Check that a rewind has changed exactly what its preview named, and as many files as it counted."""
+    expected = predicted(before, listed)
+    restored = tuple(f"{one.path}/" for one in listed if one.action == "restored")
+    old = dict(before.values())
+    new = dict(after.values())
+    named_or_old = {path: one for path, (one, _) in after.items() if one in old or path in expected}
+    assert named_or_old == expected
+    assert all(path.startswith(restored) for path in after.keys() - expected.keys())
+    reverted = {one.entry_id for one in listed if one.action == "reverted"}
+    assert {one for one in old.keys() & new.keys() if old[one] != new[one]} == reverted & old.keys()
+    for action, these, others in (("trashed", old, new), ("restored", new, old)):
+        files = [one for one, version_id in these.items() if version_id and one not in others]
+        assert sum(one.amount.file_count for one in listed if one.action == action) == len(files)
+
+
+@pytest.mark.parametrize("seed", [0, 3])
+def test_a_rewind_of_a_folder_does_what_its_preview_says_and_is_undone_completely(
+    database: Meta, seed: int, is_soak: bool
+) -> None:
+    for number in range(500 if is_soak else 15):
+        chance = random.Random(f"{seed} {number}")
+        ada = database.enroll()
+        for _ in range(12):
+            stir(database, ada, chance, "ppfffd")
+        moment = database.run(now)
+        for _ in range(25):
+            stir(database, ada, chance, "ppfmmmmddr")
+        before = tree_of(database, ada.root_id)
+        folders = [entry_id for path, (entry_id, version_id) in sorted(before.items()) if version_id is None]
+        preview = previewed_rewind(database, ada, chance.choice(folders or [""]), moment)
+        after = tree_of(database, ada.root_id)
+        check_preview(before, preview.changes, after)
+        if after != before:
+            check_preview(after, previewed_rewind(database, ada, "", None).changes, before)
+            assert tree_of(database, ada.root_id) == before
+
+
+def test_a_file_that_was_moved_into_a_deleted_folder_is_named_and_comes_back_with_undo(
+    database: Meta, alice: Caller
+) -> None:
+    work = database.mkdir(alice, "Work")
+    inner = database.mkdir(alice, "Sub", work)
+    file_id = database.put(alice, "a", 1)
+    moment = database.run(now)
+    database.run(changes.move, alice, file_id, changes.Move(inner), LIMITS)
+    database.run(changes.trash, alice, inner)
+    assert rewind(database, alice, work, moment) == {"restored": ["/Work/Sub", "/a"]}
+    rewind(database, alice, "", None)
+    assert list(tree_of(database, alice.root_id)) == ["/Work"]
+
+
+def test_photos_that_were_added_since_stay_unless_their_owner_says_otherwise(database: Meta, alice: Caller) -> None:
+    moment = database.run(now)
+    month = database.mkdir(alice, "May", database.mkdir(alice, "Photos"))
+    for name in ("a.jpg", "b.mp4", "a.jpg.locked"):
+        database.put(alice, name, 10, parent_id=month)
+    assert rewind(database, alice, "", moment) == {
+        "kept": ["/Photos/May/a.jpg", "/Photos/May/b.mp4"],
+        "trashed": ["/Photos/May/a.jpg.locked"],
+    }
+    assert list(tree_of(database, month)) == ["/a.jpg", "/b.mp4"]
+    (change,) = previewed_rewind(database, alice, "", moment, trashes_photos=True).changes
+    assert (change.path, change.amount.file_count, change.amount.size_bytes) == ("/Photos", 2, 20)
+    assert tree_of(database, alice.root_id) == {}
+
+
+def test_the_preview_counts_the_unchanged_files_of_a_folder(database: Meta, alice: Caller) -> None:
+    top = database.mkdir(alice, "top")
+    database.put(alice, "a", 3, parent_id=top)
+    database.put(alice, "b", 4, parent_id=database.mkdir(alice, "inner", top))
+    moment = database.run(now)
+    database.run(changes.trash, alice, top)
+    assert previewed_rewind(database, alice, "", moment).amounts == {"restored": Amount(2, 7)}
+
+
+def test_the_owner_is_told_of_a_rewind_by_a_device(database: Meta, alice: Caller) -> None:
+    moment = database.run(now)
+    database.put(alice, "a", 1)
+    rewind(database, replace(alice, key=KeyScope("k1", "Laptop", is_confined=False, is_read_only=False)), "", moment)
+    rewind(database, alice, "", None)
+    ((line,),) = database.rows("SELECT line FROM notice")
+    assert line.startswith("Laptop: / was rewound to")
+
+
+def test_a_rewind_protects_what_it_has_trashed_until_its_hold_ends(database: Meta) -> None:
+    ada = database.enroll(quota=100)
+    database.run(auto_free.choose, ada, is_on=True)
+    moment = database.run(now)
+    database.put(ada, "a", 100)
+    rewind(database, ada, "", moment)
+    assert database.rows("SELECT key_id FROM deleting_key") == []
+    with pytest.raises(QuotaExceeded):
+        database.put(ada, "b", 100)
+    database.age("rewind_hold", "until_at", 48 * HOUR)
+    asyncio.run(Rewinds(database.database, config.Drive()).round())
+    database.put(ada, "b", 100)
+
+
+def test_the_holds_that_an_earlier_release_stored_as_keys_move_to_their_own_table(
+    database: Meta, alice: Caller
+) -> None:
+    for key_id, held_at in (("rewind", 1), ("undo", 2), ("k1", 3)):
+        database.sql(
+            f"""INSERT INTO deleting_key (account_id, key_id, device, check_at, entry_count, size_bytes, held_at)
+            VALUES ('{alice.account_id}', '{key_id}', '', 9, 0, 0, {held_at})"""
+        )
+    database.run(import_module("cloudgrpc.meta.migrations.0019_seams").fill, database.database.engine)
+    assert sorted(database.rows("SELECT held_at, until_at FROM rewind_hold")) == [(1, 9), (2, 9)]
+    assert database.rows("SELECT key_id FROM deleting_key") == [("k1",)]
 
 
 def test_a_folder_of_a_full_drive_is_rewound_alone_and_losses_are_named(database: Meta) -> None:
@@ -130,16 +271,17 @@ def test_upkeep_finishes_an_interrupted_rewind_and_spares_later_work(
     for number in range(2 * STEPS_AT_ONCE + 2):
         database.put(alice, str(number), 1)
     job = database.read(rewinding.job_for, alice, "", moment)
-    first, second, *_ = database.read(rewinding.plan, job)
-    database.run(rewinding.take, job, [first], LIMITS)
-    database.put(alice, second.path[1:], 2)
+    plan = database.read(rewinding.plan, job)
+    database.run(rewinding.take, plan, plan.steps[:1], LIMITS)
+    changed = min(tree_of(database, alice.root_id))
+    database.put(alice, changed[1:], 2)
     database.put(alice, "later", 1)
     database.age("rewind", "worked_at", rewinding.ABANDONED_US)
     with caplog.at_level("DEBUG", logger="peewee"):
         asyncio.run(Rewinds(database.database, config.Drive()).round())
-    assert set(tree_of(database, alice.root_id)) == {second.path, "/later"}
-    transactions = caplog.text.split('INSERT INTO "rewind"')[1:]
-    assert [one.count('UPDATE "entry"') for one in transactions] == [25, 25]
+    assert set(tree_of(database, alice.root_id)) == {changed, "/later"}
+    transactions = caplog.text.split('UPDATE "rewind"')[1:]
+    assert [one.count('UPDATE "entry"') for one in transactions] == [25, 25, 0]
     assert database.rows("SELECT worked_at FROM rewind") == [(None,)]
 
 
@@ -170,7 +312,5 @@ def test_a_rewind_into_a_share_gives_members_nothing_that_was_written_outside(
     database.put(alice, "a", 2, parent_id="" if moved == "file" else folder_id)
     if is_deleted:
         database.run(changes.trash, alice, moved_id)
-    steps = database.read(rewinding.plan, database.read(rewinding.job_for, alice, "", moment))
     rewind(database, alice, "", moment)
     assert [one.size_bytes for one in database.read(versions.page, bob, file_id, None, 9)[0]] == [1]
-    assert [one.action for one in steps] == (["restored", "reverted"] if is_deleted else ["reverted", "moved"])

@@ -1,35 +1,55 @@
-"""Put folders back to an earlier moment, and report the mass changes that call for it."""
+"""Put folders back to an earlier moment in many short transactions, and report the mass changes that call for it."""
 
 from __future__ import annotations
 
-from collections import Counter
-from contextlib import suppress
-from dataclasses import dataclass
+from collections import Counter, defaultdict
+from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
 from cloudgrpc.actions.files.files import limits_of
+from cloudgrpc.core.files.rewind_changes import Amount
+from cloudgrpc.core.files.rewinding import CAUTIOUS
 from cloudgrpc.errors import Missing
-from cloudgrpc.meta.files import former_states, mass_changes, rewinding
+from cloudgrpc.meta.files import former_states, holds, mass_changes, rewinding
 
 if TYPE_CHECKING:
     from cloudgrpc.config import Drive
-    from cloudgrpc.core.files.rewinding import Step
+    from cloudgrpc.core.files.rewind_changes import Change
+    from cloudgrpc.core.files.rewinding import Options
     from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.files.rewinding import Job
+    from cloudgrpc.meta.files.rewinding import Job, Plan
     from cloudgrpc.meta.files.tree import Person
 
-STEPS_AT_ONCE = 25  # in one transaction, during which others cannot write
-STEPS_PER_CALL = 10_000  # or per round of upkeep; each needs a new plan
-SHOWN_STEPS = 100  # of each action
+# Others cannot write during a transaction, so each takes few steps.
+STEPS_AT_ONCE = 25
+
+# A call, or a round of upkeep, returns after this many steps. The next one has to plan again.
+STEPS_PER_CALL = 10_000
+
+SHOWN_CHANGES_PER_ACTION = 100
 SWEPT_AT_ONCE = 1000
 
 
 @dataclass(frozen=True)
 class Preview:
     job: Job
-    last_began_at: int  # 0 if the drive was never rewound
-    counts: Counter[str]
-    steps: list[Step]
+    # When the last rewind of the drive began, or 0 if there was none.
+    last_began_at: int
+    # The first changes of each action. `counts` and `amounts` include all of them, by action.
+    changes: list[Change]
+    counts: dict[str, int]
+    amounts: dict[str, Amount]
+    # A link or share gets a file or folder back.
+    reaches_others: bool
+
+
+@dataclass
+class _Work:
+    """What one call has done so far."""
+
+    taken_count: int = 0
+    failed_ids: set[str] = field(default_factory=set)
+    is_superseded: bool = False
 
 
 class Rewinds:
@@ -37,46 +57,76 @@ class Rewinds:
         self._db = database
         self._limits = limits_of(settings)
 
-    async def preview(self, person: Person, folder_id: str, moment: int | None) -> Preview:
-        """Count the steps of a rewind, and return the first ones. Raises: see `rewinding.job_for`."""
-        job = await self._db.read(rewinding.job_for, person, folder_id, moment)
-        counts = Counter[str]()
+    async def preview(self, person: Person, folder_id: str, moment: int | None, options: Options = CAUTIOUS) -> Preview:
+        """Return what a rewind would change. Raises: see `rewinding.job_for`."""
+        job = await self._db.read(rewinding.job_for, person, folder_id, moment, options)
+        changes, reaches_others = await self._db.read(rewinding.preview, job)
         shown = []
-        for step in await self._db.read(rewinding.plan, job):
-            counts[step.action] += 1
-            if counts[step.action] <= SHOWN_STEPS:
-                shown.append(step)
-        shown.sort(key=lambda step: step.path)
-        return Preview(job, await self._db.read(rewinding.last_began_at, person), counts, shown)
+        counts = Counter[str]()
+        amounts = defaultdict[str, Amount](Amount)
+        for change in changes:
+            counts[change.action] += 1
+            amounts[change.action] += change.amount
+            if counts[change.action] <= SHOWN_CHANGES_PER_ACTION:
+                shown.append(change)
+        last_began_at = await self._db.read(rewinding.last_began_at, person)
+        return Preview(job, last_began_at, shown, counts, amounts, reaches_others)
 
-    async def rewind(self, person: Person, folder_id: str, moment: int) -> tuple[int, bool]:
-        """Begin or continue a rewind. Return how many steps are left, and whether it is finished all the same."""
-        return await self._work(await self._db.read(rewinding.job_for, person, folder_id, moment))
+    async def rewind(
+        self, person: Person, folder_id: str, moment: int, options: Options = CAUTIOUS
+    ) -> tuple[int, bool]:
+        """Begin or continue a rewind. Return how many steps are left, and whether it is finished.
+
+        The steps that are left of a finished rewind are those that could not be taken.
+        """
+        job = await self._db.read(rewinding.job_for, person, folder_id, moment, options)
+        return await self._work_on(job)
 
     async def dismiss(self, person: Person, key_id: str) -> None:
+        """End the report of a mass change, because it was intended."""
         await self._db.run(mass_changes.dismiss, person, key_id)
 
     async def round(self) -> None:
-        """Report mass changes, continue interrupted rewinds, and delete old states. Upkeep calls this every round."""
+        """Report mass changes, continue interrupted rewinds, and end old holds and states. Upkeep calls this."""
         while due := await self._db.read(mass_changes.due):
             await self._db.run(mass_changes.check, *due)
         for job in await self._db.read(rewinding.abandoned):
-            await self._work(job)
+            await self._work_on(job)
+        await self._db.run(holds.end_expired)
         while await self._db.run(former_states.sweep, SWEPT_AT_ONCE) == SWEPT_AT_ONCE:
             pass
 
-    async def _work(self, job: Job) -> tuple[int, bool]:
-        """Plan and take steps until none changes anything. A further plan gives back the names that were taken."""
-        steps = []
-        total = 0
-        with suppress(Missing):  # the folder was deleted meanwhile
-            while steps := [step for step in await self._db.read(rewinding.plan, job) if step.action != "lost"]:
-                before = total
-                for start in range(0, len(steps), STEPS_AT_ONCE):
-                    if total >= STEPS_PER_CALL:
-                        return len(steps) - start, False
-                    total += await self._db.run(rewinding.take, job, steps[start : start + STEPS_AT_ONCE], self._limits)
-                if total == before:
+    async def _work_on(self, job: Job) -> tuple[int, bool]:
+        """Plan and take steps until a plan is carried out to its end. Return the same as `rewind`."""
+        work = _Work()
+        left_count = 0
+        is_complete = False
+        try:
+            while True:
+                plan = await self._db.read(rewinding.plan, job, work.failed_ids)
+                left_count = await self._carry_out(plan, work)
+                if left_count == 0 or work.is_superseded:
+                    is_complete = not plan.withholds and not work.failed_ids
                     break
-        await self._db.run(rewinding.finish, job)
-        return len(steps), True
+                if work.taken_count >= STEPS_PER_CALL:
+                    return left_count, False
+        except Missing:
+            # The folder was deleted meanwhile, which ends its rewind.
+            pass
+        await self._db.run(rewinding.finish, job, is_complete=is_complete)
+        return left_count + len(work.failed_ids), True
+
+    async def _carry_out(self, plan: Plan, work: _Work) -> int:
+        """Take the steps of a plan while it holds and the call may last. Return how many were not taken."""
+        position = 0
+        while position < len(plan.steps) and work.taken_count < STEPS_PER_CALL:
+            steps = plan.steps[position : position + STEPS_AT_ONCE]
+            progress = await self._db.run(rewinding.take, plan, steps, self._limits)
+            position += progress.taken_count
+            work.taken_count += progress.taken_count
+            work.is_superseded = progress.is_superseded
+            if progress.failed_id:
+                work.failed_ids.add(progress.failed_id)
+            if progress.needs_new_plan or progress.is_superseded:
+                break
+        return len(plan.steps) - position

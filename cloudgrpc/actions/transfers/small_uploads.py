@@ -17,6 +17,7 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
 from cloudgrpc.actions.files.files import limits_of
+from cloudgrpc.actions.transfers import refused_overwrites
 from cloudgrpc.chunks.cache import Priority
 from cloudgrpc.chunks.sealed import INLINE_BYTES, closed, saved_bytes
 from cloudgrpc.core.photos.media import kind_of
@@ -136,6 +137,7 @@ class SmallUploads:
         uploads = [_Upload.of(file, prefix) for file in files if isinstance(file, SmallFile)]
         with self._count_batch(account_id):
             await self._store_all(account_id, uploads)
+        await refused_overwrites.note(self._parts.db, ((upload.file.request, upload.outcome) for upload in uploads))
         stored = (upload.outcome for upload in uploads if upload.outcome is not None)
         outcomes = [file if isinstance(file, CloudError) else next(stored) for file in files]
         for outcome in outcomes:

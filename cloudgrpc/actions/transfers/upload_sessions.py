@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.actions.files.files import limits_of
 from cloudgrpc.actions.page_tokens import read_token, write_token
+from cloudgrpc.actions.transfers import refused_overwrites
 from cloudgrpc.actions.transfers.budget import let_small_pass
 from cloudgrpc.actions.transfers.contents import Contents
 from cloudgrpc.actions.transfers.downloads import Chunks
@@ -32,6 +33,7 @@ from cloudgrpc.errors import (
     DataLost,
     InvalidField,
     PartSizeWrong,
+    QuotaExceeded,
     UploadBusy,
     UploadDiffers,
     UploadEnded,
@@ -73,16 +75,20 @@ class UploadSessions:
         let_small_pass(request.size_bytes)
         upload_id = secrets.token_hex(16)
         quorum = await self.quorum()
-        return await self._db.run(
-            sessions.begin,
-            upload_id,
-            request,
-            fingerprint,
-            self.lease_us,
-            self._limits,
-            quorum=quorum,
-            is_resumed=is_resumed,
-        )
+        try:
+            return await self._db.run(
+                sessions.begin,
+                upload_id,
+                request,
+                fingerprint,
+                self.lease_us,
+                self._limits,
+                quorum=quorum,
+                is_resumed=is_resumed,
+            )
+        except QuotaExceeded as error:
+            await refused_overwrites.note(self._db, [(request, error)])
+            raise
 
     async def put(self, person: Person, upload_id: str, first: int, count: int, read: Read) -> int:
         """Store `count` chunks, beginning at position `first`, and return `count`.

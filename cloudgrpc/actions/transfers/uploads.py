@@ -15,6 +15,7 @@ import weakref
 from typing import TYPE_CHECKING
 
 from cloudgrpc.actions.files.files import limits_of
+from cloudgrpc.actions.transfers import refused_overwrites
 from cloudgrpc.actions.transfers.budget import let_small_pass
 from cloudgrpc.actions.transfers.intake import ChunkRange, Intake
 from cloudgrpc.actions.transfers.recheck import rechecked
@@ -85,6 +86,7 @@ class Uploads:
             )
         except BaseException as error:
             await run(uploads.abandon_all, [upload_id], sorted(chunk_range.unsent))
+            await refused_overwrites.note(self._parts.db, [(request, error)])
             if isinstance(error, UploadEnded):
                 await self._parts.db.read(lapsed.explain, request)
             raise

@@ -270,12 +270,33 @@ class ManyOverwritten(Notice):
             "The earlier versions are protected for 7 days."
         ),
         (
-            "Si ce n'était pas voulu, déconnectez l'appareil, ouvrez la page et appuyez sur « Revenir en arrière ». "
-            "Les versions précédentes sont protégées pendant 7 jours."
+            "Si ce n'était pas voulu, déconnectez l'appareil, ouvrez la page et appuyez sur « Retrouver un état "
+            "antérieur ». Les versions précédentes sont protégées pendant 7 jours."
         ),
     )
     device: str
     count: int
+
+
+class RewoundByDevice(Notice):
+    code = "rewound_by_device"
+    words = "{device}: {path} was rewound to {moment:minute}"
+    french = "{device} : {path} ramené à son état du {moment:minute}"
+    follows_account = False
+    subject = "A device rewound your files", "Un appareil a ramené vos fichiers à un état antérieur"
+    closing = (
+        (
+            "If you did not want this, disconnect the device, open the trash in the page, press “Rewind” and then "
+            "“Undo the last rewind”. What it replaced is protected for 7 days."
+        ),
+        (
+            "Si ce n'était pas voulu, déconnectez l'appareil, ouvrez la corbeille, appuyez sur « Retrouver un état "
+            "antérieur » puis sur « Annuler le dernier retour ». Ce qu'il a remplacé est protégé pendant 7 jours."
+        ),
+    )
+    device: str
+    path: str
+    moment: int
 
 
 class Receipt(Notice):

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.accounts import otp, parties
+from cloudgrpc.core.accounts.clients import is_shell
 from cloudgrpc.core.accounts.otp import SentCode, Verdict
 from cloudgrpc.core.accounts.rate_limit import in_seconds
 from cloudgrpc.core.accounts.site import DEFAULTS, SiteSettings
@@ -58,6 +59,8 @@ class Caller:
     closes_at: int | None  # when the files of a closed account are deleted; None if the account is open
     read_at: int = field(default=0, compare=False)  # when the session was checked
     key: KeyScope | None = None  # with an access key, `root_id` is its folder and `session_id` is ""
+    # The same as `session_id` if the shell or the library has opened the session, and otherwise "".
+    shell_id: str = ""
 
 
 @dataclass(frozen=True)
@@ -78,6 +81,7 @@ class AccountRow:
 class _SessionRow(AccountRow):
     session_id: str
     expires_at: int
+    client: str
 
 
 ACCOUNT_COLUMNS = [getattr(Account, column.name) for column in fields(AccountRow)]
@@ -389,6 +393,7 @@ def _caller(row: _SessionRow, moment: int) -> Caller:
         session_expires_at=row.expires_at,
         closes_at=row.closes_at,
         read_at=moment,
+        shell_id=row.session_id if is_shell(row.client) else "",
     )
 
 
@@ -399,7 +404,7 @@ def _of_disabled_account(digest: str) -> Any:
 
 
 def _callers(moment: int) -> Any:
-    query = Session.select(*ACCOUNT_COLUMNS, Session.session_id, Session.expires_at)
+    query = Session.select(*ACCOUNT_COLUMNS, Session.session_id, Session.expires_at, Session.client)
     return query.join(Account).where(Session.expires_at > moment)
 
 

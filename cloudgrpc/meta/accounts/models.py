@@ -181,10 +181,7 @@ class MissingFile(Table):
 
 
 class DeletingKey(Table):
-    """A key that has lately deleted or overwritten entries of a drive. The row outlives the key.
-
-    A rewind keeps its holds here, too.
-    """
+    """An access key or a shell's session that has lately deleted or overwritten entries. The row outlives it."""
 
     account_id: str
     account = ForeignKeyField(Account, on_delete="CASCADE", index=False)  # the owner of the drive
@@ -198,6 +195,8 @@ class DeletingKey(Table):
     overwritten_count = BigIntegerField(default=0)  # the files that still had other content then
     held_at = BigIntegerField(null=True)  # see `files.holds`
     counts_from_at = BigIntegerField(default=0)  # the owner has answered for the changes before
+    # How many of its uploads to existing files lacked storage during the hold.
+    refused_count = BigIntegerField(default=0)
 
     class Meta:
         primary_key = CompositeKey("account", "key_id")

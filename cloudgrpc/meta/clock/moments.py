@@ -9,9 +9,12 @@ do. A test checks that this file names every column that holds a moment. These n
     Chunk.created_at            counts as older than all backups when it lies after the chunk's last use
     Event.at                    is shown as written, and the event is kept for `event_days` from then
     Version.created_at          takes the place of one day or week among the extra versions
-    Entry.entered_at            shows members a file's versions only from that moment on
+    Entry.entered_at, Share.versions_since_at show members a file's versions only from that moment on
     VacatedName.vacated_at      lets a save begin a new file, or continue the old one when the clock reaches it
     FormerState.ended_at, FormerState.created_at, Rewind.target_at make a rewind undo more, which its preview shows.
+    Link.reopened_at, AlbumMember.added_at make a rewind withhold more, which its preview shows, too.
+    RewindHold.held_at          protects nothing until its hold ends
+    DisplacedEntry.trashed_at, DisplacedEntry.restored_at let a restored entry follow its folder for longer.
     Cluster.backup_made_at      changes which days are compared with Campay after a restore
     Payment.completed_at        counts the revenue on another day
     Job.created_at              changes the order of an account's jobs, and shortens a postponement
@@ -67,7 +70,7 @@ from cloudgrpc.meta.accounts.models import (
     UsedChallenge,
 )
 from cloudgrpc.meta.database.models import Backup
-from cloudgrpc.meta.files.models import Entry, Rewind
+from cloudgrpc.meta.files.models import Entry, Rewind, RewindHold
 from cloudgrpc.meta.jobs import queue
 from cloudgrpc.meta.jobs.models import Job
 from cloudgrpc.meta.links.models import Link, LinkDownload
@@ -187,6 +190,8 @@ def _waits(spans: Spans) -> list[Limit]:
         Limit(DeletingKey.held_at),  # keeps versions too long
         Limit(Rewind.began_at),  # cannot be undone
         Limit(DeletingKey.counts_from_at, DAY_US, ends=True),  # hides a mass change
+        # A hold would keep versions too long.
+        Limit(RewindHold.until_at, 7 * DAY_US),
         Limit(Rewind.worked_at),  # leaves a rewind unfinished
         Limit(LinkDownload.began_at),  # lets a visitor download for too long
         Limit(DavLock.until_at, LONGEST_S * 1_000_000),  # keeps a file locked

@@ -133,7 +133,7 @@ def trash(person: Person, entry_id: str, conditions: Removal = ANY) -> bool:
         trashed_at=now(),
         trashed_from_id=entry.parent_id,
         trashed_path=folder.owner_path,
-        trashed_by=tree.key_id_of(person),
+        trashed_by=tree.device_id_of(person),
         deleted_by="" if entry.is_own else person.account_id,
     ).where(Entry.entry_id == entry.entry_id).execute()
     trashed = kinds.Trashed(path=entry.owner_path, entry_id=entry.entry_id)

@@ -1,13 +1,14 @@
-"""Record what each entry was like before a change, so that a drive can be rewound."""
+"""Keep an undo log of each drive: what an entry was like before each change. A rewind reads it as a `Timeline`."""
 
 from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from peewee import JOIN, Cast, Tuple, Value, fn
+from peewee import JOIN, Case, Cast, Tuple, Value, fn
 
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.files.rewinding import REWIND_DAYS
+from cloudgrpc.core.files.timeline import DELETED_VERSION, Former, State, Timeline
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.clock.confirmed import confirmed_now
 from cloudgrpc.meta.db import now
@@ -15,40 +16,154 @@ from cloudgrpc.meta.files import mass_changes, tree
 from cloudgrpc.meta.files.models import Entry, FormerState, Version
 
 if TYPE_CHECKING:
+    from collections.abc import Sequence
+
     from cloudgrpc.meta.files.tree import Person
+
+# The extra day lets a rewind to the earliest possible moment finish.
+KEPT_US = (REWIND_DAYS + 1) * DAY_US
 
 
 def note(person: Person, entry_id: str) -> None:
-    """Call this before an entry's folder or name changes. The caller must have locked the drive."""
-    _note(entry_id, tree.key_id_of(person), now(), is_loss=False)
+    """Record an entry's state before its folder or name changes. The caller must have locked the drive."""
+    _note(entry_id, tree.device_id_of(person), now(), is_loss=False)
 
 
 def note_loss(person: Person, owner_id: str, entry_id: str, moment: int = 0, *, is_folder: bool = False) -> None:
-    """Call this instead of `note` before an entry goes to the trash, or gets a new version that is dated `moment`."""
-    _note(entry_id, tree.key_id_of(person), moment or now(), is_loss=True)
+    """Record an entry's state before it goes to the trash or is overwritten, and watch for a mass change.
+
+    `moment` is the time of the new version, if the caller has already chosen it.
+    """
+    _note(entry_id, tree.device_id_of(person), moment or now(), is_loss=True)
     mass_changes.note(person, owner_id, is_folder=is_folder)
+
+
+def mark_as_rewind(account_id: str, since_at: int) -> None:
+    """Record that a rewind has made all changes of a locked drive since a moment."""
+    _mark_as_rewind(account_id, since_at)
+
+
+def timeline(account_id: str, root_id: str, start_at: int) -> Timeline:
+    return Timeline(root_id, start_at, _present(account_id, start_at), _former(account_id, start_at))
+
+
+def is_changed_since(moment: int) -> Any:
+    """Return the condition that an `Entry` was created or changed at a moment or later."""
+    changes = FormerState.select(FormerState.entry_id).where(
+        FormerState.entry_id == Entry.entry_id, FormerState.ended_at >= moment
+    )
+    return (Entry.created_at >= moment) | fn.EXISTS(changes)
+
+
+def changed_among(entry_ids: Sequence[str], since_at: int) -> set[str]:
+    """Return those of the entries that anything but a rewind has changed since a moment."""
+    return set(_changed_among(entry_ids, since_at))
+
+
+def way_at(entry_id: str, moment: int) -> set[str]:
+    """Return the IDs of an entry and of the folders that were above it at a moment."""
+    way: set[str] = set()
+    next_id: str | None = entry_id
+    while next_id and next_id not in way:
+        way.add(next_id)
+        (next_id,) = _former_parent(next_id, moment) or _present_parent(next_id) or (None,)
+    return way
 
 
 def sweep(limit: int) -> int:
     """Delete up to `limit` states to which no rewind can return. Return their number."""
-    return _sweep(confirmed_now() - (REWIND_DAYS + 1) * DAY_US, limit)
+    return _sweep(confirmed_now() - KEPT_US, limit)
 
 
 @prepared.change
 def _note(entry_id: str, key_id: str, moment: int, *, is_loss: bool) -> Any:
-    kept = "entry_id", "account", "parent_id", "name", "version_id", "created_at"
-    values = {getattr(FormerState, name): getattr(Entry, name) for name in kept} | {
+    # Nothing is lost with an empty file. A folder has no version, and may hold anything.
+    has_content = fn.COALESCE(Version.size_bytes, 1) > 0
+    values = {
+        FormerState.entry_id: Entry.entry_id,
+        FormerState.account: Entry.account,
+        FormerState.parent_id: Entry.parent,
+        FormerState.name: Entry.name,
+        FormerState.version_id: Entry.version_id,
+        FormerState.created_at: Entry.created_at,
         FormerState.ended_at: Cast(moment, "BIGINT"),
         FormerState.key_id: key_id,
         FormerState.is_by_rewind: Value(False),
-        FormerState.is_loss: (fn.COALESCE(Version.size_bytes, 1) > 0) & is_loss,
+        FormerState.is_loss: has_content & is_loss,
     }
-    query = Entry.select(*values.values()).join(Version, JOIN.LEFT_OUTER, on=(Version.version_id == Entry.version_id))
-    return FormerState.insert_from(query.where(Entry.entry_id == entry_id), list(values)).on_conflict_ignore()
+    query = (
+        Entry.select(*values.values())
+        .join(Version, JOIN.LEFT_OUTER, on=(Version.version_id == Entry.version_id))
+        .where(Entry.entry_id == entry_id)
+    )
+    # Of two changes in one microsecond, the state before the first is the one to return to.
+    return FormerState.insert_from(query, list(values)).on_conflict_ignore()
+
+
+@prepared.change
+def _mark_as_rewind(account_id: str, moment: int) -> Any:
+    query = FormerState.update(is_by_rewind=True)
+    return query.where(FormerState.account == account_id, FormerState.ended_at >= moment)
+
+
+@prepared.rows(Former)
+def _former(account_id: str, moment: int) -> Any:
+    # A permanently deleted version belongs to a purged entry until its row is removed.
+    is_its_version = (Version.version_id == FormerState.version_id) & (Version.entry == FormerState.entry_id)
+    is_file = FormerState.version_id.is_null(False)
+    version_id = Case(None, [(is_file, fn.COALESCE(Version.version_id, DELETED_VERSION))])
+    return (
+        FormerState.select(
+            FormerState.entry_id,
+            FormerState.parent_id,
+            FormerState.name,
+            version_id.alias("version_id"),
+            fn.COALESCE(Version.size_bytes, 0).alias("size_bytes"),
+            FormerState.created_at,
+            FormerState.ended_at,
+            FormerState.is_by_rewind,
+        )
+        .join(Version, JOIN.LEFT_OUTER, on=is_its_version)
+        .where(FormerState.account == account_id, FormerState.ended_at >= moment)
+        .order_by(FormerState.ended_at)
+    )
+
+
+@prepared.rows(State)
+def _present(account_id: str, moment: int) -> Any:
+    size_bytes = fn.COALESCE(Version.size_bytes, 0).alias("size_bytes")
+    return (
+        Entry.select(Entry.entry_id, Entry.parent, Entry.name, Entry.version_id, size_bytes, Entry.created_at)
+        .join(Version, JOIN.LEFT_OUTER, on=(Version.version_id == Entry.version_id))
+        .where(
+            Entry.account == account_id,
+            Entry.purged_at.is_null(),
+            (Entry.kind == "folder") | is_changed_since(moment),
+        )
+    )
+
+
+@prepared.rows(str)
+def _changed_among(ids: Sequence[str], moment: int) -> Any:
+    return FormerState.select(FormerState.entry_id).where(
+        FormerState.entry_id.in_(ids), FormerState.ended_at >= moment, ~FormerState.is_by_rewind
+    )
+
+
+@prepared.row(tuple[str | None])
+def _former_parent(entry_id: str, moment: int) -> Any:
+    query = FormerState.select(FormerState.parent_id)
+    query = query.where(FormerState.entry_id == entry_id, FormerState.ended_at >= moment)
+    return query.order_by(FormerState.ended_at).limit(1)
+
+
+@prepared.row(tuple[str | None])
+def _present_parent(entry_id: str) -> Any:
+    return Entry.select(Entry.parent).where(Entry.entry_id == entry_id)
 
 
 @prepared.change
 def _sweep(before: int, limit: int) -> Any:
-    key = FormerState.entry_id, FormerState.ended_at
-    old = FormerState.select(*key).where(FormerState.ended_at < before).order_by(FormerState.ended_at).limit(limit)
-    return FormerState.delete().where(Tuple(*key).in_(old))
+    key = (FormerState.entry_id, FormerState.ended_at)
+    oldest = FormerState.select(*key).where(FormerState.ended_at < before).order_by(FormerState.ended_at).limit(limit)
+    return FormerState.delete().where(Tuple(*key).in_(oldest))

@@ -1,46 +1,79 @@
-"""Keep what a drive was like at a moment to which its owner may soon rewind it. Upkeep ends each hold."""
+"""Protect what a drive was like at a moment to which its owner may soon rewind it, as a legal hold protects records.
+
+During a hold, neither the version limit nor a full drive deletes what was replaced or trashed since that moment. A hold
+has one of two causes. A device may be in the middle of a mass change: see `DeletingKey.held_at`. Or the drive was just
+rewound, and its owner may undo that or choose another moment: see `RewindHold`.
+"""
 
 from __future__ import annotations
 
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from peewee import SQL, fn
 
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts.models import DeletingKey
-from cloudgrpc.meta.files.models import Entry, Version
+from cloudgrpc.meta.clock.confirmed import confirmed_now
+from cloudgrpc.meta.files.models import Entry, RewindHold, Version
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
 
 
 @prepared.rows(int)
 def held_moments(owner_id: str) -> Any:
-    return DeletingKey.select(DeletingKey.held_at).where(DeletingKey.account == owner_id, DeletingKey.held_at > 0)
+    """Return the moments of all holds of a drive."""
+    of_devices = DeletingKey.select(DeletingKey.held_at).where(DeletingKey.account == owner_id, DeletingKey.held_at > 0)
+    of_rewinds = RewindHold.select(RewindHold.held_at).where(RewindHold.account == owner_id)
+    return of_devices.union_all(of_rewinds)
 
 
 @prepared.change
-def add(owner_id: str, name: str, moment: int, until: int) -> Any:
-    """Add or replace a hold that no key has caused."""
-    values = {"held_at": moment, "check_at": until}
-    query = DeletingKey.insert(account=owner_id, key_id=name, device="", **values)
-    return query.on_conflict(conflict_target=[DeletingKey.account, DeletingKey.key_id], update=values)
+def add_for_rewind(owner_id: str, held_at: int, until_at: int) -> Any:
+    query = RewindHold.insert(account=owner_id, held_at=held_at, until_at=until_at)
+    return query.on_conflict(conflict_target=[RewindHold.account, RewindHold.held_at], update={"until_at": until_at})
 
 
 def end(owner_id: str) -> None:
+    """End all holds of a drive."""
     DeletingKey.update(held_at=None).where(DeletingKey.account == owner_id).execute()
+    RewindHold.delete().where(RewindHold.account == owner_id).execute()
+
+
+def end_expired() -> None:
+    """End the holds of rewinds whose time is over. `mass_changes` ends those of devices."""
+    _end_expired(confirmed_now())
 
 
 def covers_version() -> Any:
     """Return the condition that the `Version` of an `Entry` was replaced during a hold, or would be."""
-    later = Version.alias()
-    before = later.select(SQL("1")).where(
-        later.entry == Version.entry, later.number > Version.number, later.created_at < DeletingKey.held_at
-    )
-    return _exists((DeletingKey.held_at > 0) & ~fn.EXISTS(before))
+
+    def was_not_replaced_before(held_at: Any) -> Any:
+        later = Version.alias()
+        successors = later.select(SQL("1")).where(
+            later.entry == Version.entry, later.number > Version.number, later.created_at < held_at
+        )
+        return ~fn.EXISTS(successors)
+
+    return _has_hold(was_not_replaced_before)
 
 
 def covers_trash() -> Any:
     """Return the condition that an `Entry` was deleted during a hold."""
-    return _exists(DeletingKey.held_at <= Entry.trashed_at)
+    return _has_hold(lambda held_at: held_at <= Entry.trashed_at)
 
 
-def _exists(condition: Any) -> Any:
-    return fn.EXISTS(DeletingKey.select(SQL("1")).where(DeletingKey.account == Entry.account, condition))
+def _has_hold(condition_for: Callable[[Any], Any]) -> Any:
+    """Return the condition that the drive of an `Entry` has a hold whose moment meets a condition."""
+    of_devices = DeletingKey.select(SQL("1")).where(
+        DeletingKey.account == Entry.account, DeletingKey.held_at > 0, condition_for(DeletingKey.held_at)
+    )
+    of_rewinds = RewindHold.select(SQL("1")).where(
+        RewindHold.account == Entry.account, condition_for(RewindHold.held_at)
+    )
+    return fn.EXISTS(of_devices) | fn.EXISTS(of_rewinds)
+
+
+@prepared.change
+def _end_expired(moment: int) -> Any:
+    return RewindHold.delete().where(RewindHold.until_at <= moment)

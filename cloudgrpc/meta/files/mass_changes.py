@@ -1,7 +1,10 @@
-"""Notice when a device has deleted or overwritten a large part of a drive, and tell the owner.
+"""Detect that a device has deleted or overwritten a large part of a drive, protect what was there, and tell the owner.
 
-A sync app whose folder was emptied or unplugged deletes everything, one request after another and without asking.
-It also uploads whatever ransomware has made of the files.
+A sync program whose folder was emptied or unplugged deletes everything, one request after another and without asking.
+It also uploads whatever ransomware has made of the files. A device is an access key or a signed-in shell.
+
+Detection has two steps. Each loss runs a cheap test, and a burst of losses starts a hold at once (see `holds`). When
+the device pauses (debouncing), upkeep counts its changes, and either reports them or ends the hold.
 """
 
 from __future__ import annotations
@@ -13,9 +16,10 @@ from peewee import JOIN, SQL, Case, fn
 
 from cloudgrpc.core.accounts.notices import ManyDeleted, ManyOverwritten, Notice
 from cloudgrpc.core.clock import DAY_US
+from cloudgrpc.errors import Missing
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts import notices
-from cloudgrpc.meta.accounts.models import Account, DeletingKey, MissingFile
+from cloudgrpc.meta.accounts.models import Account, DeletingKey, MissingFile, Session
 from cloudgrpc.meta.db import now, rows
 from cloudgrpc.meta.files import tree
 from cloudgrpc.meta.files.models import Entry, FormerState, Version
@@ -23,85 +27,113 @@ from cloudgrpc.meta.files.models import Entry, FormerState, Version
 if TYPE_CHECKING:
     from cloudgrpc.meta.files.tree import Person
 
-QUIET_US = 30_000_000  # changes are counted after such a pause, so that the mail has their full number
-PATIENCE_US = 600_000_000  # or after this time without a pause
-WINDOW_US = 3_600_000_000  # earlier changes by the key count, too, if they are this close
-# between these two, it takes a quarter of the entries or bytes
+# Changes are counted after such a pause, so that the mail has their full number.
+QUIET_US = 30_000_000
+
+# A device that never pauses is counted after this time.
+PATIENCE_US = 600_000_000
+
+# Earlier changes by the device count, too, if they are this close.
+WINDOW_US = 3_600_000_000
+
+# Fewer entries than the first number are never reported, and the second number always is. In between, it takes a
+# quarter of the drive's entries or bytes.
 MIN_ENTRIES = 10
 ALWAYS_ENTRIES = 1000
-PART = 4
-# fewer in this time are ordinary work, for which a full drive makes room
+LARGE_PART = 1 / 4
+
+# This many losses within this time start a hold. Fewer are ordinary work, for which a full drive makes room.
 HELD_ENTRIES = 3
 BURST_US = 120_000_000
-HOLD_US = 7 * DAY_US  # unless the owner answers
+
+# A reported change is protected for this long, unless the owner answers.
+HOLD_US = 7 * DAY_US
 
 
 @dataclass(frozen=True)
 class MassChange:
+    """What is left of a device's changes since a moment."""
+
     key_id: str
     device: str
     since_at: int
-    entry_count: int  # this and the next: what is in the trash
+    # The entries that are in the trash, and their bytes.
+    entry_count: int
     size_bytes: int
     overwritten_count: int
 
 
-def note(person: Person, owner_id: str, *, is_folder: bool) -> None:
-    """Have upkeep count what the person's key has deleted or overwritten. The caller must have locked the drive.
+@dataclass(frozen=True)
+class _Tally:
+    change: MassChange
+    overwritten_bytes: int
+    # The overwritten files that have kept no earlier version.
+    unrecoverable_count: int
+    # The files that a full drive has refused to overwrite. They would follow as soon as the hold ends.
+    refused_count: int
 
-    Until then, the drive's past is held as soon as this may be a mass change.
+    @property
+    def total_count(self) -> int:
+        return self.change.entry_count + self.change.overwritten_count + self.refused_count
+
+
+def note(person: Person, owner_id: str, *, is_folder: bool) -> None:
+    """Schedule a count of what the person's device has deleted or overwritten, and start a hold after a burst.
+
+    The caller must have locked the drive, and noted the entry's former state.
     """
-    if person.key is None or tree.keeps_no_past(person, owner_id):
+    key_id = tree.device_id_of(person)
+    if not key_id or tree.keeps_no_past(person, owner_id):
         return
-    device = person.key.name if person.account_id == owner_id else person.email
-    key_id = person.key.key_id
     moment = now()
+    device = _device_name(person, owner_id)
     _note(account_id=owner_id, key_id=key_id, device=device, moment=moment, due=moment + QUIET_US)
-    if (counts_from_at := _unheld(owner_id, key_id)) is not None:
-        since_at = max(counts_from_at, moment - WINDOW_US)
-        if is_folder or len(_first_losses(owner_id, key_id, max(since_at, moment - BURST_US))) == HELD_ENTRIES:
-            _hold(owner_id, key_id, _first_at(owner_id, key_id, since_at) or None)
+
+    counts_from_at = _unheld(owner_id, key_id)
+    if counts_from_at is None:
+        return
+    since_at = max(counts_from_at, moment - WINDOW_US)
+    burst_at = max(since_at, moment - BURST_US)
+    if is_folder or len(_first_losses(owner_id, key_id, burst_at)) == HELD_ENTRIES:
+        _hold(owner_id, key_id, _first_at(owner_id, key_id, since_at) or None)
+
+
+def note_refusal(person: Person, folder_id: str, name: str) -> None:
+    """Count an upload that lacked storage, if it would have overwritten a file during its device's hold."""
+    key_id = tree.device_id_of(person)
+    try:
+        folder = tree.reach_folder(person, folder_id)
+    except Missing:
+        return
+    if tree.live_child(folder.entry_id, name):
+        tree.lock([folder.owner_id])
+        is_held = _is(folder.owner_id, key_id) & DeletingKey.held_at.is_null(False)
+        DeletingKey.update(refused_count=DeletingKey.refused_count + 1).where(is_held).execute()
 
 
 def due() -> tuple[str, str] | None:
-    """Return a drive and a key to `check`."""
+    """Return a drive and a device to `check`."""
     return _due(now(), overdue=now() - PATIENCE_US)
 
 
 def check(account_id: str, key_id: str) -> None:
-    """Count a key's recent changes, and report them if they are many. A key causes one mail a day at most."""
+    """Count a device's recent changes, and report them if they are many. A device causes one mail a day at most."""
     tree.lock([account_id])
-    if (row := DeletingKey.get_or_none(_is(account_id, key_id))) is None:
+    row = DeletingKey.get_or_none(_is(account_id, key_id))
+    if row is None:
         return
-    if row.began_at is not None and (row.since_at is None or row.since_at < now() - DAY_US):
-        recent, _, is_large = _count(row, max(row.counts_from_at, row.began_at - WINDOW_US))
-        if is_large:
-            row.since_at = recent.since_at
-            row.held_at = min(recent.since_at, row.held_at or recent.since_at)
-            notices.add(Account.get_by_id(account_id).email, _notice(recent))
+    was_reported_today = row.since_at is not None and row.since_at >= now() - DAY_US
+    if row.began_at is not None and not was_reported_today:
+        _report_if_large(row, since_at=max(row.counts_from_at, row.began_at - WINDOW_US))
     if row.since_at is None:
         _close(account_id, key_id, row.counts_from_at)
-        return
-    left, count, _ = _count(row, row.since_at)
-    if count < MIN_ENTRIES:
-        _close(account_id, key_id, now())
     else:
-        held_at = row.held_at if row.since_at > now() - HOLD_US else None
-        update = DeletingKey.update(
-            began_at=None,
-            check_at=now() + DAY_US,
-            since_at=row.since_at,
-            held_at=held_at,
-            entry_count=left.entry_count,
-            size_bytes=left.size_bytes,
-            overwritten_count=left.overwritten_count,
-        )
-        update.where(_is(account_id, key_id)).execute()
+        _update_report(row, row.since_at)
 
 
 def recount(account_id: str, rewound_to: int | None = None) -> None:
     """End the reports of which nearly everything is back, or before which the whole drive was rewound."""
-    for report in _reported(account_id, is_any=True):
+    for report in _all_reports(account_id):
         if rewound_to is not None and rewound_to <= report.since_at:
             _close(account_id, report.key_id, now())
         else:
@@ -109,24 +141,79 @@ def recount(account_id: str, rewound_to: int | None = None) -> None:
 
 
 def dismiss(person: Person, key_id: str) -> None:
-    """End a report because the change was intended. The key may go on for a while."""
+    """End a report because the change was intended. The device may go on for a while."""
     tree.lock([person.account_id])
     _close(person.account_id, tree.sound(key_id), now() + WINDOW_US)
 
 
 def reported(person: Person) -> list[MassChange]:
     """Return the open reports. One of deletions ends when none of them is in the trash. A key gets none."""
-    return [] if person.key else _reported(person.account_id, is_any=False)
+    return [] if person.key else _open_reports(person.account_id)
+
+
+def _device_name(person: Person, owner_id: str) -> str:
+    if person.account_id != owner_id:
+        return person.email
+    if person.key:
+        return person.key.name
+    # The session may have ended during an upload.
+    return _client_of(tree.shell_id_of(person)) or "shell"
+
+
+def _report_if_large(row: DeletingKey, since_at: int) -> None:
+    """Tell the owner of a device's changes since a moment, if they are many. The caller saves the row."""
+    tally = _tally(row, since_at)
+    account = Account.get_by_id(row.account_id)
+    if not _is_large(tally, account):
+        return
+    first_at = tally.change.since_at
+    row.since_at = first_at
+    row.held_at = min(first_at, row.held_at or first_at)
+    notices.add(account.email, _notice(tally.change))
+
+
+def _is_large(tally: _Tally, account: Account) -> bool:
+    if tally.total_count < MIN_ENTRIES or not account.root_id:
+        return False
+    if tally.total_count >= ALWAYS_ENTRIES or tally.unrecoverable_count >= MIN_ENTRIES or tally.refused_count > 0:
+        return True
+    lost_bytes = tally.change.size_bytes + tally.overwritten_bytes
+    drive_bytes = tally.change.size_bytes + Entry.get_by_id(account.root_id).total_bytes
+    return bool(tally.total_count >= account.entry_count * LARGE_PART or lost_bytes > drive_bytes * LARGE_PART)
+
+
+def _update_report(row: DeletingKey, since_at: int) -> None:
+    """Save what is left of a reported change until the next day's check, or end the report if that is little."""
+    tally = _tally(row, since_at)
+    if tally.total_count < MIN_ENTRIES:
+        _close(row.account_id, row.key_id, now())
+        return
+    is_still_held = since_at > now() - HOLD_US
+    DeletingKey.update(
+        began_at=None,
+        check_at=now() + DAY_US,
+        since_at=since_at,
+        held_at=row.held_at if is_still_held else None,
+        entry_count=tally.change.entry_count,
+        size_bytes=tally.change.size_bytes,
+        overwritten_count=tally.change.overwritten_count,
+    ).where(_is(row.account_id, row.key_id)).execute()
 
 
 def _close(account_id: str, key_id: str, counts_from_at: int) -> None:
-    """End a report and its hold. The row stays while it keeps changes from being counted again."""
-    query: Any = DeletingKey.delete()
-    if (check_at := counts_from_at + WINDOW_US) > now():
-        query = DeletingKey.update(
-            began_at=None, since_at=None, held_at=None, counts_from_at=counts_from_at, check_at=check_at
-        )
-    query.where(_is(account_id, key_id)).execute()
+    """End a report and its hold. The row stays while it keeps the changes before `counts_from_at` from counting."""
+    needed_until_at = counts_from_at + WINDOW_US
+    if needed_until_at <= now():
+        DeletingKey.delete().where(_is(account_id, key_id)).execute()
+        return
+    DeletingKey.update(
+        began_at=None,
+        since_at=None,
+        held_at=None,
+        refused_count=0,
+        counts_from_at=counts_from_at,
+        check_at=needed_until_at,
+    ).where(_is(account_id, key_id)).execute()
 
 
 def _notice(change: MassChange) -> Notice:
@@ -135,78 +222,121 @@ def _notice(change: MassChange) -> Notice:
     return ManyDeleted(device=change.device, count=change.entry_count, bytes=change.size_bytes)
 
 
+def _tally(row: DeletingKey, since_at: int) -> _Tally:
+    """Count what is left of a device's changes since a moment."""
+    trashed = tree.below(_is_trashed_by(row.account_id, row.key_id, since_at))
+    query = tree.entries_of(trashed, fn.COUNT(Entry.entry_id), fn.SUM(Version.size_bytes))
+    query = query.join(Version, JOIN.LEFT_OUTER, on=(Version.version_id == Entry.version_id))
+    ((trashed_count, trashed_bytes),) = rows(query)
+    ((overwritten_count, unrecoverable_count, overwritten_bytes),) = _overwritten(row.account_id, row.key_id, since_at)
+
+    # A full drive refuses ordinary uploads, too. Refusals count only for a device that has begun to overwrite.
+    refused_count = 0
+    if overwritten_count >= HELD_ENTRIES:
+        refused_count = max(row.refused_count, _missing_overwrites(row.account_id, row.key_id, since_at))
+
+    change = MassChange(
+        key_id=row.key_id,
+        device=row.device,
+        since_at=_first_at(row.account_id, row.key_id, since_at) or since_at,
+        entry_count=int(trashed_count),
+        size_bytes=int(trashed_bytes or 0),
+        overwritten_count=overwritten_count,
+    )
+    return _Tally(change, int(overwritten_bytes or 0), int(unrecoverable_count or 0), refused_count)
+
+
+def _missing_overwrites(account_id: str, key_id: str, since_at: int) -> int:
+    """Count the files that a sync app is missing for lack of storage, and that have the name of an existing file."""
+    names = MissingFile.select(MissingFile.name).where(
+        MissingFile.key == key_id,
+        MissingFile.account == account_id,
+        MissingFile.refused_at >= since_at,
+        MissingFile.quota_bytes.is_null(False),
+    )
+    if not names.exists():
+        return 0
+    is_file = (Entry.account == account_id) & (Entry.kind == "file") & Entry.parent.is_null(False)
+    return int(Entry.select(fn.COUNT(Entry.name.distinct())).where(is_file, Entry.name.in_(names)).scalar())
+
+
 def _is(account_id: str, key_id: str) -> Any:
     return (DeletingKey.account == account_id) & (DeletingKey.key_id == key_id)
 
 
-def _trashed(account_id: Any, key_id: Any, since_at: Any) -> Any:
+def _is_trashed_by(account_id: Any, key_id: Any, since_at: Any) -> Any:
     is_in_trash = (Entry.account == account_id) & Entry.trashed_at.is_null(False)
     return is_in_trash & (Entry.trashed_at >= since_at) & (Entry.trashed_by == key_id)
 
 
-def _changed(account_id: str, key_id: str, since_at: int) -> Any:
+def _is_changed_by(account_id: str, key_id: str, since_at: int) -> Any:
     return (FormerState.key_id == key_id) & (FormerState.account == account_id) & (FormerState.ended_at >= since_at)
 
 
-def _count(row: DeletingKey, since_at: int) -> tuple[MassChange, int, bool]:
-    """Return what is left of the key's changes since a moment, their number, and whether that is much.
-
-    The number includes the files that a full drive has refused to overwrite. They would follow when the hold ends.
-    """
-    which = row.account_id, row.key_id, since_at
-    query = tree.entries_of(tree.below(_trashed(*which)), fn.COUNT(Entry.entry_id), fn.SUM(Version.size_bytes))
-    ((count, size),) = rows(query.join(Version, JOIN.LEFT_OUTER, on=(Version.version_id == Entry.version_id)))
-    overwritten, gone, overwritten_bytes = (int(one or 0) for one in _overwritten(*which)[0])
-    change = MassChange(row.key_id, row.device, _first_at(*which) or since_at, int(count), int(size or 0), overwritten)
-    refused = _refused(*which) if overwritten >= HELD_ENTRIES else 0
-    count = change.entry_count + overwritten + refused
-    account = Account.get_by_id(row.account_id)
-    if count < MIN_ENTRIES or not account.root_id:
-        return change, count, False
-    before_bytes = change.size_bytes + Entry.get_by_id(account.root_id).total_bytes
-    is_part = count * PART >= account.entry_count or (change.size_bytes + overwritten_bytes) * PART > before_bytes
-    return change, count, is_part or count >= ALWAYS_ENTRIES or gone >= MIN_ENTRIES or refused > 0
+def _reports(account_id: str) -> Any:
+    query = DeletingKey.select(
+        DeletingKey.key_id,
+        DeletingKey.device,
+        DeletingKey.since_at,
+        DeletingKey.entry_count,
+        DeletingKey.size_bytes,
+        DeletingKey.overwritten_count,
+    )
+    is_reported = (DeletingKey.account == account_id) & DeletingKey.since_at.is_null(False)
+    return query.where(is_reported).order_by(DeletingKey.key_id)
 
 
-def _refused(account_id: str, key_id: str, since_at: int) -> int:
-    """Count the device's uploads that lacked storage, and have the name of an existing file."""
-    its = (MissingFile.key == key_id) & (MissingFile.account == account_id) & (MissingFile.refused_at >= since_at)
-    names = MissingFile.select(MissingFile.name).where(its, MissingFile.quota_bytes.is_null(False))
-    is_file = (Entry.account == account_id) & (Entry.kind == "file") & Entry.parent.is_null(False)
-    query = Entry.select(fn.COUNT(Entry.name.distinct())).where(is_file, Entry.name.in_(names))
-    return int(query.scalar()) if names.exists() else 0
+@prepared.rows(MassChange)
+def _all_reports(account_id: str) -> Any:
+    return _reports(account_id)
+
+
+@prepared.rows(MassChange)
+def _open_reports(account_id: str) -> Any:
+    is_trashed = _is_trashed_by(DeletingKey.account, DeletingKey.key_id, DeletingKey.since_at)
+    has_trash = fn.EXISTS(Entry.select(Entry.entry_id).where(is_trashed))
+    return _reports(account_id).where((DeletingKey.overwritten_count >= HELD_ENTRIES) | has_trash)
 
 
 @prepared.rows(tuple[int, prepared.Sum, prepared.Sum])
 def _overwritten(account_id: str, key_id: str, since_at: int) -> Any:
-    """Count the files that have none of the versions that the key replaced, those that kept none, and the bytes."""
+    """Return how many files are still overwritten, how many of them have kept no replaced version, and their bytes."""
     is_kept = (Version.version_id == FormerState.version_id) & (Version.entry == Entry.entry_id)
+
+    # A file is no longer overwritten once any of the replaced versions is its newest again.
+    is_replaced = Case(None, [(FormerState.version_id != Entry.version_id, 1)], 0)
     files = (
         FormerState.select(fn.MAX(Version.size_bytes).alias("size_bytes"))
         .join(Entry, on=(Entry.entry_id == FormerState.entry_id))
         .join(Version, JOIN.LEFT_OUTER, on=is_kept)
-        .where(_changed(account_id, key_id, since_at), FormerState.is_loss, Entry.parent.is_null(False))
+        .where(_is_changed_by(account_id, key_id, since_at), FormerState.is_loss, Entry.parent.is_null(False))
         .group_by(FormerState.entry_id)
-        .having(fn.MIN(Case(None, [(FormerState.version_id != Entry.version_id, 1)], 0)) == 1)
+        .having(fn.MIN(is_replaced) == 1)
     )
     count = fn.COUNT(SQL("*"))
     return Entry.select(count, count - fn.COUNT(files.c.size_bytes), fn.SUM(files.c.size_bytes)).from_(files)
 
 
+@prepared.row(str)
+def _client_of(session_id: str) -> Any:
+    return Session.select(Session.client).where(Session.session_id == session_id)
+
+
 @prepared.row(int)
 def _unheld(account_id: str, key_id: str) -> Any:
+    """Return from when a device's changes count, or no row if it has a hold already."""
     return DeletingKey.select(DeletingKey.counts_from_at).where(_is(account_id, key_id), DeletingKey.held_at.is_null())
 
 
 @prepared.rows(str)
 def _first_losses(account_id: str, key_id: str, since_at: int) -> Any:
     query = FormerState.select(FormerState.entry_id).distinct()
-    return query.where(_changed(account_id, key_id, since_at), FormerState.is_loss).limit(HELD_ENTRIES)
+    return query.where(_is_changed_by(account_id, key_id, since_at), FormerState.is_loss).limit(HELD_ENTRIES)
 
 
 @prepared.number
 def _first_at(account_id: str, key_id: str, since_at: int) -> Any:
-    return FormerState.select(fn.MIN(FormerState.ended_at)).where(_changed(account_id, key_id, since_at))
+    return FormerState.select(fn.MIN(FormerState.ended_at)).where(_is_changed_by(account_id, key_id, since_at))
 
 
 @prepared.change
@@ -216,9 +346,8 @@ def _hold(account_id: str, key_id: str, held_at: int | None) -> Any:
 
 @prepared.change
 def _note(account_id: str, key_id: str, device: str, moment: int, due: int) -> Any:
-    return DeletingKey.insert(
-        account=account_id, key_id=key_id, device=device, began_at=moment, check_at=due
-    ).on_conflict(
+    query = DeletingKey.insert(account=account_id, key_id=key_id, device=device, began_at=moment, check_at=due)
+    return query.on_conflict(
         conflict_target=[DeletingKey.account, DeletingKey.key_id],
         update={"began_at": fn.COALESCE(DeletingKey.began_at, moment), "check_at": due},
     )
@@ -228,29 +357,3 @@ def _note(account_id: str, key_id: str, device: str, moment: int, due: int) -> A
 def _due(moment: int, overdue: int) -> Any:
     query = DeletingKey.select(DeletingKey.account, DeletingKey.key_id)
     return query.where((DeletingKey.check_at <= moment) | (DeletingKey.began_at <= overdue)).limit(1)
-
-
-@prepared.rows(MassChange)
-def _reported(account_id: str, *, is_any: bool) -> Any:
-    return (
-        DeletingKey.select(
-            DeletingKey.key_id,
-            DeletingKey.device,
-            DeletingKey.since_at,
-            DeletingKey.entry_count,
-            DeletingKey.size_bytes,
-            DeletingKey.overwritten_count,
-        )
-        .where(
-            DeletingKey.account == account_id,
-            DeletingKey.since_at.is_null(False),
-            (DeletingKey.overwritten_count >= HELD_ENTRIES)
-            | is_any
-            | fn.EXISTS(
-                Entry.select(Entry.entry_id).where(
-                    _trashed(DeletingKey.account, DeletingKey.key_id, DeletingKey.since_at)
-                )
-            ),
-        )
-        .order_by(DeletingKey.key_id)
-    )

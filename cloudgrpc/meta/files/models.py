@@ -42,7 +42,8 @@ class Entry(Table):
     trashed_at = BigIntegerField(null=True)  # set only for the deleted entry itself, not for its contents
     trashed_from_id = TextField(null=True)  # the folder that it was deleted from, which may no longer exist
     trashed_path = TextField(default="")  # path of that folder at the time of deletion
-    trashed_by = TextField(default="")  # the access key that last moved it to the trash; "" for a session
+    # The device that last moved it to the trash, see `tree.device_id_of`.
+    trashed_by = TextField(default="")
     deleted_by = TextField(default="")  # the account that last moved it to the trash; "" for the owner
     purged_at = BigIntegerField(null=True)  # when it was permanently deleted; not set for its contents
     modified_ns = BigIntegerField(null=True)  # this and mode are as in Version, but set only for folders
@@ -161,7 +162,8 @@ class FormerState(Table):
     name = TextField()
     version_id = TextField(null=True)
     created_at = BigIntegerField()
-    key_id = TextField(default="")  # the access key that made the change
+    # The device that made the change, see `tree.device_id_of`.
+    key_id = TextField(default="")
     is_loss = BooleanField(default=False)  # the change deleted or replaced content
     is_by_rewind = BooleanField(default=False)
 
@@ -173,11 +175,41 @@ class FormerState(Table):
 class Rewind(Table):
     """The last rewind of a drive."""
 
+    account_id: str
     account = ForeignKeyField(Account, primary_key=True, on_delete="CASCADE")
     folder_id = TextField()
     target_at = BigIntegerField()  # the changes at this moment and later are undone
     began_at = BigIntegerField()
     worked_at = BigIntegerField(null=True, index=True)  # its last step; null when it is finished
+    # The next three are as in `Request` and `Options` of `core.files.rewinding`.
+    is_undo = BooleanField(default=False)
+    reveals = BooleanField(default=False)
+    trashes_photos = BooleanField(default=False)
+
+
+class RewindHold(Table):
+    """A moment that a drive keeps reachable for a while after a rewind, see `files.holds`."""
+
+    account = ForeignKeyField(Account, on_delete="CASCADE", index=False)
+    held_at = BigIntegerField()
+    until_at = BigIntegerField(index=True)
+
+    class Meta:
+        primary_key = CompositeKey("account", "held_at")
+
+
+class DisplacedEntry(Table):
+    """An entry that was restored to another place, because its folder was in the trash. See `files.displaced`."""
+
+    entry_id: str
+    entry = ForeignKeyField(Entry, primary_key=True, on_delete="CASCADE")
+    # The account that restored it.
+    actor_id = TextField(index=True)
+    # The folder and the name that it had, and when it was deleted there.
+    folder_id = TextField()
+    name = TextField()
+    trashed_at = BigIntegerField()
+    restored_at = BigIntegerField()
 
 
 class DriveTotal(Table):

@@ -1,4 +1,8 @@
-"""Write the rows of new versions. The columns come from the model, so that no path can leave one out."""
+"""Write the rows of new versions, for uploads and for copies.
+
+The columns come from the model, so that no path can leave one out. A copy is made inside the database, by INSERT …
+SELECT: only new IDs and keys are sent, and the copy shares the chunks of its original.
+"""
 
 from __future__ import annotations
 
@@ -16,7 +20,8 @@ from cloudgrpc.meta.photos.models import Media
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-TWINS_AT_ONCE = 100  # how many copies one statement inserts
+# How many copies one statement inserts.
+TWINS_AT_ONCE = 100
 
 
 @dataclass(frozen=True)
@@ -24,10 +29,13 @@ class Twin:
     """The copy of a version, of an entry, or of both. The fields `like_…` belong to the original."""
 
     entry_id: str
-    like_version_id: str | None  # None for a folder
+    # A folder has no version, so both of these are None for it.
+    like_version_id: str | None
     version_id: str | None
-    wrapped_key: str  # the content's data key, wrapped with the key of the copy's owner
-    like_id: str | None = None  # None if the entry exists already
+    # The content's data key, wrapped with the key of the copy's owner.
+    wrapped_key: str
+    # Both of these are None if the entry exists already, and only gets a version.
+    like_id: str | None = None
     parent_id: str | None = None
 
 
@@ -63,34 +71,44 @@ def add_uploaded(
 def add_copies(
     twins: Sequence[Twin], owner_id: str, made_by: str, moment: int, *, number: int = 1, is_foreign: bool
 ) -> None:
-    """Insert copies, parents before their children. Only IDs and keys go to the database, which copies the rest."""
-    count = 1 if len(twins) == 1 else TWINS_AT_ONCE
-    for batch in chunked(twins, count):
+    """Insert copies with their versions, extents and media. `twins` must have parents before their children."""
+    # A prepared statement has a fixed number of parameters, so there are only two sizes of batches.
+    batch_size = 1 if len(twins) == 1 else TWINS_AT_ONCE
+    for batch in chunked(twins, batch_size):
         ids = [getattr(twin, column) for twin in batch for column in _COLUMNS]
-        ids += [None] * (count * len(_COLUMNS) - len(ids))  # unused rows match nothing
+
+        # A short batch is filled with rows of NULL, which match no original.
+        ids += [None] * (batch_size * len(_COLUMNS) - len(ids))
         for statement in _STATEMENTS:
             statement(owner_id, made_by, moment, number, is_foreign, *ids)
     media.queue_new([twin.version_id for twin in twins if twin.version_id], moment)
 
 
-def _copying(key: Any) -> Callable[[str, str, int, int, bool, *tuple[str | None, ...]], int]:
-    """Return the statement that copies the rows whose column `key` names an original."""
+def _copy_statement(key: Any) -> Callable[[str, str, int, int, bool, *tuple[str | None, ...]], int]:
+    """Return the statement that copies those rows of one table whose column `key` names an original."""
+    table = key.model
 
     @prepared.change
     def build(owner_id: str, made_by: str, moment: int, number: int, is_foreign: bool, *ids: str | None) -> Any:
         twin = ValuesList(list(chunked(ids, len(_COLUMNS)))).cte("twin", columns=_COLUMNS)
-        values = _copied(twin, owner_id, made_by, moment, number, is_foreign=is_foreign)[key.model]
-        like_id = twin.c.like_id if key.model is Entry else twin.c.like_version_id
-        query = key.model.select(*values.values()).join(twin, on=(like_id == key)).with_cte(twin)
-        return key.model.insert_from(query, list(values))
+        values_by_table = {
+            Entry: _entry_values(twin, owner_id, moment, is_foreign=is_foreign),
+            Version: _version_values(twin, made_by, moment, number, is_foreign=is_foreign),
+            Extent: _unchanged(fields_of(Extent)) | {Extent.version: twin.c.version_id},
+            Media: media.copied(twin.c.version_id, owner_id),
+        }
+        values = values_by_table[table]
+        original_id = twin.c.like_id if table is Entry else twin.c.like_version_id
+        originals = table.select(*values.values()).join(twin, on=(original_id == key)).with_cte(twin)
+        return table.insert_from(originals, list(values))
 
     return build
 
 
-def _copied(twin: Any, owner_id: str, made_by: str, moment: int, number: int, *, is_foreign: bool) -> dict[Any, Any]:
-    """Return the values of a copy, by table and column."""
-    kept = Entry.kind, Entry.name, Entry.name_key, Entry.sort_key, Entry.modified_ns, Entry.mode
-    entry = {field: field for field in kept} | {
+def _entry_values(twin: Any, owner_id: str, moment: int, *, is_foreign: bool) -> dict[Any, Any]:
+    """Return the values of an entry's copy by column. The other columns get their defaults."""
+    kept = [Entry.kind, Entry.name, Entry.name_key, Entry.sort_key, Entry.modified_ns, Entry.mode]
+    return _unchanged(kept) | {
         Entry.entry_id: twin.c.entry_id,
         Entry.account: owner_id,
         Entry.parent: twin.c.parent_id,
@@ -99,7 +117,11 @@ def _copied(twin: Any, owner_id: str, made_by: str, moment: int, number: int, *,
         Entry.modified_at: moment,
         Entry.is_foreign: Entry.is_foreign | is_foreign,
     }
-    version = {field: field for field in fields_of(Version)} | {
+
+
+def _version_values(twin: Any, made_by: str, moment: int, number: int, *, is_foreign: bool) -> dict[Any, Any]:
+    """Return the values of a version's copy by column."""
+    return _unchanged(fields_of(Version)) | {
         Version.version_id: twin.c.version_id,
         Version.entry: twin.c.entry_id,
         Version.number: number,
@@ -109,8 +131,12 @@ def _copied(twin: Any, owner_id: str, made_by: str, moment: int, number: int, *,
         Version.is_foreign: Version.is_foreign | is_foreign,
         Version.is_extra: Value(False),
     }
-    extent = {field: field for field in fields_of(Extent)} | {Extent.version: twin.c.version_id}
-    return {Entry: entry, Version: version, Extent: extent, Media: media.copied(twin.c.version_id, owner_id)}
 
 
-_STATEMENTS = [_copying(key) for key in (Entry.entry_id, Version.version_id, Extent.version, Media.version)]
+def _unchanged(columns: Sequence[Any]) -> dict[Any, Any]:
+    """Return values that give each of these columns what the original has in it."""
+    return {column: column for column in columns}
+
+
+# Foreign keys decide this order.
+_STATEMENTS = [_copy_statement(key) for key in (Entry.entry_id, Version.version_id, Extent.version, Media.version)]

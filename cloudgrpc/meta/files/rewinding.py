@@ -1,51 +1,85 @@
 """Rewind a folder in short transactions. Each step is an ordinary change, and needs no storage.
 
-A plan follows from the drive's present state, so an interrupted rewind continues with a new plan.
+Only the request is stored, never the plan. A plan follows from the drive's present state, so a rewind is idempotent:
+after an interruption, or when the drive has changed under it, it continues with a new plan.
 """
 
 from __future__ import annotations
 
-from contextlib import suppress
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
-from peewee import JOIN, Case, fn
+from peewee import fn
 
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core import faults
+from cloudgrpc.core.accounts.notices import RewoundByDevice
 from cloudgrpc.core.clock import DAY_US
-from cloudgrpc.core.files import paths, rewinding
-from cloudgrpc.core.files.rewinding import REWIND_DAYS, State, Step
-from cloudgrpc.errors import FolderCycle, InvalidField, Missing, NotInTrash, PathTooLong, TooDeep
+from cloudgrpc.core.files.rewind_changes import Amount, changes_of
+from cloudgrpc.core.files.rewinding import CAUTIOUS, REWIND_DAYS, Facts, Options, Planner, Request
+from cloudgrpc.errors import FolderCycle, InvalidField, Missing, NameTaken, NotInTrash, PathTooLong, TooDeep
 from cloudgrpc.meta import prepared
+from cloudgrpc.meta.accounts import notices
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.db import now
-from cloudgrpc.meta.files import changes, holds, mass_changes, trash, tree, versions
-from cloudgrpc.meta.files.models import Entry, FormerState, Rewind, Version
+from cloudgrpc.meta.events import events
+from cloudgrpc.meta.files import audiences, changes, former_states, holds, mass_changes, trash, tree, versions
+from cloudgrpc.meta.files.models import Entry, Rewind, Version
+from cloudgrpc.meta.photos.models import Media
 from cloudgrpc.meta.sharing import shared_versions
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Sequence, Set
 
+    from cloudgrpc.core.files.rewind_changes import Change
+    from cloudgrpc.core.files.rewinding import Simulation, Step
     from cloudgrpc.meta.files.tree import Limits, Person
 
-ABANDONED_US = 60_000_000  # upkeep continues a rewind after this time without a step
+# Upkeep continues a rewind after this time without a step.
+ABANDONED_US = 60_000_000
+
+# How long the drive keeps what a rewind has replaced. A device's rewind may have happened without its owner.
+HOLD_US = DAY_US
+DEVICE_HOLD_US = mass_changes.HOLD_US
+
+# A step raises these before it has changed anything.
+_REFUSALS = (Missing, NotInTrash, NameTaken, FolderCycle, TooDeep, PathTooLong)
 
 
 @dataclass(frozen=True)
-class Job:
-    """A rewind, see `Rewind`. It is also the `Person` who takes the steps: the owner, without a key."""
+class Job(Request):
+    """A rewind of a drive. It is also the `Person` who takes the steps: the owner, without a key."""
 
     account_id: str
     email: str
     root_id: str
-    folder_id: str
-    target_at: int
-    began_at: int
+    # The name of the access key that has asked for the rewind, or "" for a session.
+    device: str = ""
     key = None
 
 
-def job_for(person: Person, folder_id: str, moment: int | None) -> Job:
+@dataclass(frozen=True)
+class Plan:
+    job: Job
+    steps: list[Step]
+    # The rewind leaves something as it is, because others would see it.
+    withholds: bool
+    # A new share or link outdates the plan. See `audiences.last_added_at`.
+    audiences_added_at: tuple[int, int]
+
+
+@dataclass(frozen=True)
+class Progress:
+    """The result of some steps. Later steps rely on earlier ones, so the rest of a plan ends with a failed one."""
+
+    taken_count: int = 0
+    failed_id: str = ""
+    needs_new_plan: bool = False
+    # A later rewind of the drive has begun.
+    is_superseded: bool = False
+
+
+def job_for(person: Person, folder_id: str, moment: int | None, options: Options = CAUTIOUS) -> Job:
     """Return the unfinished rewind with this target, or else a new one. Without a moment, that undoes the last one.
 
     Raises: AccessKeyConfined, Missing, OwnerOnly, InvalidField.
@@ -56,140 +90,197 @@ def job_for(person: Person, folder_id: str, moment: int | None) -> Job:
         if last is None:
             raise Missing(what="A rewind to undo")
         folder_id = last.folder_id
-        moment = last.began_at
+        moment = int(last.began_at)
     folder_id = tree.reach_folder(person, folder_id).check_own().entry_id
+
+    if last is not None and last.worked_at is not None:
+        unfinished = _stored_job(last)
+        if (unfinished.folder_id, unfinished.target_at, unfinished.options) == (folder_id, moment, options):
+            return unfinished
+
     began_at = now()
-    if last and last.worked_at and (last.folder_id, last.target_at) == (folder_id, moment):
-        began_at = last.began_at
     if not began_at - REWIND_DAYS * DAY_US <= moment <= began_at:
         raise InvalidField(field="moment", reason=faults.NotRecent(days=REWIND_DAYS))
-    return Job(person.account_id, person.email, person.root_id, folder_id, moment, began_at)
+    return Job(
+        folder_id=folder_id,
+        target_at=moment,
+        began_at=began_at,
+        is_undo=last is not None and (last.folder_id, last.began_at) == (folder_id, moment),
+        options=options,
+        account_id=person.account_id,
+        email=person.email,
+        root_id=person.root_id,
+        device=person.key.name if person.key else "",
+    )
 
 
 def last_began_at(person: Person) -> int:
+    """Return when the last rewind of a person's drive began, or 0 if there was none."""
     return int(Rewind.select(Rewind.began_at).where(Rewind.account == person.account_id).scalar() or 0)
 
 
 def abandoned() -> list[Job]:
-    return _abandoned(now() - ABANDONED_US)
+    """Return the unfinished rewinds on which nobody works any more."""
+    return [_stored_job(Rewind.get_by_id(account_id)) for account_id in _abandoned(now() - ABANDONED_US)]
 
 
-def plan(job: Job) -> list[Step]:
-    """Return the steps that are left. What others have added or changed since the rewind began stays.
-
-    Raises: Missing.
-    """
-    tree.reach_folder(job, job.folder_id)
-    former = {one.entry_id: one for one in _former(job.account_id, job.target_at)}  # the earliest comes last
-    present = {one.entry_id: one for one in _present(job.account_id, job.target_at)}
-    later = {key for key, one in present.items() if one.created_at >= job.began_at}
-    later.update(_changed_by_others(job.account_id, job.began_at))
-    steps = rewinding.Planner(present, former, job.root_id, job.folder_id, job.target_at).steps()
-    return [step for step in steps if step.entry_id not in later]
+def preview(job: Job) -> tuple[list[Change], bool]:
+    """Return what a rewind changes, and whether a link or share gets anything back. Raises: Missing."""
+    simulation = _simulate(job, failed_ids=frozenset())
+    unchanged = {
+        folder_id: Amount(file_count, int(size_bytes or 0))
+        for folder_id, file_count, size_bytes in _unchanged_files(job.account_id, job.target_at)
+    }
+    return changes_of(simulation, unchanged), simulation.reaches_others
 
 
-def take(job: Job, steps: Sequence[Step], limits: Limits) -> int:
-    """Take some steps, unless a later rewind has begun. Return how many of them changed something."""
+def plan(job: Job, failed_ids: Set[str] = frozenset()) -> Plan:
+    """Return the steps that are left, except those of the entries in `failed_ids`. Raises: Missing."""
+    audiences_added_at = audiences.last_added_at(job.account_id)
+    simulation = _simulate(job, failed_ids)
+    return Plan(job, simulation.steps, "withheld" in simulation.left_out.values(), audiences_added_at)
+
+
+def take(plan: Plan, steps: Sequence[Step], limits: Limits) -> Progress:
+    """Take the next steps of a plan. The first call also stores the rewind. Raises: Missing."""
+    job = plan.job
     tree.lock([job.account_id])
-    start = now()
+    moment = now()
     last_at = last_began_at(job)
-    if job.began_at < last_at <= start:
-        return 0
+    if job.began_at < last_at <= moment:
+        return Progress(is_superseded=True)
+    if audiences.last_added_at(job.account_id) != plan.audiences_added_at:
+        return Progress(needs_new_plan=True)
     if last_at != job.began_at:
-        path = tree.reach_folder(job, job.folder_id).owner_path
-        changes.record(kinds.Rewound(path=path, entry_id=job.folder_id, moment=job.target_at), job, job.account_id)
-        for name, moment in (("rewind", job.target_at), ("undo", job.began_at)):
-            holds.add(job.account_id, name, moment, start + DAY_US)
-    _save(job.account_id, job.folder_id, job.target_at, job.began_at, start)
-    changed = _changed_among([step.entry_id for step in steps], job.began_at)
-    taken = 0
-    for step in steps:
-        with suppress(Missing, NotInTrash, FolderCycle, TooDeep, PathTooLong):  # all are raised before any change
-            taken += step.entry_id not in changed and _take(job, step, limits)
-    _mark(job.account_id, start)
-    return taken
+        _begin(job, moment)
+    prepared.update_row(Rewind.account, job.account_id, worked_at=moment)
+    progress = _take_steps(job, steps, limits)
+    former_states.mark_as_rewind(job.account_id, moment)
+    return progress
 
 
-def finish(job: Job) -> None:
+def finish(job: Job, *, is_complete: bool) -> None:
+    """End a rewind, and the reports of the mass changes that it has undone. `is_complete`: it has left nothing out."""
     tree.lock([job.account_id])
-    if Rewind.update(worked_at=None).where(Rewind.account == job.account_id, Rewind.began_at == job.began_at).execute():
-        mass_changes.recount(job.account_id, job.target_at if job.folder_id == job.root_id else None)
+    is_stored = (Rewind.account == job.account_id) & (Rewind.began_at == job.began_at)
+    if not Rewind.update(worked_at=None).where(is_stored).execute():
+        return
+    has_undone_all = is_complete and job.folder_id == job.root_id
+    mass_changes.recount(job.account_id, rewound_to=job.target_at if has_undone_all else None)
 
 
-def _take(job: Job, step: Step, limits: Limits) -> bool:
-    if step.action == "trashed":
-        return changes.trash(job, step.entry_id)
-    if step.action == "reverted":
-        if is_reverted := versions.make_newest(job, step.entry_id, step.target_id):
-            shared_versions.note_reverted(step.entry_id, job.began_at)
-        return is_reverted
+def _stored_job(row: Rewind) -> Job:
+    account = Account.get_by_id(row.account_id)
+    return Job(
+        folder_id=row.folder_id,
+        target_at=row.target_at,
+        began_at=row.began_at,
+        is_undo=row.is_undo,
+        options=Options(reveals=row.reveals, trashes_photos=row.trashes_photos),
+        account_id=account.account_id,
+        email=account.email,
+        root_id=account.root_id,
+    )
 
-    def is_taken(name: str) -> bool:
-        child = tree.live_child(step.target_id, name)
-        return child is not None and child.entry_id != step.entry_id
 
-    name = paths.free_name(step.name, is_taken) if is_taken(step.name) else step.name
-    child = tree.live_child(step.target_id, name)
-    if child and child.name == name:
-        return False
-    if tree.is_within(job.root_id, step.entry_id):
-        changes.move(job, step.entry_id, changes.Move(step.target_id, name), limits)
+def _simulate(job: Job, failed_ids: Set[str]) -> Simulation:
+    def child_id(folder_id: str, name: str) -> str | None:
+        child = tree.live_child(folder_id, name)
+        return child.entry_id if child else None
+
+    # The folder may have been deleted since the rewind began.
+    tree.reach_folder(job, job.folder_id)
+    facts = Facts(
+        audiences=audiences.of_drive(job.account_id),
+        new_photo_ids=set(_new_photo_ids(job.account_id, job.target_at)),
+        failed_ids=failed_ids,
+        child_id=child_id,
+    )
+    timeline = former_states.timeline(job.account_id, job.root_id, job.target_at)
+    return Planner(timeline, job, facts).simulate()
+
+
+def _begin(job: Job, moment: int) -> None:
+    """Store a new rewind in place of the last one, tell the owner, and keep both of its ends reachable."""
+    path = tree.reach_folder(job, job.folder_id).owner_path
+    Rewind.delete().where(Rewind.account == job.account_id).execute()
+    Rewind.create(
+        account=job.account_id,
+        folder_id=job.folder_id,
+        target_at=job.target_at,
+        began_at=job.began_at,
+        is_undo=job.is_undo,
+        reveals=job.options.reveals,
+        trashes_photos=job.options.trashes_photos,
+    )
+
+    event = kinds.Rewound(path=path, entry_id=job.folder_id, moment=job.target_at)
+    events.record(event, account_id=job.account_id, access_key=job.device)
+    if job.device:
+        notices.add(job.email, RewoundByDevice(device=job.device, path=path, moment=job.target_at))
+
+    until_at = moment + (DEVICE_HOLD_US if job.device else HOLD_US)
+    holds.add_for_rewind(job.account_id, job.target_at, until_at)
+    holds.add_for_rewind(job.account_id, job.began_at, until_at)
+
+
+def _take_steps(job: Job, steps: Sequence[Step], limits: Limits) -> Progress:
+    changed_ids = former_states.changed_among([step.entry_id for step in steps], job.began_at)
+    for taken_count, step in enumerate(steps):
+        # The next plan leaves out what somebody else has changed.
+        if step.entry_id in changed_ids:
+            return Progress(taken_count, needs_new_plan=True)
+        try:
+            _take_step(job, step, limits)
+        except _REFUSALS:
+            return Progress(taken_count, failed_id=step.entry_id, needs_new_plan=True)
+    return Progress(len(steps))
+
+
+def _take_step(job: Job, step: Step, limits: Limits) -> None:
+    if step.goes_to_trash:
+        changes.trash(job, step.entry_id)
+        return
+    if step.version_id and not versions.is_older(step.entry_id, step.version_id):
+        raise Missing(what=f"Version {step.version_id}")
+
+    # A step leaves one former state. A second one would claim that the new place has shown the replaced content.
+    if step.place is None:
+        former_states.note(job, step.entry_id)
+    elif tree.is_within(job.root_id, step.entry_id):
+        changes.move(job, step.entry_id, changes.Move(*step.place), limits)
     else:
-        trash.restore(job, step.entry_id, trash.RestoreTarget(step.target_id, name), limits)
-    return True
+        trash.restore(job, step.entry_id, trash.RestoreTarget(*step.place), limits)
+
+    if step.version_id:
+        versions.make_newest(job, step.entry_id, step.version_id)
+
+        # Members can open older versions. They must not keep one that was written elsewhere, or revealed by mistake.
+        may_be_unseen = job.is_undo or job.options.reveals
+        if may_be_unseen or shared_versions.has_entered_since(step.entry_id, job.began_at):
+            shared_versions.hide_older(step.entry_id)
 
 
-@prepared.rows(State)
-def _former(account_id: str, moment: int) -> Any:
-    is_kept = (Version.version_id == FormerState.version_id) & (Version.entry == FormerState.entry_id)
-    version_id = Case(None, [(FormerState.version_id.is_null(False), fn.COALESCE(Version.version_id, ""))])
+@prepared.rows(str)
+def _new_photo_ids(account_id: str, moment: int) -> Any:
     return (
-        FormerState.select(FormerState.entry_id, FormerState.parent_id, FormerState.name, FormerState.created_at)
-        .select_extend(version_id.alias("version_id"))
-        .join(Version, JOIN.LEFT_OUTER, on=is_kept)
-        .where(FormerState.account == account_id, FormerState.ended_at >= moment)
-        .order_by(FormerState.ended_at.desc())
+        Entry.select(Entry.entry_id)
+        .join(Media, on=(Media.version == Entry.version_id))
+        .where(Entry.account == account_id, Entry.created_at >= moment, Media.kind.in_(("picture", "video")))
     )
 
 
-@prepared.rows(State)
-def _present(account_id: str, moment: int) -> Any:
-    since = FormerState.select(FormerState.entry_id).where(
-        FormerState.entry_id == Entry.entry_id, FormerState.ended_at >= moment
-    )
-    return Entry.select(Entry.entry_id, Entry.parent, Entry.name, Entry.version_id, Entry.created_at).where(
-        Entry.account == account_id,
-        Entry.purged_at.is_null(),
-        (Entry.kind == "folder") | (Entry.created_at >= moment) | fn.EXISTS(since),
+@prepared.rows(tuple[str, int, prepared.Sum])
+def _unchanged_files(account_id: str, moment: int) -> Any:
+    """Return for each folder the number and the bytes of the files directly in it that the timeline lacks."""
+    return (
+        Entry.select(Entry.parent, fn.COUNT(Entry.entry_id), fn.SUM(Version.size_bytes))
+        .join(Version, on=(Version.version_id == Entry.version_id))
+        .where(Entry.account == account_id, Entry.parent.is_null(False), ~former_states.is_changed_since(moment))
+        .group_by(Entry.parent)
     )
 
 
 @prepared.rows(str)
-def _changed_by_others(account_id: str, moment: int) -> Any:
-    since = (FormerState.account == account_id) & (FormerState.ended_at >= moment) & ~FormerState.is_by_rewind
-    return FormerState.select(FormerState.entry_id).where(since)
-
-
-@prepared.rows(str)
-def _changed_among(ids: Sequence[str], moment: int) -> Any:
-    since = (FormerState.ended_at >= moment) & ~FormerState.is_by_rewind
-    return FormerState.select(FormerState.entry_id).where(FormerState.entry_id.in_(ids), since)
-
-
-@prepared.change
-def _mark(account_id: str, moment: int) -> Any:
-    query = FormerState.update(is_by_rewind=True)
-    return query.where(FormerState.account == account_id, FormerState.ended_at >= moment)
-
-
-@prepared.change
-def _save(account_id: str, folder_id: str, target_at: int, began_at: int, worked_at: int) -> Any:
-    values = {"folder_id": folder_id, "target_at": target_at, "began_at": began_at, "worked_at": worked_at}
-    return Rewind.insert(account=account_id, **values).on_conflict(conflict_target=[Rewind.account], update=values)
-
-
-@prepared.rows(Job)
 def _abandoned(before: int) -> Any:
-    query = Rewind.select(Account.account_id, Account.email, Account.root_id)
-    query = query.select_extend(Rewind.folder_id, Rewind.target_at, Rewind.began_at)
-    return query.join(Account).where(Rewind.worked_at < before)
+    return Rewind.select(Rewind.account).where(Rewind.worked_at < before)

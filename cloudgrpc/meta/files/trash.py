@@ -15,6 +15,7 @@ from cloudgrpc.core.files.folder_history import Change
 from cloudgrpc.core.paging import how_many_fit
 from cloudgrpc.errors import (
     AccessKeyConfined,
+    CloudError,
     Missing,
     NameTaken,
     NotInTrash,
@@ -22,14 +23,15 @@ from cloudgrpc.errors import (
     OwnerOnly,
     PathTooLong,
     PlaceGone,
+    PlacePublished,
     TooDeep,
 )
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.clock.confirmed import confirmed_now
 from cloudgrpc.meta.db import rows
 from cloudgrpc.meta.events import events
-from cloudgrpc.meta.files import changes, former_states, mass_changes, tree
-from cloudgrpc.meta.files.models import Entry, Version
+from cloudgrpc.meta.files import audiences, changes, displaced, former_states, mass_changes, tree
+from cloudgrpc.meta.files.models import DisplacedEntry, Entry, Version
 from cloudgrpc.meta.files.names import name_columns
 from cloudgrpc.meta.prepared import records
 from cloudgrpc.meta.sharing import shared_trash, shared_versions
@@ -155,10 +157,11 @@ def purge(person: Person, entry_id: str) -> None:
 def restore(person: Person, entry_id: str, place: RestoreTarget, limits: Limits) -> str:
     """Restore an entry from the trash, and return its new path. It may be a part of a deleted folder.
 
-    Shares of the entry that have not expired work again. Members restore what they deleted themselves.
+    Shares of the entry that have not expired work again. Members restore what they deleted themselves. Unless the owner
+    names the folder, the entry does not return to one that has got a link or share since its deletion.
 
-    Raises: NotInTrash, PlaceGone, Missing (the target folder), OtherDrive, ReadOnlyShare, NameTaken, TooDeep,
-    PathTooLong.
+    Raises: NotInTrash, PlaceGone, PlacePublished, Missing (the target folder), OtherDrive, ReadOnlyShare, NameTaken,
+    TooDeep, PathTooLong.
     """
     check_unconfined(person)
     elsewhere = _origin(person, entry_id)
@@ -167,7 +170,8 @@ def restore(person: Person, entry_id: str, place: RestoreTarget, limits: Limits)
     if not origin and tree.trashed_top(person, entry_id) is None:
         raise NotInTrash(name=entry_id)
     entry = Entry.get_by_id(entry_id)
-    folder = _folder_for(person, entry, place, origin.nearest.entry_id if origin else "")
+    trashed_at = _trashed_at(entry)
+    folder = _folder_for(person, entry, trashed_at, place, fallback_id=origin.nearest.entry_id if origin else "")
     name = _name_for(entry, folder, place)
     height, longest = tree.extent_below(entry_id) if entry.kind == "folder" else (0, 0)
     tree.check_place(folder, name, limits, height, longest)
@@ -183,6 +187,14 @@ def restore(person: Person, entry_id: str, place: RestoreTarget, limits: Limits)
     path = changes.inside(folder.seen_path, name)
     restored = kinds.Restored(path=changes.inside(folder.owner_path, name), entry_id=entry_id)
     changes.record(restored, person, folder.owner_id, path, change=Change("restored", folder.way_to(entry_id, name)))
+
+    if place.folder_id is None:
+        former_folder_id = entry.trashed_from_id or entry.parent_id or ""
+        if folder.entry_id != former_folder_id:
+            displaced.remember(person, entry_id, former_folder_id, place.name or entry.name, trashed_at)
+        if entry.kind == "folder":
+            for follower in displaced.take_followers(person, entry_id):
+                _follow(person, follower, limits)
     return path
 
 
@@ -197,7 +209,7 @@ def restore_since(
     listed, last = page(person, after, limit, key_id)
     recent = [one for one in listed if one.trashed_at >= since]
     restored = 0
-    displaced = 0
+    displaced_count = 0
     for one in recent:
         with suppress(TooDeep, PathTooLong):  # both are raised before any change
             place = Entry.get_by_id(one.entry_id).trashed_from_id, one.name
@@ -205,11 +217,11 @@ def restore_since(
             entry = Entry.get_by_id(one.entry_id)
             restored += 1
             if (entry.parent_id, entry.name) != place:
-                displaced += 1
+                displaced_count += 1
     following = last if last and last[0] >= since else None
     if key_id and following is None:
         mass_changes.recount(person.account_id)
-    return Restored(restored, displaced, len(recent) - restored), following
+    return Restored(restored, displaced_count, len(recent) - restored), following
 
 
 def last_trashed_at(person: Person) -> int:
@@ -293,19 +305,48 @@ def check_unconfined(person: Person) -> None:
         raise AccessKeyConfined
 
 
-def _folder_for(person: Person, entry: Entry, place: RestoreTarget, fallback_id: str) -> Reached:
-    """Return the folder to restore into. Raises: Missing, OtherDrive, ReadOnlyShare, PlaceGone."""
+def _trashed_at(entry: Entry) -> int:
+    """Return when an entry went to the trash, alone or with a folder above it."""
+    if entry.trashed_at is not None:
+        return int(entry.trashed_at)
+    top_id, _ = tree.way_from_top(entry.entry_id)[0]
+    return int(Entry.get_by_id(top_id).trashed_at or 0)
+
+
+def _folder_for(person: Person, entry: Entry, trashed_at: int, place: RestoreTarget, fallback_id: str) -> Reached:
+    """Return the folder to restore into. Raises: Missing, OtherDrive, ReadOnlyShare, PlaceGone, PlacePublished."""
     if place.folder_id is not None:
         folder = tree.reach_folder(person, place.folder_id)
         if folder.owner_id != entry.account_id:
             raise OtherDrive(name=entry.name)
         return folder.check_writable()
     try:
-        return tree.reach_folder(person, entry.trashed_from_id or entry.parent_id or "")
-    except Missing as error:
+        return _former_folder(person, entry.trashed_from_id or entry.parent_id or "", entry.name, trashed_at)
+    except PlaceGone:
         if place.resolves_conflicts:
             return tree.reach_folder(person, fallback_id)
-        raise PlaceGone(name=entry.name) from error
+        raise
+
+
+def _former_folder(person: Person, folder_id: str, name: str, trashed_at: int) -> Reached:
+    """Return the folder from which an entry was deleted, if it may return there. Raises: PlaceGone, PlacePublished."""
+    try:
+        folder = tree.reach_folder(person, folder_id)
+    except Missing as error:
+        raise PlaceGone(name=name) from error
+
+    # A member has no private place in this drive, and could upload the same file to the folder anyway.
+    if folder.is_own and audiences.is_any_newer(audiences.of_entries(folder.owner_ids), folder_id, trashed_at):
+        raise PlacePublished(name=name)
+    return folder
+
+
+def _follow(person: Person, follower: DisplacedEntry, limits: Limits) -> None:
+    """Move an entry into its folder, which was restored after it. If that is refused, the entry stays where it is."""
+    # Both calls raise before they change anything.
+    with suppress(CloudError):
+        _former_folder(person, follower.folder_id, follower.name, follower.trashed_at)
+        changes.move(person, follower.entry_id, changes.Move(follower.folder_id, follower.name), limits)
 
 
 def _name_for(entry: Entry, folder: Reached, place: RestoreTarget) -> str:

@@ -72,6 +72,17 @@ def key_id_of(person: Person) -> str:
     return person.key.key_id if person.key else ""
 
 
+def shell_id_of(person: Person) -> str:
+    """Return the ID of the person's session if the shell or the library has opened it, and otherwise ""."""
+    # Only a `Caller` and an upload can have a session.
+    return getattr(person, "shell_id", "")
+
+
+def device_id_of(person: Person) -> str:
+    """Return the ID of the access key or shell with which a program acts for the person, or "" for the page."""
+    return key_id_of(person) or shell_id_of(person)
+
+
 @dataclass(frozen=True)
 class Limits:
     """The limits of a drive: the number of folders above an entry, and the bytes of a path from the root folder."""

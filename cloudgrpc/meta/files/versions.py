@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from dataclasses import dataclass
+from itertools import pairwise
 from typing import TYPE_CHECKING, Any
 
 from peewee import JOIN, fn
@@ -21,7 +22,7 @@ from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.db import now, rows
 from cloudgrpc.meta.encryption import sealing
 from cloudgrpc.meta.events import events
-from cloudgrpc.meta.files import authors, auto_free, digests, former_states, holds, tree
+from cloudgrpc.meta.files import audiences, authors, auto_free, digests, former_states, holds, tree
 from cloudgrpc.meta.files.changes import check_version, discard, reach_to_change, record
 from cloudgrpc.meta.files.models import Entry, Version
 from cloudgrpc.meta.files.new_versions import Twin, add_copies
@@ -48,6 +49,8 @@ class Content:
     is_newest: bool
     attributes: Attributes = NO_ATTRIBUTES
     is_extra: bool = False
+    # A link or share of the file has never shown this version, and would once it is restored. Only the owner is told.
+    is_unpublished: bool = False
 
 
 @dataclass(frozen=True)
@@ -78,6 +81,7 @@ def page(person: Person, file_id: str, before: int | None, limit: int) -> tuple[
     if before is not None:
         query = query.where(Version.number < before)
     found = list(query.order_by(Version.number.desc()).limit(limit + 1))
+    unpublished = _unpublished_numbers(file) if file.is_own else set()
     contents = [
         Content(
             version=one.number,
@@ -89,6 +93,7 @@ def page(person: Person, file_id: str, before: int | None, limit: int) -> tuple[
             is_newest=one.version_id == file.version_id,
             attributes=_attributes(one),
             is_extra=one.is_extra,
+            is_unpublished=one.number in unpublished,
         )
         for one in found[:limit]
     ]
@@ -123,28 +128,41 @@ def restore(person: Person, file_id: str, number: int, expected_version: int | N
     return added
 
 
-def make_newest(person: Person, file_id: str, version_id: str) -> bool:
-    """Give an older version of a file in a locked drive the next number. Return False if it is no such version.
-
-    Unlike `restore`, this adds no version and pushes none out. Raises: Missing.
-    """
-    file = tree.reach_file(person, file_id)
+def is_older(file_id: str, version_id: str) -> bool:
+    """Return whether a version is one of the older versions of a file that still exists."""
     found = _older(file_id, version_id)
-    if found is None or version_id == file.version_id:
-        return False
+    return found is not None and found[0] < newest_number(file_id) and tree.is_kept(file_id)
+
+
+def make_newest(owner: Person, file_id: str, version_id: str) -> None:
+    """Give an older version of a file the next number. Unlike `restore`, this adds no version and pushes none out.
+
+    The file may be in the trash. The caller must have locked the drive, checked `is_older` and noted the former state.
+    """
+    found = _older(file_id, version_id)
+    if found is None:
+        raise Missing(what=f"Version {version_id}")
     number, size_bytes, is_extra = found
     if is_extra:
-        quota.release(file.owner_id, -size_bytes)  # extra versions lie in the free part of the quota
-        quota.count(file.owner_id, items.NEW_VERSION)
-    former_states.note(person, file_id)
+        # An extra version lies in the free part of the quota, so it always fits.
+        quota.release(owner.account_id, -size_bytes)
+        quota.count(owner.account_id, items.NEW_VERSION)
     added = newest_number(file_id) + 1
     moment = now()
     prepared.update_row(Version.version_id, version_id, number=added, created_at=moment, is_extra=False)
     prepared.update_row(Entry.entry_id, file_id, version_id=version_id, modified_at=moment)
     media.review(version_id)
-    restored = kinds.VersionRestored(path=file.owner_path, file_id=file_id, restored=number, version=added)
-    record(restored, person, file.owner_id, change=Change("changed", file.way))
-    return True
+
+    try:
+        file = tree.reach_file(owner, file_id)
+    except Missing:
+        path = tree.visible_path(file_id)
+        change = None
+    else:
+        path = file.owner_path
+        change = Change("changed", file.way)
+    restored = kinds.VersionRestored(path=path, file_id=file_id, restored=number, version=added)
+    record(restored, owner, owner.account_id, change=change)
 
 
 def delete(person: Person, file_id: str, number: int) -> None:
@@ -330,6 +348,19 @@ def _reach_to_change(person: Person, file_id: str) -> Reached:
     if file.is_folder:
         raise Missing(what=f"File {file_id}")
     return file
+
+
+def _unpublished_numbers(file: Reached) -> set[int]:
+    """Return the numbers of the versions that were replaced before one of the file's audiences could open it."""
+    its_audiences = audiences.of_entries(file.owner_ids)
+    if not its_audiences:
+        return set()
+    query = Version.select(Version.number, Version.created_at).where(Version.entry == file.entry_id)
+    return {
+        number
+        for (number, _), (_, replaced_at) in pairwise(rows(query.order_by(Version.number)))
+        if audiences.is_any_newer(its_audiences, file.entry_id, replaced_at)
+    }
 
 
 def _has_same_content(one: Version, other: Version, owners_key: str, person: Person) -> bool:

@@ -156,7 +156,7 @@ def check_fits(account_id: str, album_id: str, count: int) -> None:
 def append(album_id: str, entry_id: str) -> None:
     """Add a new file of the album's owner, which is known to fit."""
     last = AlbumMember.select(fn.MAX(AlbumMember.number)).where(AlbumMember.album == album_id).scalar()
-    AlbumMember.create(member_id=new_id(), album=album_id, entry=entry_id, number=(last or 0) + 1)
+    AlbumMember.create(member_id=new_id(), album=album_id, entry=entry_id, number=(last or 0) + 1, added_at=now())
 
 
 def _remove(album_id: str, entry_ids: Sequence[str]) -> None:
@@ -183,8 +183,9 @@ def _add(person: Person, album_id: str, entry_ids: Sequence[str]) -> None:
         tree.reach(person, entry_id).check_own()  # raises the exact reason
         raise InvalidField(field="file_ids", reason="has the root folder; choose the files and folders in it")
     numbered = enumerate(sorted(found), max(numbers.values(), default=0) + 1)
-    added = [(new_id(), album_id, entry_id, number) for number, (*_, entry_id, _) in numbered]
-    columns = [AlbumMember.member_id, AlbumMember.album, AlbumMember.entry, AlbumMember.number]
+    moment = now()
+    added = [(new_id(), album_id, entry_id, number, moment) for number, (*_, entry_id, _) in numbered]
+    columns = [AlbumMember.member_id, AlbumMember.album, AlbumMember.entry, AlbumMember.number, AlbumMember.added_at]
     for start in range(0, len(added), tree.IDS_PER_STATEMENT):
         AlbumMember.insert_many(added[start : start + tree.IDS_PER_STATEMENT], columns).execute()
 

@@ -142,6 +142,9 @@ def change(person: Person, link_id: str, chosen: Chosen, policy: LinkPolicy) -> 
         return link
     Link.update(**asdict(terms), is_suspended=False).where(Link.link_id == link.link_id).execute()
     revocations.note(Kind.LINK, link.link_id)
+    has_expired = link.terms.until_at is not None and link.terms.until_at <= now()
+    if has_expired or link.terms.access == "drop":
+        Link.update(reopened_at=now()).where(Link.link_id == link.link_id).execute()
     return _recorded(kinds.LinkChanged, person, link.link_id)
 
 

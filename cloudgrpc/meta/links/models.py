@@ -40,6 +40,8 @@ class AlbumMember(Table):
     album = ForeignKeyField(Album, on_delete="CASCADE", index=False)
     entry = ForeignKeyField(Entry, on_delete="CASCADE", index=False)
     number = IntegerField()  # 1, 2, 3 … with gaps; the order, and what visitors call it
+    # The album's links have shown the entry only since then, see `files.audiences`.
+    added_at = BigIntegerField(default=0)
 
     class Meta:
         indexes = ((("album", "number"), True), (("entry", "album"), True))
@@ -79,6 +81,8 @@ class Link(Table):
     key_id = TextField(default="")  # the access key that created it, which may have ended; "" for a session
     sent_bytes = BigIntegerField(default=0)
     is_taken_down = BooleanField(default=False)  # by an operator; only an operator undoes it
+    # When it last began to show its entry again, after it had expired or was for uploads only. See `files.audiences`.
+    reopened_at = BigIntegerField(default=0)
 
     class Meta:
         indexes = ((("account", "created_at", "link_id"), False), (("created_at", "link_id"), False))

@@ -7,8 +7,36 @@ from peewee import Database, SqliteDatabase
 from playhouse.migrate import SchemaMigrator
 
 # Rewinds, and the protection against mass changes.
-REWIND_STATEMENTS: list[str] = []
-REWIND_FILLS: list[str] = []
+REWIND_STATEMENTS: list[str] = [
+    "ALTER TABLE rewind ADD COLUMN is_undo BOOLEAN NOT NULL DEFAULT FALSE",
+    "ALTER TABLE rewind ADD COLUMN reveals BOOLEAN NOT NULL DEFAULT FALSE",
+    "ALTER TABLE rewind ADD COLUMN trashes_photos BOOLEAN NOT NULL DEFAULT FALSE",
+    """CREATE TABLE rewind_hold (
+        account_id TEXT NOT NULL REFERENCES account (account_id) ON DELETE CASCADE,
+        held_at BIGINT NOT NULL, until_at BIGINT NOT NULL, PRIMARY KEY (account_id, held_at))""",
+    "CREATE INDEX rewind_hold_end ON rewind_hold (until_at)",
+    """CREATE TABLE displaced_entry (
+        entry_id TEXT PRIMARY KEY REFERENCES entry (entry_id) ON DELETE CASCADE, actor_id TEXT NOT NULL,
+        folder_id TEXT NOT NULL, name TEXT NOT NULL, trashed_at BIGINT NOT NULL, restored_at BIGINT NOT NULL)""",
+    "CREATE INDEX displaced_entry_actor ON displaced_entry (actor_id)",
+    "ALTER TABLE link ADD COLUMN reopened_at BIGINT NOT NULL DEFAULT 0",
+    "ALTER TABLE album_member ADD COLUMN added_at BIGINT NOT NULL DEFAULT 0",
+    "ALTER TABLE share ADD COLUMN versions_since_at BIGINT NOT NULL DEFAULT 0",
+    "ALTER TABLE upload ADD COLUMN shell_id TEXT NOT NULL DEFAULT ''",
+    "ALTER TABLE deleting_key ADD COLUMN refused_count BIGINT NOT NULL DEFAULT 0",
+]
+REWIND_FILLS: list[str] = [
+    # Release 0.4.0 stored the holds of a rewind as access keys with these two names.
+    """INSERT INTO rewind_hold (account_id, held_at, until_at)
+        SELECT account_id, held_at, check_at FROM deleting_key
+        WHERE key_id IN ('rewind', 'undo') AND held_at IS NOT NULL ON CONFLICT DO NOTHING""",
+    "DELETE FROM deleting_key WHERE key_id IN ('rewind', 'undo')",
+    # Nobody knows when these members were added, so the cautious answer is: after the last change of their drive.
+    """UPDATE album_member SET added_at = 1 + COALESCE((
+            SELECT MAX(ended_at) FROM former_state
+            WHERE account_id = (SELECT account_id FROM album WHERE album.album_id = album_member.album_id)), 0)
+        WHERE added_at = 0""",
+]
 
 # Takedowns, and the journal of revocations.
 REVOCATION_STATEMENTS: list[str] = [

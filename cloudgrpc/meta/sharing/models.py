@@ -27,6 +27,8 @@ class Share(Table):
     consent = TextField(default=ACCEPTED)
     # The invitation link by which the receiver joined, which may have ended. It is "" if the owner named the receiver.
     link_id = TextField(default="")
+    # A rewind has hidden the versions that the shared file had lost by then, see `shared_versions.hide_older`.
+    versions_since_at = BigIntegerField(default=0)
 
     class Meta:
         indexes = (

@@ -8,6 +8,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
+from peewee import Case
+
 from cloudgrpc.core.files.retention import first_since
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.db import now
@@ -47,10 +49,20 @@ def note_move(entry_id: str, from_id: str | None, to: Reached) -> None:
     prepared.update_row(Entry.entry_id, entry_id, entered_at=entered_at)
 
 
-def note_reverted(file_id: str, since_at: int) -> None:
-    """Hide the version that a rewind has just replaced, if the file has entered a share since that rewind began."""
-    if max(at for _, at in _entered([one for one, _ in tree.way_from_top(file_id)])) >= since_at:
-        prepared.update_row(Entry.entry_id, file_id, entered_at=now())
+def has_entered_since(file_id: str, moment: int) -> bool:
+    """Return whether a file, or a folder with it, was moved below a shared entry since a moment."""
+    way = [entry_id for entry_id, _ in tree.way_from_top(file_id)]
+    return any(entered_at >= moment for _, entered_at in _entered(way))
+
+
+def hide_older(file_id: str) -> None:
+    """Keep from all members the versions of a file other than its newest."""
+    moment = now()
+    prepared.update_row(Entry.entry_id, file_id, entered_at=moment)
+
+    # `entered_at` counts only for the shares of folders above the file.
+    if _shared([file_id]):
+        Share.update(versions_since_at=moment).where(Share.entry == file_id).execute()
 
 
 @prepared.rows(tuple[str, int])
@@ -61,7 +73,8 @@ def _entered(ids: Sequence[str]) -> Any:
 @prepared.rows(tuple[str, int])
 def _given(email: str, moment: int, ids: Sequence[str]) -> Any:
     is_active = ~Share.is_suspended & (Share.until_at.is_null() | (Share.until_at > moment))
-    return Share.select(Share.entry, Share.created_at).where(Share.entry.in_(ids), Share.email == email, is_active)
+    since_at = Case(None, [(Share.versions_since_at > Share.created_at, Share.versions_since_at)], Share.created_at)
+    return Share.select(Share.entry, since_at).where(Share.entry.in_(ids), Share.email == email, is_active)
 
 
 @prepared.rows(str)

@@ -224,6 +224,7 @@ def _open(admitted: _Admitted, claim: quota.Claim, moment: int, lease_us: int) -
         entry_id=credited_id(admitted.target, claim),
         link_id=request.link_id,
         key_id=tree.key_id_of(request.person),
+        shell_id=tree.shell_id_of(request.person),
         modified_ns=request.attributes.modified_ns,
         creation_s=request.attributes.creation_s,
         mode=request.attributes.mode,

@@ -81,6 +81,7 @@ class OpenUpload:
     credited_id: str | None  # None if the credit has ended
     link_id: str
     key_id: str
+    shell_id: str
     modified_ns: int | None
     creation_s: int | None
     mode: int | None
@@ -455,6 +456,7 @@ def _open(ids: Sequence[str], moment: int) -> Any:
             Upload.entry_id.alias("credited_id"),
             Upload.link_id,
             Upload.key_id,
+            Upload.shell_id,
             Upload.modified_ns,
             Upload.creation_s,
             Upload.mode,

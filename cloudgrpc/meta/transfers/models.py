@@ -49,6 +49,8 @@ class Upload(Table):
     credit_bytes = BigIntegerField(default=0)
     link_id = TextField(default="")  # of the public link through which a visitor sends it; the actor is then the owner
     key_id = TextField(default="")  # of the access key with which it was begun
+    # The session with which it was begun, if the shell or the library has opened that.
+    shell_id = TextField(default="")
     modified_ns = BigIntegerField(null=True)  # the commit copies this column and the next three to Version
     creation_s = BigIntegerField(null=True)
     mode = IntegerField(null=True)

@@ -36,6 +36,7 @@ def new_upload(
     entry_id: str | None,
     link_id: str,
     key_id: str,
+    shell_id: str,
     modified_ns: int | None,
     creation_s: int | None,
     mode: int | None,

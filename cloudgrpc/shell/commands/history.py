@@ -61,7 +61,8 @@ def _rewind_parser() -> Parser:
         "rewind",
         """
         Put a folder back to a moment of the last 30 days: contents, names and places.
-        What was added since goes to the trash. Nothing is deleted permanently.
+        What was added since goes to the trash, except photos and videos. Nothing is deleted permanently.
+        Links and shares show nothing that they have never shown before.
         """,
         """
         rewind / --to 2h                   the whole drive as it was two hours ago
@@ -73,6 +74,12 @@ def _rewind_parser() -> Parser:
     parser.add_argument("--to", metavar="DATE", help="30m, yesterday, '2026-12-31 18:00'; a day means its start")
     parser.add_argument("--undo", action="store_true", help="instead of FOLDER and --to: undo the last rewind")
     parser.add_argument("--dry-run", action="store_true", help="only show what would change")
+    parser.add_argument(
+        "--reveal", action="store_true", help="also bring back what a link or share would show for the first time"
+    )
+    parser.add_argument(
+        "--trash-photos", action="store_true", help="also trash new photos and videos, which may be the only copies"
+    )
     add_yes(parser)
     return parser
 
@@ -204,15 +211,13 @@ class HistoryCommands:
         Restoring(self._session(), places).restore(args.names, RestoreOptions(folder, args.name, args.anyway))
 
     def _rewind(self, args: argparse.Namespace) -> None:
-        if not args.undo == (args.path is None) == (args.to is None):
+        given = (args.path is not None, args.to is not None, args.undo)
+        if given not in {(True, True, False), (False, False, True)}:
             raise UsageWrong(reason="give either FOLDER and --to DATE, or --undo")
         session = self._session()
-        if args.undo:
-            preview = history.preview_rewind(session)
-        else:
-            preview = history.preview_rewind(
-                session, self._places().folder(args.path), dates.start(args.to, session.now())
-            )
+        folder = None if args.undo else self._places().folder(args.path)
+        moment = "" if args.undo else dates.start(args.to, session.now())
+        preview = history.preview_rewind(session, folder, moment, reveal=args.reveal, trash_photos=args.trash_photos)
         rewinding.rewind(session, preview, is_dry_run=args.dry_run, is_sure=args.yes)
 
     def _versions(self, args: argparse.Namespace) -> None:

@@ -5,35 +5,63 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client import history
+from cloudgrpc.core.units import format_size
 from cloudgrpc.terminal import render, terminal
 
 if TYPE_CHECKING:
     from cloudgrpc.client.session import Session
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
-HEADINGS = {
+CHANGE_HEADINGS = {
     "reverted": "Get their earlier content",
     "restored": "Come back from the trash",
     "moved": "Get their earlier name or folder",
     "trashed": "Go to the trash",
+}
+LEFT_OUT_HEADINGS = {
+    "kept": "New photos and videos, which stay unless you add --trash-photos",
+    "withheld": "Not rewound unless you add --reveal, because a link or share would show them for the first time",
     "lost": "Cannot be brought back",
 }
 
 
 def rewind(session: Session, preview: pb.PreviewRewindResponse, *, is_dry_run: bool, is_sure: bool) -> None:
-    for action, heading in HEADINGS.items():
-        if count := preview.counts[action]:
-            shown = [one for one in preview.changes if one.action == action]
-            print(f"{heading}: {count:,}")
-            for one in shown:
-                source = f"{render.printable(one.source)} -> " if one.source else ""
-                print(f"  {source}{render.path_words(one.path, one.is_folder)}")
-            if count > len(shown):
-                print(f"  and {count - len(shown):,} more")
+    """Print a preview, and carry it out. Only a person at a terminal is asked first."""
+    for action, heading in (CHANGE_HEADINGS | LEFT_OUT_HEADINGS).items():
+        if preview.counts.get(action):
+            _print_changes(preview, action, heading)
+    if preview.reaches_others:
+        print("People with a link or share will see some of these.")
+
     moment = render.local_time(preview.moment)
-    if all(one.action == "lost" for one in preview.changes):
-        print(f"There is nothing to undo since {moment}.")
-    elif not is_dry_run and (is_sure or not terminal.can_ask() or terminal.confirm_change(f"Rewind to {moment}?")):
-        if failed := history.rewind(session, preview, lambda left: terminal.hint(f"{left:,} changes are left.")):
-            print(f"{render.count(failed, 'change')} could not be made: a name is taken, or a path is too long.")
-        print(f"Rewound to {moment}. To undo this: rewind --undo")
+    if not any(change.action in CHANGE_HEADINGS for change in preview.changes):
+        print(f"There is nothing {'else ' if preview.changes else ''}to undo since {moment}.")
+        return
+    if is_dry_run:
+        return
+    must_ask = terminal.can_ask() and not is_sure
+    if must_ask and not terminal.confirm_change(f"Rewind to {moment}?"):
+        return
+
+    failed_count = history.rewind(session, preview, _print_progress)
+    if failed_count:
+        print(f"{render.count(failed_count, 'change')} could not be made: a name is taken, or a path is too long.")
+    print(f"Rewound to {moment}. To undo this: rewind --undo")
+
+
+def _print_changes(preview: pb.PreviewRewindResponse, action: str, heading: str) -> None:
+    count = preview.counts[action]
+    amount = preview.amounts[action]
+    files = f" ({render.count(amount.files, 'file')}, {format_size(amount.bytes)})" if amount.files else ""
+    print(f"{heading}: {count:,}{files}")
+
+    shown = [change for change in preview.changes if change.action == action]
+    for change in shown:
+        source = f"{render.printable(change.source)} -> " if change.source else ""
+        print(f"  {source}{render.path_words(change.path, change.is_folder)}")
+    if count > len(shown):
+        print(f"  and {count - len(shown):,} more")
+
+
+def _print_progress(left_count: int) -> None:
+    terminal.hint(f"{left_count:,} changes are left.")

@@ -35,9 +35,14 @@ class Versions:
         render.print_json_list(_facts(version) for version in history.versions(self._session, self._file(word)))
 
     def restore(self, word: str, number: int, if_version: int | None) -> None:
+        """Restore a version. If a link or share would show it for the first time, ask a person at a terminal first."""
         file = self._file(word)
-        newest = history.restore_version(self._session, file, number, if_version)
         path = render.printable(file.path)
+        if terminal.can_ask() and self._is_unpublished(file, number):
+            question = f"People with a link or share of {path} will see version {number} for the first time. Restore?"
+            if not terminal.confirm_change(question):
+                return
+        newest = history.restore_version(self._session, file, number, if_version)
         if file.file is not None and file.file.version == newest:
             print(f"{path} already has the content of version {number}.")
         else:
@@ -67,6 +72,9 @@ class Versions:
             print(f"Permanently deleted {count} {what} and freed {format_size(deleted.bytes)}.")
         else:
             print(f"There are no older versions {what}.")
+
+    def _is_unpublished(self, file: RemotePlace, number: int) -> bool:
+        return any(one.version == number and one.is_unpublished for one in history.versions(self._session, file))
 
     def _file(self, word: str) -> RemotePlace:
         found = self._places.find(word)

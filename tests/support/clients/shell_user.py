@@ -72,10 +72,10 @@ class Person:
         assert process.returncode == exit_code, f"{process.returncode} instead of {exit_code}:\n{out}{err}"
         return out + err
 
-    def here(self, *words: str, said: str = "", exit_code: int = Exit.OK) -> str:
+    def here(self, *words: str, said: str = "", exit_code: int | None = Exit.OK) -> str:
         """Do the same as `shell`, but in this process.
 
-        This is faster for many small commands, because no program is started.
+        This is faster for many small commands, because no program is started. `exit_code` None allows any.
         """
         told = io.StringIO()
         with Gateway(self.cluster.address) as gateway, redirect_stdout(told), redirect_stderr(told):
@@ -84,7 +84,7 @@ class Person:
                 shell.run(list(words))
             else:
                 shell.run_script(said.splitlines())
-        assert shell.exit_code == exit_code, f"{shell.exit_code} instead of {exit_code}:\n{told.getvalue()}"
+        assert exit_code in {None, shell.exit_code}, f"{shell.exit_code} instead of {exit_code}:\n{told.getvalue()}"
         return told.getvalue()
 
     def script_here(self, *lines: str) -> str:

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.api.grpc.services import serializers
 from cloudgrpc.api.grpc.services.notices import NoticeCalls
+from cloudgrpc.core.files.rewinding import Options
 from cloudgrpc.core.units import micros_of, rfc3339
 from cloudgrpc.meta.files.trash import RestoreTarget
 from cloudgrpc.pb import cloud_storage_pb2 as pb
@@ -50,7 +51,9 @@ class HistoryService(NoticeCalls):
 
     async def PreviewRewind(self, request: pb.PreviewRewindRequest, caller: Caller) -> pb.PreviewRewindResponse:
         moment = micros_of(request.moment, "moment") if request.moment else None
-        preview = await self._rewinds.preview(caller, serializers.folder_id(request.folder_id), moment)
+        preview = await self._rewinds.preview(
+            caller, serializers.folder_id(request.folder_id), moment, _options(request.options)
+        )
         return pb.PreviewRewindResponse(
             success=True,
             folder_id=preview.job.folder_id,
@@ -59,14 +62,20 @@ class HistoryService(NoticeCalls):
             counts=preview.counts,
             changes=[
                 pb.RewindChange(action=one.action, path=one.path, is_folder=one.is_folder, source=one.source)
-                for one in preview.steps
+                for one in preview.changes
             ],
+            amounts={
+                action: pb.RewindAmount(files=amount.file_count, bytes=amount.size_bytes)
+                for action, amount in preview.amounts.items()
+            },
+            reaches_others=preview.reaches_others,
+            options=request.options,
         )
 
     async def Rewind(self, request: pb.RewindRequest, caller: Caller) -> pb.RewindResponse:
         folder_id = serializers.folder_id(request.folder_id)
         moment = micros_of(request.moment, "moment")
-        left, is_finished = await self._rewinds.rewind(caller, folder_id, moment)
+        left, is_finished = await self._rewinds.rewind(caller, folder_id, moment, _options(request.options))
         return pb.RewindResponse(success=True, left=left, is_finished=is_finished)
 
     async def DismissMassChange(
@@ -113,6 +122,10 @@ class HistoryService(NoticeCalls):
         return pb.ListHistoryResponse(success=True, entries=map(_history_entry, found), next_page_token=token)
 
 
+def _options(options: pb.RewindOptions) -> Options:
+    return Options(reveals=options.reveal, trashes_photos=options.trash_photos)
+
+
 def _trash_entry(entry: TrashedEntry) -> pb.TrashEntry:
     trashed = entry.trashed
     return pb.TrashEntry(
@@ -137,6 +150,7 @@ def _version_entry(content: Content) -> pb.VersionEntry:
         made_by_email=content.made_by,
         is_newest=content.is_newest,
         is_extra=content.is_extra,
+        is_unpublished=content.is_unpublished,
         attributes=serializers.file_attributes(content.attributes),
     )
 

@@ -114,6 +114,7 @@ export const frenchErrors: Record<string, string> = {
   version_unknown: "La version {version} de {name} n’existe pas.",
   not_in_trash: "{name} n’est pas dans la corbeille.",
   place_gone: "Le dossier où se trouvait {name} n’existe plus.",
+  place_published: "Le dossier où se trouvait {name} a été partagé depuis, avec des personnes qui ne l’ont jamais vu.",
   folder_cycle: "{name} ne peut pas être déplacé ou copié dans lui-même.",
   folder_not_empty: "Le dossier {name} n’est pas vide.",
   version_newest: "La version {version} de {name} est la plus récente. Seules les anciennes se suppriment à part.",

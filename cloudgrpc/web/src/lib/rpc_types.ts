@@ -804,6 +804,12 @@ export interface EmptyTrashResponse {
 export interface PreviewRewindRequest {
   folderId?: string;
   moment?: string;
+  options?: RewindOptions;
+}
+
+export interface RewindOptions {
+  reveal?: boolean;
+  trashPhotos?: boolean;
 }
 
 export interface PreviewRewindResponse {
@@ -813,6 +819,9 @@ export interface PreviewRewindResponse {
   lastRewoundAt?: string;
   counts?: Record<string, number>;
   changes?: RewindChange[];
+  amounts?: Record<string, RewindAmount>;
+  reachesOthers?: boolean;
+  options?: RewindOptions;
 }
 
 export interface RewindChange {
@@ -825,6 +834,7 @@ export interface RewindChange {
 export interface RewindRequest {
   folderId?: string;
   moment?: string;
+  options?: RewindOptions;
 }
 
 export interface RewindResponse {
@@ -863,6 +873,7 @@ export interface VersionEntry {
   isNewest?: boolean;
   isExtra?: boolean;
   attributes?: FileAttributes;
+  isUnpublished?: boolean;
 }
 
 export interface RestoreVersionRequest {

@@ -10,6 +10,7 @@ import { start, storage } from "../../../lib/session.ts";
 import { Empty } from "../../../ui/answers.tsx";
 import { withLater } from "../../../ui/lazy.tsx";
 import { Link } from "../../../ui/link.tsx";
+import { openMenu } from "../../../ui/menu.tsx";
 import { FileName, Icon, IconButton, KindIcon } from "../../../ui/parts.tsx";
 import { newFolder } from "../actions/changes.ts";
 import { addressOfShare } from "../entries.ts";
@@ -46,17 +47,18 @@ export function FolderPage({ addFiles }: { addFiles: () => void }): JSX.Element 
               onClick={() => withLater<Later>(({ showHistory }) => showHistory(id, nameOf(listing.value)))}
             />
           )}
-          {permission === "own" && !error && (
-            <IconButton
-              icon="restore"
-              name={t("Rewind…")}
-              onClick={() => withLater<Later>(({ showRewind }) => showRewind(id, listing.value.names.at(-1)))}
-            />
-          )}
           {permission !== "read" && !error && (
             <IconButton icon="folder-new" class="only-wide" name={t("New folder")} onClick={newFolder} />
           )}
           <LayoutButtons />
+          {permission === "own" && !error && (
+            <IconButton
+              icon="more"
+              name={t("More for this folder")}
+              aria-haspopup="menu"
+              onClick={(event) => openFolderMenu(event.currentTarget)}
+            />
+          )}
         </div>
       </div>
       {path === "/" && (
@@ -75,6 +77,13 @@ export function FolderPage({ addFiles }: { addFiles: () => void }): JSX.Element 
         : <List name={t("Files in this folder")} empty={<EmptyFolder addFiles={addFiles} />} />}
     </>
   );
+}
+
+/** Rewind has no button of its own, because an icon cannot say how much it changes. */
+function openFolderMenu(beside: Element): void {
+  const { id, names } = listing.value;
+  const rewind = () => withLater<Later>(({ showRewind }) => showRewind(id, names.at(-1)));
+  openMenu(beside, t("More for this folder"), [[{ icon: "clock", text: t("Rewind…"), run: rewind }]]);
 }
 
 function Shares(): JSX.Element | null {

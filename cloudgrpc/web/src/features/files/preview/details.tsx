@@ -83,7 +83,15 @@ function Versions({ entry, viewed, back, changed }: Props): JSX.Element {
       if (address.value.parts[0] === fileId) view();
       Promise.allSettled([refresh(), changed(), loaded.reload(), refreshStorage()]);
     });
-  const restore = (n: number) => change("RestoreVersion", n, t("Version {n} is the current one again.", { n }));
+  const restore = async (n: number, isUnpublished = false) => {
+    const question = {
+      title: t("Show version {n} to others?", { n }),
+      text: t("People with a link or share of this file have never seen this version."),
+      button: t("Restore and show"),
+    };
+    if (isUnpublished && !await ask(question)) return;
+    change("RestoreVersion", n, t("Version {n} is the current one again.", { n }));
+  };
   const remove = async (n: number) => {
     const question = {
       title: t("Delete version {n}", { n }),
@@ -96,7 +104,7 @@ function Versions({ entry, viewed, back, changed }: Props): JSX.Element {
     <Shown of={loaded}>
       {({ versions = [] }) => (
         <ul class="items">
-          {versions.map(({ version: n = 0, createdAt, fileSize, isNewest, isExtra, madeByEmail }) => (
+          {versions.map(({ version: n = 0, createdAt, fileSize, isNewest, isExtra, isUnpublished, madeByEmail }) => (
             <li key={n} aria-current={n === viewed || undefined}>
               <div>
                 <b>{moment(new Date(createdAt ?? 0))}</b>
@@ -120,7 +128,7 @@ function Versions({ entry, viewed, back, changed }: Props): JSX.Element {
                   <button
                     type="button"
                     class="button plain"
-                    onClick={() => restore(n)}
+                    onClick={() => restore(n, isUnpublished)}
                   >
                     {t("Restore")}
                   </button>

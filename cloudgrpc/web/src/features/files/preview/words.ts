@@ -34,6 +34,10 @@ export const t = translator(outer, {
     "Seul le début est affiché ({size}). Téléchargez le fichier pour le lire en entier.",
   "Version {n}": "Version {n}",
   "Version {n} is the current one again.": "La version {n} est de nouveau la version actuelle.",
+  "Show version {n} to others?": "Montrer la version {n} aux autres ?",
+  "People with a link or share of this file have never seen this version.":
+    "Les personnes qui ont un lien ou un partage de ce fichier n’ont jamais vu cette version.",
+  "Restore and show": "Restaurer et montrer",
   "Delete version {n}": "Supprimer la version {n}",
   "Version {n} is deleted.": "La version {n} est supprimée.",
 });

@@ -2,7 +2,7 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { type Answers, call } from "../../../lib/api.ts";
-import { localInput, when } from "../../../lib/format.ts";
+import { localInput, size, when } from "../../../lib/format.ts";
 import { useLoaded } from "../../../lib/loading.ts";
 import { refreshStorage, serverNow } from "../../../lib/session.ts";
 import { Waiting } from "../../../ui/answers.tsx";
@@ -13,37 +13,62 @@ import { refresh } from "../browse/listing.ts";
 import { t } from "./words.ts";
 
 type Preview = Answers["HistoryService/PreviewRewind"];
+type Action = keyof typeof HEADINGS;
 
-const HOUR_MS = 3_600_000;
-const HEADINGS = [
-  ["lost", "Cannot be brought back: {n}"],
-  ["reverted", "Get their earlier content: {n}"],
-  ["restored", "Come back from the trash: {n}"],
-  ["moved", "Get their earlier name or folder: {n}"],
-  ["trashed", "Go to the trash: {n}"],
-] as const;
+interface Props {
+  folderId: string;
+  name: string;
+  suggestedMs: number | undefined;
+  close: () => void;
+}
 
-/** Without a folder, rewind the whole drive. */
-export function showRewind(folderId = "", name = "", suggestedMs = serverNow() - HOUR_MS): Promise<unknown> {
+const MINUTE_MS = 60_000;
+const HEADINGS = {
+  trashed: "Go to the trash: {what}",
+  reverted: "Get their earlier content: {what}",
+  restored: "Come back from the trash: {what}",
+  moved: "Get their earlier name or folder: {what}",
+  lost: "Cannot be brought back: {what}",
+  kept: "New photos and videos stay: {what}",
+  withheld: "Not rewound, to keep them private: {what}",
+} as const;
+
+/** The actions that change something. The others leave a file as it is. */
+const CHANGING: Action[] = ["trashed", "reverted", "restored", "moved"];
+
+/** Without a folder, rewind the whole drive. Only the report of a mass change suggests a moment. */
+export function showRewind(folderId = "", name = "", suggestedMs?: number): Promise<unknown> {
   return openDialog((close) => <Rewind {...{ folderId, name, suggestedMs, close }} />);
 }
 
-function Rewind(
-  { folderId, name, suggestedMs, close }: { folderId: string; name: string; suggestedMs: number; close: () => void },
-): JSX.Element {
-  const [typed, setTyped] = useState(localInput(suggestedMs));
+function Rewind({ folderId, name, suggestedMs, close }: Props): JSX.Element {
+  const [typed, setTyped] = useState(suggestedMs ? localInput(suggestedMs) : "");
   const [isUndo, setUndo] = useState(false);
+  const [reveal, setReveal] = useState(false);
+  const [trashPhotos, setTrashPhotos] = useState(false);
   const [left, setLeft] = useState(0);
-  const moment = () => isUndo ? "" : new Date(typed).toISOString();
-  const preview = useLoaded(
-    () => call("HistoryService/PreviewRewind", { folderId, moment: moment() }),
-    isUndo || typed,
-  );
-  const { counts = {}, changes = [], lastRewoundAt } = preview.data ?? {};
-  const hasSteps = changes.some(({ action }) => action !== "lost");
   const work = useWork();
-  const start = () => work.run(() => rewind(preview.data!, setLeft).then(close));
+
+  const isChosen = isUndo || typed !== "";
+  const load = () => {
+    // Until a moment is chosen, a preview of the last minute only finds out whether there is a rewind to undo.
+    const moment = isUndo ? "" : new Date(typed || serverNow() - MINUTE_MS).toISOString();
+    return call("HistoryService/PreviewRewind", { folderId, moment, options: { reveal, trashPhotos } });
+  };
+  const loaded = useLoaded(load, [isUndo, typed, reveal, trashPhotos].join());
+  const preview = isChosen ? loaded.data : undefined;
+  const lastRewoundAt = loaded.data?.lastRewoundAt;
+  const hasChanges = CHANGING.some((action) => preview?.counts?.[action]);
+
+  // A consent holds only for the files that were shown with it.
+  const choose = (change: () => void) => {
+    setReveal(false);
+    setTrashPhotos(false);
+    change();
+  };
+  const start = () => work.run(() => rewind(preview!, setLeft).then(close));
   const title = name ? t("Rewind “{name}”", { name }) : t("Rewind all files");
+  const list = (action: Action) => preview && <Changes key={action} preview={preview} action={action} />;
   return (
     <form class="rewind" onSubmit={submitted(start)}>
       <header>
@@ -52,7 +77,7 @@ function Rewind(
       <div class="body">
         {!isUndo && (
           <div class="field">
-            <label for="moment">{t("Back to")}</label>
+            <label for="moment">{t("Undo all changes since")}</label>
             <input
               class="input"
               id="moment"
@@ -61,49 +86,129 @@ function Rewind(
               max="9999-01-01T00:00"
               defaultValue={typed}
               disabled={work.isBusy}
-              onChange={({ currentTarget: input }) => input.validity.valid && setTyped(input.value)}
+              onChange={({ currentTarget: input }) => choose(() => setTyped(input.validity.valid ? input.value : ""))}
               aria-describedby="moment-hint"
             />
-            <p class="hint" id="moment-hint">{t("Nothing is deleted permanently, and you can undo it.")}</p>
+            <p class="hint" id="moment-hint">
+              {t("Use this after a virus or a mistake. Files added since then go to the trash. You can undo it.")}
+            </p>
           </div>
         )}
-        {HEADINGS.map(([action, heading]) => {
-          const [n, shown] = [counts[action], changes.filter((one) => one.action === action)];
-          return n && (
-            <details key={action} class={action} open={action === "lost"}>
-              <summary>{t(heading, { n })}</summary>
-              <ul class="small">
-                {shown.map(({ path, source }, at) => <li key={at}>{source && `${source} → `}{path}</li>)}
-                {n > shown.length && <li>…</li>}
-              </ul>
-            </details>
-          );
-        })}
-        {!preview.data && !preview.error && <Waiting />}
+        {CHANGING.map(list)}
+        {preview?.reachesOthers && <p class="hint">{t("People with a link or share will see some of these.")}</p>}
+        {list("lost")}
+        {list("kept")}
+        {(trashPhotos || preview?.counts?.kept) && (
+          <Consent
+            text={t("Move new photos and videos to the trash, too")}
+            danger={t("They may be your only copies. The trash empties itself, and your phone will not resend them.")}
+            isChecked={trashPhotos}
+            isDisabled={work.isBusy}
+            change={setTrashPhotos}
+          />
+        )}
+        {list("withheld")}
+        {(reveal || preview?.counts?.withheld) && (
+          <Consent
+            text={t("Rewind private files, too")}
+            danger={t("People with a link or share would see them for the first time.")}
+            isChecked={reveal}
+            isDisabled={work.isBusy}
+            change={setReveal}
+          />
+        )}
+        {isChosen && !preview && !loaded.error && <Waiting />}
         <p role="status">
-          {preview.data && !hasSteps && t("There is nothing to undo since then.")}
+          {preview && !preview.changes?.length && t("There is nothing to undo since then.")}
           {work.isBusy && `${t("Rewinding. It goes on if you close the page.")} `}
           {left > 0 && t("Changes left: {n}.", { n: left })}
         </p>
-        <FieldError id="rewind-error" error={work.error ?? preview.error} />
+        <FieldError id="rewind-error" error={work.error ?? loaded.error} />
         {lastRewoundAt && !isUndo && !work.isBusy && (
-          <button type="button" class="button" onClick={() => setUndo(true)}>
+          <button
+            type="button"
+            class="button"
+            onClick={() => choose(() => setUndo(true))}
+          >
             {t("Undo the last rewind")} ({when(lastRewoundAt)})
           </button>
         )}
       </div>
       <footer>
         <button type="button" class="button" onClick={() => close()}>{t(work.isBusy ? "Close" : "Cancel")}</button>
-        <button type="submit" class="button main" disabled={!hasSteps || work.isBusy}>{t("Rewind")}</button>
+        <button
+          type="submit"
+          class={preview?.counts?.trashed ? "button bad" : "button main"}
+          disabled={!hasChanges || work.isBusy}
+        >
+          {effectOf(preview)}
+        </button>
       </footer>
     </form>
   );
 }
 
-async function rewind({ folderId, moment }: Preview, onLeft = (_: number) => {}): Promise<void> {
-  const { isFinished, left = 0 } = await call("HistoryService/Rewind", { folderId, moment });
+/** The files and folders of one action, below a heading that counts them. */
+function Changes({ preview, action }: { preview: Preview; action: Action }): JSX.Element | null {
+  const count = preview.counts?.[action];
+  if (!count) return null;
+  const { files = 0, bytes } = preview.amounts?.[action] ?? {};
+  const fileWords = t("{n} files", { n: files });
+  const sizeWords = Number(bytes) ? `, ${size(bytes)}` : "";
+  const what = files ? fileWords + sizeWords : t("{n} folders", { n: count });
+  const shown = preview.changes?.filter((change) => change.action === action) ?? [];
+  return (
+    <details class={action} open={action === "lost"}>
+      <summary>{t(HEADINGS[action], { what })}</summary>
+      <ul class="small">
+        {shown.map(({ path, source }, at) => <li key={at}>{source && `${source} → `}{path}</li>)}
+        {count > shown.length && <li>…</li>}
+      </ul>
+    </details>
+  );
+}
+
+interface ConsentProps {
+  text: string;
+  danger: string;
+  isChecked: boolean;
+  isDisabled: boolean;
+  change: (isChecked: boolean) => void;
+}
+
+/** A checkbox that lifts one of the rewind's precautions, with its danger. */
+function Consent({ text, danger, isChecked, isDisabled, change }: ConsentProps): JSX.Element {
+  return (
+    <div class="consent">
+      <label class="check">
+        <input
+          type="checkbox"
+          checked={isChecked}
+          disabled={isDisabled}
+          onChange={(event) => change(event.currentTarget.checked)}
+        />
+        {text}
+      </label>
+      <p class="hint">{danger}</p>
+    </div>
+  );
+}
+
+/** Name the main button by what it does. A loss is named before a gain. */
+function effectOf(preview: Preview | undefined): string {
+  const filesOf = (action: Action) => preview?.amounts?.[action]?.files ?? 0;
+  const trashed = filesOf("trashed");
+  const returns = filesOf("reverted") + filesOf("restored") + filesOf("moved") > 0;
+  if (!trashed) return t("Restore that state");
+  if (returns) return t("Restore, and trash {n} files", { n: trashed });
+  return t("Move {n} files to the trash", { n: trashed });
+}
+
+async function rewind(preview: Preview, onLeft = (_: number) => {}): Promise<void> {
+  const { folderId, moment, options } = preview;
+  const { isFinished, left = 0 } = await call("HistoryService/Rewind", { folderId, moment, options });
   onLeft(left);
-  if (!isFinished) return rewind({ folderId, moment }, onLeft);
+  if (!isFinished) return rewind(preview, onLeft);
   await Promise.all([refresh(), refreshStorage()]);
   const undo = async () => rewind(await call("HistoryService/PreviewRewind", {}));
   toast(left ? t("Rewound. Changes that could not be made: {n}.", { n: left }) : t("Rewound."), undo);

@@ -258,13 +258,23 @@ function Row({ entry, change, isPicked, pick }: RowProps): JSX.Element {
 /** The last deletion is undone first, so that a folder is back before the files that were deleted from it. */
 async function restore(entries: Trashed[]): Promise<void> {
   let folder = "";
-  const one = async ({ fileId }: Trashed) => {
+  let displaced = 0;
+  const isInRoot = (path: string) => path.lastIndexOf("/") === 0;
+  const one = async ({ fileId, path: formerPath = "" }: Trashed) => {
     const { path = "" } = await call("HistoryService/RestoreFile", { fileId, makeRoom: true });
     folder = path.split("/").at(-2) || t("Files");
+    if (isInRoot(path) && !isInRoot(formerPath)) displaced++;
   };
   const outcome = await forEach(entries, one, entries.some(({ isFolder }) => isFolder) ? 1 : undefined);
   const n = outcome.done.length;
-  await report(outcome, n === 1 ? t("Restored to “{folder}”.", { folder }) : t("Restored: {n}.", { n }));
+  if (n !== 1) {
+    const elsewhere = displaced ? ` ${t("With another name or folder: {n}.", { n: displaced })}` : "";
+    await report(outcome, t("Restored: {n}.", { n }) + elsewhere);
+  } else if (displaced) {
+    await report(outcome, t("Restored to “{folder}”, because its own folder is gone or was shared since.", { folder }));
+  } else {
+    await report(outcome, t("Restored to “{folder}”.", { folder }));
+  }
 }
 
 async function remove(entries: Trashed[], change: Change): Promise<void> {

@@ -1,0 +1,36 @@
+"""Report the uploads that a full drive has refused to the detection of mass changes.
+
+Ransomware on a full drive overwrites only a few files before the protection stops it, so its refusals have to count.
+They are recorded in a transaction of their own, because the refused one is rolled back.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from cloudgrpc.errors import QuotaExceeded
+from cloudgrpc.meta.files import mass_changes, tree
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
+
+    from cloudgrpc.meta.db import Database
+    from cloudgrpc.meta.transfers.uploads import UploadRequest
+
+
+async def note(database: Database, outcomes: Iterable[tuple[UploadRequest, object]]) -> None:
+    """Record those uploads of devices whose outcome is that they lacked storage."""
+    refused = [request for request, outcome in outcomes if isinstance(outcome, QuotaExceeded) and _counts(request)]
+    if refused:
+        await database.run(_note_all, refused)
+
+
+def _counts(request: UploadRequest) -> bool:
+    # The refusals of a sync app are recorded as its missing files already.
+    is_sync_app = request.person.key is not None and request.person.key.is_for_device
+    return bool(tree.device_id_of(request.person)) and not is_sync_app
+
+
+def _note_all(requests: Iterable[UploadRequest]) -> None:
+    for request in requests:
+        mass_changes.note_refusal(request.person, request.parent_id, request.name)

@@ -1,0 +1,12 @@
+"""Name the program behind a session. The shell and the library send this name, and the gateway recognizes it."""
+
+SHELL_PREFIX = "shell "
+
+
+def shell_name(version: str, host: str) -> str:
+    return f"{SHELL_PREFIX}{version} on {host}"
+
+
+def is_shell(client: str) -> bool:
+    """Return whether the shell or the library has opened a session, by the name that it reported at sign-in."""
+    return client.startswith(SHELL_PREFIX)

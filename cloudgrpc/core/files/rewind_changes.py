@@ -1,0 +1,91 @@
+"""Describe a rewind to its owner, by comparing the drive with the result of the planner's simulation."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Literal
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping
+
+    from cloudgrpc.core.files.rewinding import Simulation
+
+Action = Literal["reverted", "restored", "moved", "trashed", "lost", "withheld", "kept"]
+
+
+@dataclass(frozen=True, slots=True)
+class Amount:
+    file_count: int = 0
+    size_bytes: int = 0
+
+    def __add__(self, other: Amount) -> Amount:
+        return Amount(self.file_count + other.file_count, self.size_bytes + other.size_bytes)
+
+
+@dataclass(frozen=True, slots=True)
+class Change:
+    """One line of a preview. The amount of a folder includes the contents that go with it."""
+
+    action: Action
+    entry_id: str
+    path: str
+    is_folder: bool
+    amount: Amount
+    # The present path of an entry that moves.
+    source: str = ""
+
+
+def changes_of(simulation: Simulation, unchanged: Mapping[str, Amount]) -> list[Change]:
+    """Return the changes, sorted by path. `unchanged` has, for each folder, its files that the timeline lacks."""
+    amounts = defaultdict[tuple[Action, str], Amount](Amount)
+    for entry_id in simulation.after.states.keys() | simulation.left_out.keys():
+        for action, named_id in _effects(simulation, entry_id):
+            tree = simulation.target if action == "lost" else simulation.after
+            state = tree.states[entry_id]
+            if state.is_folder:
+                amounts[action, named_id] += unchanged.get(entry_id, Amount())
+            else:
+                amounts[action, named_id] += Amount(1, state.size_bytes)
+    changes = [_change(simulation, action, entry_id, amount) for (action, entry_id), amount in amounts.items()]
+    return sorted(changes, key=lambda change: (change.path, change.action))
+
+
+def _effects(simulation: Simulation, entry_id: str) -> Iterator[tuple[Action, str]]:
+    """Yield what happens to an entry, each with the entry that the preview names for it: itself, or a folder above."""
+    before = simulation.before
+    after = simulation.after
+    reason = simulation.left_out.get(entry_id)
+    if reason == "lost":
+        yield "lost", entry_id
+    if entry_id not in after.states:
+        return
+
+    was_live = before.is_live(entry_id)
+    is_live = after.is_live(entry_id)
+    if reason == "kept" and was_live:
+        yield "kept", entry_id
+    if is_live and after.states[entry_id].version_id != before.states[entry_id].version_id:
+        yield "reverted", entry_id
+
+    upwards = after.way(entry_id)[::-1]
+    if withheld_id := next((one for one in upwards if simulation.left_out.get(one) == "withheld"), None):
+        yield "withheld", withheld_id
+    if placed_id := next((one for one in upwards if after.states[one].place != before.states[one].place), None):
+        if was_live and is_live:
+            yield "moved", placed_id
+        elif was_live:
+            yield "trashed", placed_id
+        elif is_live:
+            yield "restored", placed_id
+
+
+def _change(simulation: Simulation, action: Action, entry_id: str, amount: Amount) -> Change:
+    if action in {"lost", "withheld"}:
+        tree = simulation.target
+    elif action == "trashed":
+        tree = simulation.before
+    else:
+        tree = simulation.after
+    source = simulation.before.path(entry_id) if action == "moved" else ""
+    return Change(action, entry_id, tree.path(entry_id), tree.states[entry_id].is_folder, amount, source)

@@ -1,0 +1,170 @@
+"""Reconstruct a drive at an earlier moment, from its present entries and the log of their former states.
+
+The log is an undo log: each row says what an entry was like until a change. To keep large drives cheap, a timeline has
+all folders, but only the files that have changed. Every other file has stayed in its folder, and shares its fate.
+"""
+
+from __future__ import annotations
+
+import sys
+from collections import defaultdict
+from dataclasses import dataclass, replace
+from typing import TYPE_CHECKING
+
+from cloudgrpc.core.files.paths import name_key
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator, Mapping
+
+FOREVER = sys.maxsize
+
+# The `version_id` of a former state whose content was permanently deleted.
+DELETED_VERSION = ""
+
+
+@dataclass(slots=True)
+class State:
+    """The place and content of a file or folder."""
+
+    entry_id: str
+    # The root folder has no parent. Neither has an entry that is in the trash by itself, or is not yet created.
+    parent_id: str | None
+    name: str
+    # A folder has no version.
+    version_id: str | None
+    size_bytes: int
+    created_at: int
+
+    @property
+    def is_folder(self) -> bool:
+        return self.version_id is None
+
+    @property
+    def place(self) -> tuple[str | None, str]:
+        return self.parent_id, self.name
+
+
+@dataclass(slots=True)
+class Former(State):
+    """A state that a change has ended."""
+
+    ended_at: int
+    is_by_rewind: bool
+
+
+class Tree:
+    """A drive at one moment, with its trash. `put` changes it."""
+
+    def __init__(self, root_id: str, states: Iterable[State]) -> None:
+        self.root_id = root_id
+        self.states: dict[str, State] = {}
+        self._children = defaultdict[str | None, dict[str, None]](dict)
+        self._by_name: dict[tuple[str | None, str], str] = {}
+        self._ways: dict[str, tuple[str, ...]] = {}
+        for state in states:
+            self.put(state)
+
+    def put(self, state: State) -> None:
+        """Add an entry, or replace its state."""
+        if old := self.states.get(state.entry_id):
+            del self._children[old.parent_id][old.entry_id]
+            self._by_name.pop((old.parent_id, name_key(old.name)), None)
+        self.states[state.entry_id] = state
+        self._children[state.parent_id][state.entry_id] = None
+        self._by_name[state.parent_id, name_key(state.name)] = state.entry_id
+        if state.is_folder:
+            self._ways.clear()
+        else:
+            self._ways.pop(state.entry_id, None)
+
+    def way(self, entry_id: str) -> tuple[str, ...]:
+        """Return the IDs from the topmost entry down to this one. The first may be unknown, if it was purged."""
+        if entry_id not in self._ways:
+            # This first value ends a cycle of former states, which a wrong clock could make.
+            self._ways[entry_id] = (entry_id,)
+            state = self.states.get(entry_id)
+            if state and state.parent_id:
+                self._ways[entry_id] = (*self.way(state.parent_id), entry_id)
+        return self._ways[entry_id]
+
+    def path(self, entry_id: str) -> str:
+        return "".join(f"/{self.states[one].name}" for one in self.way(entry_id)[1:])
+
+    def is_live(self, entry_id: str) -> bool:
+        """Return whether the entry is in the drive, and neither in the trash nor permanently deleted."""
+        return self.way(entry_id)[0] == self.root_id
+
+    def is_purged(self, entry_id: str) -> bool:
+        """Return whether the entry or a folder above it was permanently deleted, which leaves no state."""
+        return self.way(entry_id)[0] not in self.states
+
+    def child_id(self, folder_id: str, name: str) -> str | None:
+        return self._by_name.get((folder_id, name_key(name)))
+
+    def below(self, folder_id: str) -> Iterator[str]:
+        """Yield the IDs of everything in a folder, at any depth."""
+        waiting = list(self._children.get(folder_id, ()))
+        while waiting:
+            entry_id = waiting.pop()
+            yield entry_id
+            waiting.extend(self._children.get(entry_id, ()))
+
+
+class Timeline:
+    """A drive from the moment `start_at` until now. `former` has the states that ended since, the earliest first."""
+
+    def __init__(self, root_id: str, start_at: int, present: Iterable[State], former: Iterable[Former]) -> None:
+        self.root_id = root_id
+        self._start_at = start_at
+
+        # The contents of a purged folder keep their rows for a while.
+        rows = Tree(root_id, present)
+        self.present: Mapping[str, State] = {
+            entry_id: state for entry_id, state in rows.states.items() if not rows.is_purged(entry_id)
+        }
+
+        self.former: dict[str, list[Former]] = {}
+        for state in former:
+            self.former.setdefault(state.entry_id, []).append(state)
+
+    def at(self, moment: int) -> Tree:
+        """Return the drive before the changes of this moment and later."""
+        states = dict(self.present)
+        for entry_id, its_states in self.former.items():
+            if first := next((state for state in its_states if state.ended_at >= moment), None):
+                states[entry_id] = first
+        for entry_id, state in states.items():
+            if state.created_at >= moment:
+                states[entry_id] = replace(state, parent_id=None)
+        return Tree(self.root_id, states.values())
+
+    def has_shown(self, state: State, top_id: str, since_at: int) -> bool:
+        """Return whether people who could open `top_id` since a moment have had both this name and this content."""
+        since_at = max(since_at, self._start_at)
+        shown = [
+            its_state
+            for its_state, start_at, end_at in self._periods(state.entry_id, since_at, FOREVER)
+            if any(top_id in way for way in self._live_ways((state.entry_id,), its_state, start_at, end_at))
+        ]
+        has_name = any(one.name == state.name for one in shown)
+        has_content = any(one.version_id == state.version_id for one in shown)
+        return has_name and has_content
+
+    def _periods(self, entry_id: str, start_at: int, end_at: int) -> Iterator[tuple[State, int, int]]:
+        """Yield the states that an entry had between two moments, each with its own part of that time."""
+        ends: list[tuple[State, int]] = [(state, state.ended_at) for state in self.former.get(entry_id, ())]
+        if entry_id in self.present:
+            ends.append((self.present[entry_id], FOREVER))
+        for state, ended_at in ends:
+            start_at = max(start_at, state.created_at)
+            if start_at <= min(ended_at, end_at):
+                yield state, start_at, min(ended_at, end_at)
+            start_at = max(start_at, ended_at + 1)
+
+    def _live_ways(self, way: tuple[str, ...], top: State, start_at: int, end_at: int) -> Iterator[tuple[str, ...]]:
+        """Extend a way upwards from its topmost state, and yield each way to the root that it had in a period."""
+        if top.parent_id == self.root_id:
+            yield way
+        elif top.parent_id and top.parent_id not in way:
+            for parent, its_start_at, its_end_at in self._periods(top.parent_id, start_at, end_at):
+                yield from self._live_ways((top.parent_id, *way), parent, its_start_at, its_end_at)

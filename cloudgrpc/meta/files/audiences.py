@@ -1,0 +1,96 @@
+"""Find who else can open an entry, and since when, so that bringing back the past shows them nothing new.
+
+An audience is the people with one share, one link, or one link to an album. It opens an entry and everything below it.
+Suspended shares and links count, because an operator can resume them. Access keys do not, because they are the owner's.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+from peewee import Case, fn
+
+from cloudgrpc.meta import prepared
+from cloudgrpc.meta.db import now
+from cloudgrpc.meta.files import former_states
+from cloudgrpc.meta.links.models import AlbumMember, Link
+from cloudgrpc.meta.sharing.models import Share
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Mapping, Sequence
+
+
+def of_drive(account_id: str) -> dict[str, int]:
+    """Return, for each entry of a drive that has audiences, the moment since which the newest one can open it."""
+    return _newest(_in_drive(account_id, now()))
+
+
+def of_entries(entry_ids: Sequence[str]) -> dict[str, int]:
+    """Return the same as `of_drive` for some entries, which are usually those of a path."""
+    return _newest(_at_entries(entry_ids, now()))
+
+
+def is_any_newer(audiences: Mapping[str, int], entry_id: str, moment: int) -> bool:
+    """Return whether one of the audiences could not yet open a file or folder at a moment.
+
+    An audience is newer if it was added since, or if the entry was moved below it since.
+    """
+    if not audiences:
+        return False
+    if max(audiences.values()) > moment:
+        return True
+    return not former_states.way_at(entry_id, moment).issuperset(audiences)
+
+
+def last_added_at(account_id: str) -> tuple[int, int]:
+    """Return when a drive got its newest share and its newest link. Unlike `of_drive`, this is always cheap."""
+    return _last_share_at(account_id), _last_link_at(account_id)
+
+
+def _newest(audiences: Iterable[tuple[str, int]]) -> dict[str, int]:
+    found: dict[str, int] = {}
+    for entry_id, since_at in audiences:
+        found[entry_id] = max(since_at, found.get(entry_id, 0))
+    return found
+
+
+def _later(one: Any, other: Any) -> Any:
+    return Case(None, [(one > other, one)], other)
+
+
+def _audiences(moment: int, *, shares: Any, links: Any, album_members: Any) -> Any:
+    """Return a query for the entry and the beginning of each audience that meets the condition for its kind."""
+    is_share_open = Share.until_at.is_null() | (Share.until_at > moment)
+    is_link_open = (Link.access != "drop") & (Link.until_at.is_null() | (Link.until_at > moment))
+    link_since_at = _later(Link.created_at, Link.reopened_at)
+    of_shares = Share.select(Share.entry, Share.created_at).where(shares, is_share_open)
+    of_links = Link.select(Link.entry, link_since_at).where(links, is_link_open, Link.album.is_null())
+    of_albums = (
+        AlbumMember.select(AlbumMember.entry, _later(link_since_at, AlbumMember.added_at))
+        .join(Link, on=(Link.album == AlbumMember.album))
+        .where(album_members, is_link_open)
+    )
+    return of_shares.union_all(of_links).union_all(of_albums)
+
+
+@prepared.rows(tuple[str, int])
+def _in_drive(account_id: str, moment: int) -> Any:
+    is_own_link = Link.account == account_id
+    return _audiences(moment, shares=Share.account == account_id, links=is_own_link, album_members=is_own_link)
+
+
+@prepared.rows(tuple[str, int])
+def _at_entries(ids: Sequence[str], moment: int) -> Any:
+    return _audiences(
+        moment, shares=Share.entry.in_(ids), links=Link.entry.in_(ids), album_members=AlbumMember.entry.in_(ids)
+    )
+
+
+@prepared.number
+def _last_share_at(account_id: str) -> Any:
+    return Share.select(fn.MAX(Share.created_at)).where(Share.account == account_id)
+
+
+@prepared.number
+def _last_link_at(account_id: str) -> Any:
+    return Link.select(fn.MAX(Link.created_at)).where(Link.account == account_id)

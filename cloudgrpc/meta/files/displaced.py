@@ -1,0 +1,46 @@
+"""Remember the entries that were restored before their folder, so that they follow when the folder is restored, too.
+
+Apps restore several items one by one and in any order. An item whose folder is still in the trash goes to the root
+folder meanwhile.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from cloudgrpc.meta.db import now
+from cloudgrpc.meta.files import former_states, tree
+from cloudgrpc.meta.files.models import DisplacedEntry
+
+if TYPE_CHECKING:
+    from cloudgrpc.meta.files.tree import Person
+
+# After this time the owner has got used to the new place.
+FOLLOWS_US = 3_600_000_000
+
+
+def remember(person: Person, entry_id: str, folder_id: str, name: str, trashed_at: int) -> None:
+    """Record the folder and the name that an entry should have got. Call this after it was restored."""
+    DisplacedEntry.delete().where(DisplacedEntry.entry == entry_id).execute()
+    DisplacedEntry.create(
+        entry=entry_id,
+        actor_id=person.account_id,
+        folder_id=folder_id,
+        name=name,
+        trashed_at=trashed_at,
+        restored_at=now(),
+    )
+
+
+def take_followers(person: Person, folder_id: str) -> list[DisplacedEntry]:
+    """Return and forget the entries that wait for a restored folder, or for one in it. Changed ones wait no more."""
+    is_own = DisplacedEntry.actor_id == person.account_id
+    DisplacedEntry.delete().where(is_own, DisplacedEntry.restored_at < now() - FOLLOWS_US).execute()
+    wanted = DisplacedEntry.select(DisplacedEntry.folder_id).distinct().where(is_own)
+    followers = []
+    for wanted_id in [row.folder_id for row in wanted]:
+        if tree.is_within(folder_id, wanted_id):
+            waits_for_it = is_own & (DisplacedEntry.folder_id == wanted_id)
+            followers += list(DisplacedEntry.select().where(waits_for_it))
+            DisplacedEntry.delete().where(waits_for_it).execute()
+    return [one for one in followers if not former_states.changed_among([one.entry_id], one.restored_at + 1)]
