@@ -59,7 +59,8 @@ _REFUSED = {
     "tgkill": (234, 131),
     "rt_sigqueueinfo": (129, 138),
     "rt_tgsigqueueinfo": (297, 240),
-    "setsid": (112, 157),  # this and the next would escape the end of the child's process group
+    # With this call or the next, a process could leave the child's process group, and survive its end.
+    "setsid": (112, 157),
     "setpgid": (109, 154),
     "unshare": (272, 97),
     "keyctl": (250, 219),
@@ -88,7 +89,8 @@ def confine(readable: Iterable[str], writable: str) -> None:
     if sys.platform != "linux":
         return
     with contextlib.suppress(OSError):
-        Path("/proc/self/oom_score_adj").write_text("1000", encoding="ascii")  # memory is taken from this one first
+        # When memory runs out, the kernel kills this process first.
+        Path("/proc/self/oom_score_adj").write_text("1000", encoding="ascii")
     _call("prctl", _NO_NEW_PRIVILEGES, 1, 0, 0, 0)
     if hides_files():
         _hide_files([*READABLE, *readable], writable)
@@ -108,7 +110,8 @@ def limit_files(size_bytes: int) -> None:
 
 
 def _limit(which: int, limit: int) -> None:
-    with contextlib.suppress(ValueError):  # the limit is lower already, or macOS does not take it
+    # The limit may be lower already, and macOS does not accept every limit.
+    with contextlib.suppress(ValueError):
         resource.setrlimit(which, (limit, limit))
 
 
@@ -120,7 +123,8 @@ def _landlock_version() -> int:
 
 
 def _hide_files(readable: Iterable[str], writable: str) -> None:
-    known = (1 << {1: 13, 2: 14}.get(_landlock_version(), 15)) - 1  # all rights that this kernel can withhold
+    # These are all the rights that this version of Landlock can withhold.
+    known = (1 << {1: 13, 2: 14}.get(_landlock_version(), 15)) - 1
     ruleset = _call("syscall", _CREATE_RULESET, struct.pack("=Q", known), 8, 0)
     rules = dict.fromkeys(readable, _EXECUTE | _READ_FILE | _READ_DIR)
     rules[os.devnull] = _READ_FILE | _WRITE_FILE
@@ -136,16 +140,17 @@ def _hide_files(readable: Iterable[str], writable: str) -> None:
 
 
 def _refuse_calls(column: int, architecture: int) -> None:
-    # instructions of classic BPF
+    # These are instructions of classic BPF.
     load = 0x20
     if_equal = 0x15
     if_not_below = 0x35
     answer = 0x06
-    # the first with EPERM
+    # A refused call fails with EPERM.
     refuse = (answer, 0, 0, 0x50001)
     allow = (answer, 0, 0, 0x7FFF0000)
     program = [(load, 0, 0, 4), (if_equal, 1, 0, architecture), refuse, (load, 0, 0, 0)]
-    program += [(if_not_below, 0, 1, 1 << 30), refuse]  # the same calls by their numbers for x32
+    # The ABI x32 offers the same calls under higher numbers, so those are all refused.
+    program += [(if_not_below, 0, 1, 1 << 30), refuse]
     for numbers in _REFUSED.values():
         if (number := numbers[column]) is not None:
             program += [(if_equal, 0, 1, number), refuse]

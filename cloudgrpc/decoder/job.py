@@ -25,7 +25,8 @@ def serve(connection: socket.socket, scratch: str) -> None:
     disk = os.environ.get(DISK)
     file = tempfile.TemporaryFile(dir=disk) if disk else _empty_file(scratch)  # noqa: SIM115 - closed below
     confinement.confine([*readable, *([sources.path_of(file)] if disk else [])], scratch)
-    os.dup2(1, 2)  # nothing that a file says gets into the gateway's log
+    # Standard error is redirected, so that no text from a file gets into the gateway's log.
+    os.dup2(1, 2)
     connection.sendall(STARTED)
     with connection.makefile("rb") as stream, file:
         request: Request | Conversion = msgspec.json.decode(stream.readline(), type=Request | Conversion)
@@ -51,7 +52,8 @@ def _code_folders(paths: list[str]) -> list[str]:
 
 
 def _empty_file(scratch: str) -> BinaryIO:
-    if hasattr(os, "memfd_create"):  # so that no disk gets what is stored encrypted
+    # The file is in memory, so that no disk gets the plain bytes of what is stored encrypted.
+    if hasattr(os, "memfd_create"):
         return os.fdopen(os.memfd_create("content"), "w+b")
     return tempfile.TemporaryFile(dir=scratch)
 

@@ -13,13 +13,21 @@ from typing import Annotated, Literal
 
 from msgspec import Meta, Struct
 
-COMMAND = "decode-previews"  # as in cli.py
-DISK = "DECODER_DISK"  # the variable with the folder for originals, in a worker that converts videos
+# cli.py uses the same name.
+COMMAND = "decode-previews"
+
+# In a worker that converts videos, this variable names the folder for the originals.
+DISK = "DECODER_DISK"
+
 STARTED = b"+"
 MAX_RESULT_BYTES = 512 << 10
 LENGTH_BYTES = 8
-CPU_S = 20  # for a picture
-LONGEST_S = 7200.0  # for a conversion, which gets only the processor time that others leave
+
+# A picture may take this much processor time.
+CPU_S = 20
+
+# A conversion may take this long, because it gets only the processor time that others leave.
+LONGEST_S = 7200.0
 
 Pixels = Annotated[int, Meta(ge=0, le=1 << 20)]
 Words = Annotated[str, Meta(max_length=200, pattern=r"\A[ -~]*\Z")]
@@ -29,11 +37,15 @@ class Request(Struct, tag=True):
     """A file, of which only `parts` may follow. The bytes between them are zeros."""
 
     size_bytes: int
-    parts: list[tuple[int, int]]  # offset and length
-    thumbnail_bytes: int  # at most, like the next
+    # Each part is an offset and a length.
+    parts: list[tuple[int, int]]
+    # This field and the next are upper limits.
+    thumbnail_bytes: int
     preview_bytes: int
-    longest_side: int = 0  # of the preview; 0 for the usual size
-    is_wary: bool = False  # decoding has crashed or taken too long, so read only tags and a HEIC's thumbnail
+    # This is the longest side of the preview. With 0, the preview has the usual size.
+    longest_side: int = 0
+    # Decoding has crashed or taken too long before, so the child reads only the tags, and the thumbnail of a HEIC.
+    is_wary: bool = False
 
 
 class Conversion(Struct, tag=True):
@@ -57,8 +69,12 @@ class Result(Struct):
     width: Pixels = 0
     height: Pixels = 0
     duration_ms: Annotated[int, Meta(ge=0, le=1 << 40)] = 0
-    taken: Annotated[tuple[Words, ...], Meta(max_length=16)] = ()  # see `tags.dates`; also without pictures
+    # These are the dates from `tags.dates`. They are reported even if there are no pictures.
+    taken: Annotated[tuple[Words, ...], Meta(max_length=16)] = ()
     is_transposed: bool = False
-    is_motion: bool = False  # the video of a Live Photo
-    problem: Words = ""  # why there are no pictures
-    needs: Words = ""  # the format for which a program is missing
+    # The file is the video of a Live Photo.
+    is_motion: bool = False
+    # This says why there are no pictures.
+    problem: Words = ""
+    # This names the format for which a program is missing.
+    needs: Words = ""

@@ -28,11 +28,21 @@ if TYPE_CHECKING:
     Take = Callable[[bytes], Awaitable[None]]
 
 T = TypeVar("T")
-SEND_S = 100.0  # for the worker to start and the content to come from the nodes
-SLOWEST_BYTES_S = 200_000  # at which the content for a conversion may come
+
+# The worker must start, and the content must come from the nodes, within this time.
+SEND_S = 100.0
+
+# The content for a conversion may arrive as slowly as this.
+SLOWEST_BYTES_S = 200_000
+
 DECODE_S = 60.0
-SLOWDOWN = 10  # of a conversion on a busy machine
-IDLE_S = 60.0  # then the worker ends, and its memory is free
+
+# On a busy machine, a conversion may take so many times its processor time.
+SLOWDOWN = 10
+
+# After this idle time the worker ends, which frees its memory.
+IDLE_S = 60.0
+
 # A child reuses its memory, and takes it in huge pages. Page faults were a quarter of a photo's CPU time.
 ALLOCATION = f"glibc.malloc.hugetlb=1:glibc.malloc.mmap_threshold={32 << 20}:glibc.malloc.trim_threshold={64 << 20}"
 
@@ -46,7 +56,8 @@ class Decoder:
     def __init__(self, disk: Path | None = None) -> None:
         self._disk = str(disk.resolve()) if disk else ""
         self._control: socket.socket | None = None
-        self._workers: list[subprocess.Popen[bytes]] = []  # the last one is in use, and the others are ending
+        # The last worker is in use, and the others are ending.
+        self._workers: list[subprocess.Popen[bytes]] = []
         self._idle: asyncio.TimerHandle | None = None
 
     async def decode(self, request: Request, content: Content) -> Result | None:
@@ -83,7 +94,8 @@ class Decoder:
                 result = await receive(reader)
         finally:
             if result is None:
-                self._stop()  # which ends a child that still runs
+                # Stopping the worker also ends a child that still runs.
+                self._stop()
             else:
                 self._idle = asyncio.get_running_loop().call_later(IDLE_S, self._stop)
         return result
@@ -115,7 +127,8 @@ class Decoder:
                 stdin=theirs.fileno(),
                 stdout=subprocess.DEVNULL,
                 cwd="/",
-                start_new_session=True,  # Ctrl-C is for the gateway
+                # Ctrl-C must reach only the gateway.
+                start_new_session=True,
             )
         self._workers.append(worker)
         return ours

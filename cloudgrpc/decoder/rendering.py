@@ -10,11 +10,16 @@ from dataclasses import dataclass
 from PIL import Image, ImageCms
 
 THUMBNAIL_SIDE = 256
-PREVIEW_PIXELS = 1440 * 1080  # an upright photo fills the width of a phone; a panorama or screenshot stays legible
+
+# At this size an upright photo fills the width of a phone, and a panorama or a screenshot stays legible.
+PREVIEW_PIXELS = 1440 * 1080
+
 LONGEST_SIDE = 4096
 # Below these qualities, fewer pixels look better. With each: a little less than its usual length, against the first.
 QUALITIES = {72: 1.0, 58: 0.7, 45: 0.55, 32: 0.4}
-TURNS = {  # by EXIF's Orientation
+
+# The keys are the values of EXIF's tag Orientation.
+TURNS = {
     2: Image.Transpose.FLIP_LEFT_RIGHT,
     3: Image.Transpose.ROTATE_180,
     4: Image.Transpose.FLIP_TOP_BOTTOM,
@@ -27,8 +32,10 @@ TURNS = {  # by EXIF's Orientation
 
 @dataclass(frozen=True)
 class Source:
-    image: Image.Image  # perhaps smaller than the original, and not yet turned
-    size: tuple[int, int]  # of the original, as it is shown
+    # The image may be smaller than the original, and is not yet turned upright.
+    image: Image.Image
+    # This is the size of the original, as it is shown.
+    size: tuple[int, int]
     taken: tuple[str, ...] = ()
     orientation: int = 1
     duration_ms: int = 0
@@ -46,7 +53,7 @@ def render(source: Source, thumbnail_bytes: int, preview_bytes: int) -> tuple[by
     if source.orientation in TURNS:
         whole = whole.transpose(TURNS[source.orientation])
     side = min(whole.size)
-    # a page shows its head
+    # The thumbnail is the central square of a picture, but the top of a document's page.
     left = (whole.width - side) // 2
     top = 0 if source.is_page else (whole.height - side) // 2
     size = min(THUMBNAIL_SIDE, side)
@@ -56,7 +63,8 @@ def render(source: Source, thumbnail_bytes: int, preview_bytes: int) -> tuple[by
 
 def _smooth(image: Image.Image) -> Image.Image:
     """Return the picture in a mode that can be scaled with a filter."""
-    if image.mode.startswith("I"):  # 16 bits of grey, which `convert` would clip
+    # Such a picture has 16 bits of grey, which `convert` would clip instead of scaling.
+    if image.mode.startswith("I"):
         return image.convert("I").point(lambda value: value / 256).convert("L")
     if image.has_transparency_data:
         return image if image.mode == "RGBA" else image.convert("RGBA")
@@ -64,7 +72,8 @@ def _smooth(image: Image.Image) -> Image.Image:
 
 
 def _in_srgb(image: Image.Image, profile: bytes | None) -> Image.Image:
-    if image.mode == "RGBA":  # JPEG would make transparent parts black
+    # JPEG would make the transparent parts black.
+    if image.mode == "RGBA":
         image = Image.alpha_composite(Image.new("RGBA", image.size, "white"), image).convert("RGB")
     if profile and b"sRGB" not in profile:
         with contextlib.suppress(ImageCms.PyCMSError):
@@ -76,8 +85,10 @@ def _in_srgb(image: Image.Image, profile: bytes | None) -> Image.Image:
 def _jpeg(image: Image.Image, max_bytes: int) -> bytes:
     """Encode as well as fits. A quality is skipped if the last try shows that it cannot fit."""
     while True:
-        image.info = {}  # Pillow would copy a comment, which may name the place
-        best_bytes = 0.0  # expected at the first quality
+        # Pillow would copy a comment from `info`, which may name the place.
+        image.info = {}
+        # This is the size that the first quality is expected to give.
+        best_bytes = 0.0
         for quality, share in QUALITIES.items():
             if best_bytes * share <= max_bytes:
                 file = io.BytesIO()

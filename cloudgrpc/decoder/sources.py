@@ -20,11 +20,19 @@ from PIL import ExifTags, Image, ImageFile
 from cloudgrpc.decoder import tags
 from cloudgrpc.decoder.rendering import PREVIEW_PIXELS, Source, fitted
 
-FORMATS = ("JPEG", "PNG", "WEBP", "GIF", "AVIF", "BMP", "TIFF")  # not EPS, for which Pillow would run Ghostscript
-MAX_PIXELS = 64_000_000  # that are decoded
-MAX_JPEG_PIXELS = 256_000_000  # a JPEG is decoded at an eighth of its width
+# EPS is left out, because Pillow would run Ghostscript for it.
+FORMATS = ("JPEG", "PNG", "WEBP", "GIF", "AVIF", "BMP", "TIFF")
+
+# At most so many pixels are decoded.
+MAX_PIXELS = 64_000_000
+
+# A JPEG may be larger, because it can be decoded at an eighth of its width.
+MAX_JPEG_PIXELS = 256_000_000
+
 # A JPEG can be decoded at a half, a quarter or an eighth. A preview may be this much smaller to reach the next step.
-MIN_SIDE_SHARE = 0.69  # 12 megapixels become 1000 by 750, at half the cost
+# With this share, 12 megapixels are decoded as 1000 by 750 pixels, at half the cost.
+MIN_SIDE_SHARE = 0.69
+
 # One demuxer is forced, because others such as hls and concat open the files and URLs that their input names.
 CONTAINERS = {
     "mov": rb"....(ftyp|moov|mdat|wide|free|skip)",
@@ -35,15 +43,26 @@ CONTAINERS = {
 # A plain conversion of HDR looks pale. This puts its white of 203 nits at ours, and compresses what is brighter.
 HDR_TRANSFERS = ("arib-std-b67", "smpte2084")
 TONE_MAP = "zscale=t=linear:npl=203,format=gbrpf32le,zscale=p=bt709,tonemap=mobius:desat=0,zscale=t=bt709:m=bt709:r=tv"
-CARRIED_BYTES = 64 << 20  # within which a raw photo has its JPEGs
-FRAME_S = 1.0  # the first frame is often black
+
+# A raw photo has its embedded JPEGs within so many bytes.
+CARRIED_BYTES = 64 << 20
+
+# A video's picture is taken at this time, because its first frame is often black.
+FRAME_S = 1.0
+
 
 Image.init()
 pillow_heif.options.DECODE_THREADS = 1
 pillow_heif.options.DEPTH_IMAGES = False
 pillow_heif.options.AUX_IMAGES = False
-Image.MAX_IMAGE_PIXELS = MAX_JPEG_PIXELS // 2  # it refuses twice this, and warns below
-ImageFile.LOAD_TRUNCATED_IMAGES = True  # as browsers do
+
+# Pillow only warns at this limit, and refuses a picture at twice as many pixels.
+Image.MAX_IMAGE_PIXELS = MAX_JPEG_PIXELS // 2
+
+
+# Browsers show truncated pictures, too.
+ImageFile.LOAD_TRUNCATED_IMAGES = True
+
 warnings.simplefilter("ignore")
 
 
@@ -53,9 +72,11 @@ class ProgramMissing(Exception):
 
 @dataclass(frozen=True)
 class Video:
-    options: list[str]  # with which ffmpeg reads it, including its name
+    # ffmpeg reads the video with these options, which include its name.
+    options: list[str]
     seconds: float
-    size: tuple[int, int]  # as it is shown
+    # This is the size at which the video is shown.
+    size: tuple[int, int]
     is_hdr: bool
 
     def filters(self, size: tuple[int, int]) -> list[str]:
@@ -76,7 +97,8 @@ def read(file: BinaryIO, installed: dict[str, list[str]]) -> Source:
     file.seek(0)
     if b"%PDF-" in head[:64]:
         return _first_page(file)
-    if re.match(rb"....ftyp(avi[fs]|m[is]f1.{0,48}avif|crx )", head, re.DOTALL):  # the last is Canon's raw format
+    # These are AVIF files, and "crx", which is Canon's raw format.
+    if re.match(rb"....ftyp(avi[fs]|m[is]f1.{0,48}avif|crx )", head, re.DOTALL):
         return _picture_or_carried(file)
     if re.match(rb"....ftyp(he[iv].|m[is]f1)", head, re.DOTALL):
         return heic(file)
@@ -112,7 +134,8 @@ def _carried(file: BinaryIO) -> Source:
 
 def _picture(file: BinaryIO) -> Source:
     image = Image.open(file, formats=FORMATS)
-    if image.format == "TIFF" and ExifTags.Base.SubIFDs in image.getexif():  # raw, and this is only its thumbnail
+    # Such a TIFF is a raw photo, of which Pillow would see only the thumbnail.
+    if image.format == "TIFF" and ExifTags.Base.SubIFDs in image.getexif():
         with contextlib.suppress(EOFError):
             return _carried(file)
     (width, height) = image.size
@@ -121,7 +144,8 @@ def _picture(file: BinaryIO) -> Source:
     if image.width * image.height > MAX_PIXELS:
         raise Image.DecompressionBombError
     image.load()
-    if image.format == "TIFF":  # Pillow has turned it
+    # Pillow has already turned a TIFF upright.
+    if image.format == "TIFF":
         width, height = image.size
     orientation, taken = _exif(image)
     return Source(image, (height, width) if orientation >= 5 else (width, height), taken, orientation)
@@ -206,5 +230,6 @@ def path_of(file: BinaryIO) -> str:
 
 
 def _run(file: BinaryIO, *words: str) -> bytes:
-    file.seek(0)  # on macOS the program shares this position
+    # On macOS, the program shares the file's position with this process.
+    file.seek(0)
     return subprocess.check_output(words, pass_fds=[file.fileno()])  # noqa: S603 - no word comes from the file

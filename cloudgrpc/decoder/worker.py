@@ -36,12 +36,15 @@ def _supervise(control: socket.socket, connection: int, scratch: str) -> None:
     child = os.fork()
     if not child:
         _be_child(connection, scratch)
-    with contextlib.suppress(OSError):  # the child does it too, and may be first
+    # The child makes the same call, and may be first.
+    with contextlib.suppress(OSError):
         os.setpgid(child, child)
     os.close(connection)
     os.close(alive)
-    select.select([ended, control.fileno()], [], [], 2 * LONGEST_S)  # in case the gateway hangs
-    with contextlib.suppress(ProcessLookupError, PermissionError):  # the latter on macOS, if all have ended
+    # The timeout ends the child even if the gateway hangs.
+    select.select([ended, control.fileno()], [], [], 2 * LONGEST_S)
+    # If all processes of the group have ended, macOS raises PermissionError.
+    with contextlib.suppress(ProcessLookupError, PermissionError):
         os.killpg(child, signal.SIGKILL)
     os.waitpid(child, 0)
     os.close(ended)
@@ -50,7 +53,8 @@ def _supervise(control: socket.socket, connection: int, scratch: str) -> None:
 def _be_child(connection: int, scratch: str) -> None:
     try:
         os.setpgid(0, 0)
-        os.dup2(1, 0)  # /dev/null in place of the way to the next files
+        # /dev/null replaces the standard input, through which the child could otherwise receive later files.
+        os.dup2(1, 0)
         job.serve(socket.socket(fileno=connection), scratch)
     except Exception:  # noqa: BLE001 - nothing may return into the worker's loop
         traceback.print_exc()

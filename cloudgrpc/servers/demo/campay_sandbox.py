@@ -18,7 +18,9 @@ if TYPE_CHECKING:
 
     from cloudgrpc.config import Campay, Config
 
-HOST = "127.0.0.1"  # never another address: everybody who reaches the sandbox can buy storage without paying
+# The sandbox must never listen on another address, because everybody who reaches it can buy storage without paying.
+HOST = "127.0.0.1"
+
 WEBHOOK_PATH = "/webhooks/campay"
 JOURNAL = "campay_sandbox.jsonl"
 

@@ -25,12 +25,19 @@ from cloudgrpc.system import executable
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
 
-LOG_TAIL = 5  # lines of a failed child's log to show to the user
-STOP_S = 5.0  # seconds that a child may take to stop before it is killed
-# pause before a restart; it grows while a child keeps failing
+# So many lines of a failed child's log are shown to the user.
+LOG_TAIL = 5
+
+# A child may take this long to stop before it is killed.
+STOP_S = 5.0
+
+# The pause before a restart grows between these limits while a child keeps failing.
 FIRST_PAUSE_S = 1.0
 LONGEST_PAUSE_S = 30.0
-STEADY_S = 60.0  # a child that ran this long before it failed is restarted after the shortest pause again
+
+# A child that ran this long before it failed is restarted after the shortest pause again.
+STEADY_S = 60.0
+
 CHECKOUT = Path(cloudgrpc.__file__).parents[1]
 
 
@@ -69,7 +76,8 @@ class Child:
         self._process: subprocess.Popen[str] | None = None
         self._started_at = 0.0
         self._pause_s = FIRST_PAUSE_S
-        self.is_wanted = False  # False before the first start, and after a stop on purpose
+        # This is false before the first start, and after a deliberate stop.
+        self.is_wanted = False
 
     def start(self) -> None:
         self.is_wanted = True
@@ -83,7 +91,8 @@ class Child:
                 stderr=log,
                 text=True,
                 errors="replace",
-                start_new_session=True,  # Ctrl-C reaches only this process, which then stops the children
+                # Ctrl-C reaches only this process, which then stops the children.
+                start_new_session=True,
             )
         threading.Thread(target=self._read, args=(self._process,), name=f"{self.name}-stdout", daemon=True).start()
 

@@ -22,8 +22,12 @@ if TYPE_CHECKING:
 HOST = "127.0.0.1"
 MAX_NODES = 50
 FIRST_NODE_PORT = 9001
-CLUSTER_OFFSET = 4  # the port for nodes is the gateway's port + 4; HTTP uses + 1, the payment sandbox + 2
-NODE_HTTP_OFFSET = 100  # a node's HTTP port is its gRPC port + 100, such as 9101 for 9001
+
+# The port for nodes is the gateway's port + 4. HTTP uses + 1, and the payment sandbox + 2.
+CLUSTER_OFFSET = 4
+
+# A node's HTTP port is its gRPC port + 100, such as 9101 for 9001.
+NODE_HTTP_OFFSET = 100
 
 # Settings that a demo cluster shortens from minutes to seconds, unless the user configured them.
 DEMO = {("upkeep", "repair_delay_s"): 10.0, ("links", "digest_s"): 5.0, ("cluster", "proof_s"): 60.0}
@@ -43,10 +47,13 @@ class Plan:
     gateway_port: int
     node_ports: dict[str, int]
     http_port: int
-    web_port: int  # of the page for browsers; 0: there is none
+    # This is the port of the page for browsers, or 0 if there is no page.
+    web_port: int
     node_http_ports: dict[str, int]
-    sandbox_port: int | None  # None: no sandbox runs, and the settings decide how payments work
-    cluster_port: int | None  # the gateway's port for nodes with certificates; None: the cluster uses plaintext
+    # With None no sandbox runs, and the settings decide how payments work.
+    sandbox_port: int | None
+    # This is the gateway's port for nodes with certificates, or None if the cluster uses plaintext.
+    cluster_port: int | None
 
     @property
     def webhook(self) -> str:
@@ -65,7 +72,8 @@ def plan_of(config: Config, args: argparse.Namespace, folder: Path) -> Plan:
         raise UsageWrong(
             reason=f"--self-test kills a node, so it needs more than {config.cluster.replication_factor} nodes"
         )
-    free = bool(args.self_test)  # a self-test takes any free ports, so that it can run beside another cluster
+    # A self-test takes any free ports, so that it can run beside another cluster.
+    free = bool(args.self_test)
     gateway_port = args.gateway_port or (_free_port() if free else config.gateway.port)
     first = args.node_port or FIRST_NODE_PORT
     names = [f"node{number}" for number in range(1, args.nodes + 1)]
@@ -147,7 +155,8 @@ def environment_of(config: Config, plan: Plan, is_self_test: bool) -> dict[str, 
     variables["CLOUDGRPC_HTTP_PORT"] = str(plan.http_port)
     variables["CLOUDGRPC_WEB_PORT"] = str(plan.web_port)
     if is_self_test:
-        variables["CLOUDGRPC_CACHE_SIZE_MB"] = "0"  # it proves that the nodes have the files
+        # The self-test runs without a cache, because it must prove that the nodes have the files.
+        variables["CLOUDGRPC_CACHE_SIZE_MB"] = "0"
     if plan.cluster_port:
         variables["CLOUDGRPC_CLUSTER_LISTEN"] = f"{HOST}:{plan.cluster_port}"
     return variables | _sandbox_account(plan)

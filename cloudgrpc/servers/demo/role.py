@@ -39,11 +39,21 @@ if TYPE_CHECKING:
 NODE_GB = 2
 READY_S = 30.0
 LOOK_S = 0.2
-GATEWAY_READY = "  listens on"  # the beginning of the line that the gateway prints when it is ready
-PAGE = "  web"  # the beginning of the gateway's line with the address of the page
+
+# The gateway prints a line that begins like this when it is ready.
+GATEWAY_READY = "  listens on"
+
+# The gateway's line with the address of the page begins like this.
+PAGE = "  web"
+
 CONSOLE = "  console"
-SANDBOX_READY = "Campay sandbox"  # the beginning of the line that the sandbox prints when it is ready
-MAIL = ("Mail for ", "  | ")  # the beginnings of the lines of a mail that the gateway prints
+
+# The sandbox prints a line that begins like this when it is ready.
+SANDBOX_READY = "Campay sandbox"
+
+# The lines of a mail that the gateway prints begin like this.
+MAIL = ("Mail for ", "  | ")
+
 OTP_LINE = re.compile(r"OTP code for (\S+): ([0-9]{6}) ")
 
 
@@ -63,8 +73,10 @@ class DemoCluster:
         self.trust = trust
         # Pairs of e-mail address and sign-in code, as the gateway prints them.
         self.codes: queue.Queue[tuple[str, str]] = queue.Queue()
-        self.left: list[str] = []  # nodes that an operator removed from the cluster; they stay stopped
-        self.page = ""  # its address, as the gateway prints it
+        # An operator has removed these nodes from the cluster, so they stay stopped.
+        self.left: list[str] = []
+        # This is the page's address, as the gateway prints it.
+        self.page = ""
         self.console = ""
         self._report = report
         self._ready: queue.Queue[str] = queue.Queue()
@@ -213,7 +225,9 @@ def run(config: Config, args: argparse.Namespace) -> int:
                 return int(args.self_test(cluster, cluster_secret(_with_folder(config, folder))))
             _print(_start_message(plan, trust, cluster))
             while True:
-                time.sleep(LOOK_S)  # a signal that comes just before a sleep, or to another thread, does not end it
+                # The sleeps are short, because a signal that comes just before one, or goes to another thread, does not
+                # end it.
+                time.sleep(LOOK_S)
         except KeyboardInterrupt:
             if args.self_test:
                 raise
@@ -259,7 +273,8 @@ def _shell_goes_elsewhere(plan: Plan) -> bool:
 
     try:
         return SessionStore(config_folder()).last_address() not in {"", plan.gateway}
-    except (CloudError, RuntimeError):  # RuntimeError: this user has no home folder
+    except (CloudError, RuntimeError):
+        # A user without a home folder causes RuntimeError.
         return False
 
 

@@ -28,7 +28,9 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.db import Database
     from cloudgrpc.servers.gateway.external import ExternalServices
 
-PROBE_DELAYS = 5  # an outside service is asked once in this many of the alerts' delays
+# An outside service is probed once in so many of the alerts' delays.
+PROBE_DELAYS = 5
+
 CALL_S = 10.0
 # Automatic renewal begins when a third of the lifetime is left. So it has failed when only this share is.
 ENDING_SHARE = 1 / 6
@@ -76,7 +78,8 @@ def build_alerts(
     channels: dict[str, Send] = {f"mail to {email}": partial(_mail, external, name, email) for email in settings.emails}
     ping = None
     if settings.webhook_url or settings.ping_url:
-        from cloudgrpc.integrations import alert_hooks  # importing requests takes 0.1 s
+        # This import is late, because loading `requests` takes 0.1 s.
+        from cloudgrpc.integrations import alert_hooks
 
         if settings.webhook_url:
             channels["webhook"] = lambda subject, text: asyncio.to_thread(
@@ -115,7 +118,8 @@ def _of_public_certificate(config: Config) -> list[Concern]:
     except ssl.SSLCertVerificationError as error:
         return [concerns.ProxyUntrusted(host=host, error=error.verify_message)]
     except ConnectionRefusedError:
-        return [concerns.ProxyDown()] if _is_here(host) else []  # or a router refused
+        # If the address is not this machine's, the refusal may have come from a router.
+        return [concerns.ProxyDown()] if _is_here(host) else []
     except (OSError, ValueError):
         return []
     begins_s, ends_s = (ssl.cert_time_to_seconds(str(shown[end])) for end in ("notBefore", "notAfter"))

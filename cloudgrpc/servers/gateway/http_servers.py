@@ -39,7 +39,8 @@ class HttpServers:
         self._rotation = rotation
         self.inner_port: int | None = None
         self.page = ""
-        self.console = ""  # its address; "" if it is not served
+        # This is the console's address, or "" if it is not served.
+        self.console = ""
         self._listeners: list[HttpListener] = []
         self._metrics: GatewayFigures | None = None
 
@@ -77,7 +78,8 @@ class HttpServers:
             except PortInUse:
                 if config.web.port != Web().port or config.gateway.processes > 1:
                     raise
-                components.public.links.is_enabled = False  # their tokens would go to that program
+                # Links are switched off, because their tokens would go to the program that has the port.
+                components.public.links.is_enabled = False
                 self.page = f"not served, because port {config.web.port} is in use; choose another with [web] port"
 
     async def _add(self, listener: HttpListener) -> int:

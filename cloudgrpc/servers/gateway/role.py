@@ -57,7 +57,8 @@ if TYPE_CHECKING:
 log = logging.getLogger(__name__)
 
 GRACE_S = 2.0
-# between attempts to reach the database at the start
+
+# At the start, the pause between attempts to reach the database grows between these limits.
 FIRST_WAIT_S = 0.25
 LONGEST_WAIT_S = 5.0
 PAYMENTS = {
@@ -126,9 +127,11 @@ async def serve(config: Config, *, exit_with_parent: bool = False, config_file: 
             await until_stopped(asyncio.Event(), rotation.drained(http.is_busy), *_work(config, components, trust))
         finally:
             if mailer is not None:
-                mailer.close()  # first, so that the shutdown does not wait for a mail that hangs
+                # The mailer closes first, so that the shutdown does not wait for a mail that hangs.
+                mailer.close()
             await components.monitoring.health.stop()
-            await components.monitoring.feed.close()  # before the servers stop and cut event streams off
+            # The feed closes before the servers stop, which would cut the streams of events off.
+            await components.monitoring.feed.close()
             components.cluster.tunnels.stop()
             await http.stop()
             await asyncio.gather(*(one.stop(GRACE_S) for one in (server, cluster_server) if one))
