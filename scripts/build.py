@@ -31,7 +31,10 @@ from environment import ROOT
 DIST = ROOT / "dist"
 BUILD = ROOT / "build"
 FILE = DIST / "cloudgrpc"
-MADE_OF = BUILD / "made-of.json"  # for each kind, "file" or "folder": the digest of the sources from which it was built
+
+# For each kind, "file" or "folder", this holds the digest of the sources from which it was built.
+MADE_OF = BUILD / "made-of.json"
+
 SOURCES = ("cloudgrpc", "build.spec", "scripts/build.py", "scripts/locks", "config.toml", "LICENSE", "pyproject.toml")
 GPL = b"This executable contains x265. Pass it on only under the GNU GPL, with the source.\n\n"
 COMPLETIONS = {"bash": "cloudgrpc.bash", "zsh": "_cloudgrpc", "fish": "cloudgrpc.fish"}
@@ -129,7 +132,8 @@ def _environment() -> dict[str, str]:
         "PYTHONPATH": str(ROOT),
         "PYTHONSAFEPATH": "1",
         "PYTHONDONTWRITEBYTECODE": "1",
-        "PYTHONHASHSEED": "0",  # makes the order of sets in compiled code the same in each build
+        # A fixed seed makes the order of sets in compiled code the same in each build.
+        "PYTHONHASHSEED": "0",
         "SOURCE_DATE_EPOCH": str(source_date()),
         "PYINSTALLER_CONFIG_DIR": str(BUILD / "cache"),
     }
@@ -194,7 +198,8 @@ def _sha256(path: Path) -> str:
 
 def complete_release() -> None:
     """Add the wheel, and the checksums of this version's files, also those that were built on other machines."""
-    source = BUILD / "wheel"  # setuptools would reuse what an earlier build left beside the sources
+    # The sources are copied, because setuptools would reuse what an earlier build left beside them.
+    source = BUILD / "wheel"
     shutil.rmtree(source, ignore_errors=True)
     shutil.copytree(ROOT / "cloudgrpc", source / "cloudgrpc", ignore=shutil.ignore_patterns("__pycache__"))
     for name in ("pyproject.toml", "README.md", "LICENSE"):

@@ -36,12 +36,17 @@ PYTHON = VENV / "Scripts" / "python.exe" if IS_WINDOWS else VENV / "bin" / "pyth
 STAMP = VENV / "cloudgrpc-setup.json"
 UNFINISHED = VENV / "cloudgrpc-unfinished"
 OLDEST = (3, 11)
-FLAVOURS = ("run", "build", "dev")  # each flavour includes the packages of those before it
+
+# Each flavour includes the packages of those before it.
+FLAVOURS = ("run", "build", "dev")
+
 # Containers often set this variable. It is removed for the tests, because they start hundreds of processes. Each
 # process would need 0.4 s to compile all modules again.
 WITHOUT_BYTECODE = "PYTHONDONTWRITEBYTECODE"
 DOWNLOADERS = 3
-FULL_BYTES = 32 << 20  # if less disk space is free after a failed installation, report the full disk as the cause
+
+# If less disk space than this is free after a failed installation, the full disk is reported as the cause.
+FULL_BYTES = 32 << 20
 
 
 def ensure(flavour: str) -> None:
@@ -119,7 +124,8 @@ def _wanted(flavour: str) -> dict[str, str]:
     """Return what cloudgrpc-setup.json must contain: digests of the lock files, the path of .venv, and its Python."""
     return {
         **{each: _digest(lock_of(each)) for each in FLAVOURS[: FLAVOURS.index(flavour) + 1]},
-        "venv": str(VENV),  # the scripts in .venv contain this path, so a moved checkout needs a new .venv
+        # The scripts in .venv contain this path, so a moved checkout needs a new .venv.
+        "venv": str(VENV),
         "python": os.path.realpath(PYTHON),
     }
 
@@ -147,7 +153,8 @@ def _set_up(flavour: str, lock: int) -> None:
     # pinned.
     pinned = ["install", "--quiet", "--no-deps", "--require-hashes", "-r", str(lock_of(flavour))]
     if flavour == "dev":
-        pinned.append("--no-compile")  # that is half of pip's time, and the tests import few of these modules
+        # Compiling takes half of pip's time, and the tests import few of these modules.
+        pinned.append("--no-compile")
     with tempfile.TemporaryDirectory(dir=VENV) as wheels:
         if _fetch_wheels(pip, [pin for pin in pins(flavour) if pin not in installed], Path(wheels), lock):
             pinned += ["--no-index", "--find-links", wheels]

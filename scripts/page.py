@@ -23,7 +23,10 @@ SOURCES = WEB / "src"
 STATIC = WEB / "static"
 TYPES = SOURCES / "lib" / "rpc_types.ts"
 LATER = SOURCES / "app" / "later.ts"
-STYLED_LAYERS = ("ui", "features", "app")  # later ones override earlier ones
+
+# The styles of later layers override those of earlier ones.
+STYLED_LAYERS = ("ui", "features", "app")
+
 # The folders whose styles a first visit needs. All others go into later.css, which loads with later.js.
 FIRST_STYLES = ("ui", "features/files/browse", "features/transfers", "app")
 BUNDLES = {
@@ -92,7 +95,8 @@ def _bundle_drive(target: Path) -> None:
     entries = {"app.js": made.pop("main.js"), "later.js": made.pop("later.js")}
     [(chunk_name, common)] = made.items()
     (target / "common.js").write_bytes(common)
-    address = f"common.js?v={hashlib.sha256(common).hexdigest()[:16]}"  # as StaticFiles.address gives it to index.html
+    # This is the same address that `StaticFiles.address` writes into index.html.
+    address = f"common.js?v={hashlib.sha256(common).hexdigest()[:16]}"
     for name, content in entries.items():
         (target / name).write_bytes(content.replace(chunk_name.encode(), address.encode()))
 

@@ -12,10 +12,18 @@ from pathlib import Path
 from typing import NamedTuple
 
 SOURCES = Path(__file__).resolve().parents[1] / "cloudgrpc" / "web" / "src"
-LAYERS = ("lib", "ui", "features", "app")  # the lowest first
-CONSOLE = "admin"  # has the same layers, and also uses the drive's lib and ui
+
+# The lowest layer comes first.
+LAYERS = ("lib", "ui", "features", "app")
+
+# The console has the same layers, and also uses the drive's lib and ui.
+CONSOLE = "admin"
+
 SHARED = ("lib", "ui")
-PUBLIC = ("index.ts", "later.ts")  # the modules of a feature that others may import
+
+# Others may import only these modules of a feature.
+PUBLIC = ("index.ts", "later.ts")
+
 START = "app/main.tsx"
 IMPORT = re.compile(r"""(?:\bfrom\s+|\bimport\s*\(?\s*)["'](\.[^"']+)["']""")
 TYPE_IMPORT = re.compile(r"\btypeof import\([^)]*\)|^(?:import|export) type\b[^;]*;", re.MULTILINE)

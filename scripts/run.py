@@ -39,8 +39,10 @@ def main(words: list[str]) -> None:
         sys.exit(130)
     python = str(environment.PYTHON)
     command = [python, "-m", "cloudgrpc", *(words or ["--help"])]
-    if environment.IS_WINDOWS:  # it cannot replace a process
-        signal.signal(signal.SIGINT, lambda *_: None)  # Ctrl-C is for the program, which gets it, too
+    # Windows cannot replace a process.
+    if environment.IS_WINDOWS:
+        # Ctrl-C is meant for the program, which receives it, too.
+        signal.signal(signal.SIGINT, lambda *_: None)
         sys.exit(subprocess.call(command, env=environment.program_environment()))
     # Replace this process instead of starting a child, so that signals and the exit code are those of the program.
     os.execve(python, command, environment.program_environment())

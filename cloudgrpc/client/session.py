@@ -39,8 +39,13 @@ if TYPE_CHECKING:
     from cloudgrpc.network.failover_channel import FailoverChannel
 
 CALL_TIMEOUT_S = 10.0
-TREE_TIMEOUT_S = 600.0  # for calls that change a folder and all its contents in one transaction
-MAIL_TIMEOUT_S = 60.0  # a gateway waits 20 s for its mail server, or as long as its settings say
+
+# This timeout is for calls that change a folder and all its contents in one transaction.
+TREE_TIMEOUT_S = 600.0
+
+# A gateway waits 20 s for its mail server, or as long as its settings say.
+MAIL_TIMEOUT_S = 60.0
+
 KEEPALIVE = rpc.client_keepalive()
 # Without this option, each message of a download is handed over between two threads.
 ONE_THREAD = [("SingleThreadedUnaryStream", 1)]
@@ -82,7 +87,8 @@ class Gateway:
         way_out: str = "",
     ) -> None:
         self.address = address
-        self.answers = 0  # grows with the calls that the gateway has answered
+        # This number grows with the calls that the gateway has answered.
+        self.answers = 0
         self._tls = tls
         self._on_met: Callable[[], object] | None = on_met
         self._way_out = way_out
@@ -258,7 +264,8 @@ def _failover_channel(listed: str, tls: rpc.Tls | None) -> FailoverChannel:
 class Session:
     """A gateway, and the session token of the person who is signed in there."""
 
-    outages: Outages | None = None  # without it, transfers wait only as long as a gateway takes to restart
+    # Without this, transfers wait only as long as a gateway takes to restart.
+    outages: Outages | None = None
 
     def __init__(self, gateway: Gateway, token: str) -> None:
         self.gateway = gateway

@@ -21,8 +21,12 @@ from cloudgrpc.errors import (
     QuotaExceeded,
 )
 
-MAX_TYPES = 100  # how many types one request may select
-REFUSAL = "refused."  # begins the type of each event about a refused call, followed by the error's code
+# One request may select so many types.
+MAX_TYPES = 100
+
+# The type of each event about a refused call is this prefix, followed by the error's code.
+REFUSAL = "refused."
+
 REFUSALS = (NotSignedIn, Limit, CodeSpent, AdminRoleTooLow)
 
 ALLOWED = {"read": "to read", "write": "to read and write"}
@@ -72,7 +76,8 @@ class OfPayment(OfPerson, OfBytes):
     tier_name: str
     reference: str
     reason: str
-    for_operators: str  # the buyer does not see it
+    # The buyer does not see this text.
+    for_operators: str
 class OfAccess(Event):
     accounts: int
     links: int

@@ -510,7 +510,8 @@ class Drive:
 
 def _local(path: StrPath) -> Path:
     if not os.fspath(path):
-        raise InvalidField(field="local", reason="must not be empty")  # Path would make it the working folder
+        # `Path` would take the empty text for the working folder.
+        raise InvalidField(field="local", reason="must not be empty")
     return Path(path)
 
 

@@ -22,18 +22,24 @@ class Entry:
 
     path: str
     name: str
-    id: str  # stays the same after a move
+    # The ID stays the same after a move.
+    id: str
     is_folder: bool
     size_bytes: int
     version: int
-    checksum: str  # "blake3:<hex>"
+    # The checksum has the form "blake3:<hex>".
+    checksum: str
     mime_type: str
     created_at: datetime | None
-    modified_at: datetime | None  # the time of change that came with the file, or else that of its upload
+    # This is the time of change that came with the file, or else that of its upload.
+    modified_at: datetime | None
     mode: int | None
-    link_target: str  # "" unless it is a symbolic link
-    permission: str  # "own", "write" or "read"
-    total_bytes: int = 0  # the size of a file, or that of all files in and below a folder
+    # The target is "" unless the entry is a symbolic link.
+    link_target: str
+    # The permission is "own", "write" or "read".
+    permission: str
+    # This is the size of a file, or that of all files in and below a folder.
+    total_bytes: int = 0
 
 
 @dataclass(frozen=True)
@@ -44,7 +50,8 @@ class Transferred:
     size_bytes: int
     version: int
     checksum: str
-    resumed_bytes: int  # left by an interrupted transfer, and not transferred again
+    # An interrupted transfer had left so many bytes, which were not transferred again.
+    resumed_bytes: int
 
 
 @dataclass(frozen=True)
@@ -53,10 +60,12 @@ class Synced:
 
     transferred: int
     transferred_bytes: int
-    reused: int  # moved or copied within the drive, or only given another time or mode
+    # So many files were moved or copied within the drive, or only given another time or mode.
+    reused: int
     unchanged: int
     deleted: int
-    skipped: tuple[str, ...]  # a sentence for each thing that cannot be transferred, such as a socket
+    # This has a sentence for each thing that cannot be transferred, such as a socket.
+    skipped: tuple[str, ...]
 
 
 @dataclass(frozen=True)
@@ -87,8 +96,10 @@ class Rewind:
     """What a rewind changes, by action: "reverted", "restored", "moved", "trashed", "lost", "withheld" or "kept"."""
 
     counts: dict[str, int]
-    paths: dict[str, list[str]]  # up to 100 of each action
-    failed: int  # changes that could not be made
+    # Each action lists up to 100 paths.
+    paths: dict[str, list[str]]
+    # So many changes could not be made.
+    failed: int
 
 
 @dataclass(frozen=True)
@@ -107,7 +118,8 @@ class Link:
 
     path: str
     id: str
-    url: str = field(repr=False)  # gives access, so it stays out of logs
+    # The URL gives access, so it stays out of logs.
+    url: str = field(repr=False)
     access: str
     state: str
     downloads: int
@@ -120,7 +132,8 @@ class Storage:
 
     quota_bytes: int
     used_bytes: int
-    free_bytes: int  # what an upload may take, including what `auto_free` would delete for it
+    # An upload may take so many bytes, including what `auto_free` would delete for it.
+    free_bytes: int
     auto_free: bool = False
 
 
@@ -128,11 +141,14 @@ class Storage:
 class Event:
     """Something that happened in the drive or the account."""
 
-    type: str  # such as "file.uploaded"
+    # An example of a type is "file.uploaded".
+    type: str
     message: str
-    details: dict[str, Any]  # its keys depend on the type
+    # The keys of the details depend on the type.
+    details: dict[str, Any]
     created_at: datetime | None
-    created_by: str  # "" if the cluster caused it
+    # This is "" if the cluster caused the event.
+    created_by: str
 
 
 @dataclass(frozen=True)
@@ -140,13 +156,15 @@ class Upload:
     """An unfinished upload."""
 
     name: str
-    folder: str | None  # None if it is gone or no longer shared
+    # This is None if the folder is gone, or no longer shared.
+    folder: str | None
     id: str
     size_bytes: int
     stored_bytes: int
     created_at: datetime | None
     expires_at: datetime | None
-    sender: str | None = None  # e-mail address of another person who sends it to your drive
+    # If another person sends the file to your drive, this is that person's e-mail address.
+    sender: str | None = None
     is_through_link: bool = False
 
 

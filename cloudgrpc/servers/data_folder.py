@@ -14,7 +14,9 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 LOCK_FILE = "gateway.lock"
-ON_TRIAL = "on-trial"  # exists while `upgrade` may still put the database back, so nothing else may change
+
+# This file exists while `upgrade` may still put the database back, so nothing else may change meanwhile.
+ON_TRIAL = "on-trial"
 
 # `upgrade` keeps its copies of the database in this folder. It lies in the services' working folder, not in this one.
 UPGRADE_BACKUPS = "before-upgrade"
@@ -45,10 +47,12 @@ def held(folder: Path, *, is_shared: bool = False) -> Iterator[None]:
 def check_database(path: Path, without: str) -> None:
     """Check that the SQLite file exists. `without`: the reason to report if it does not. Raises: LocalFile."""
     try:
-        is_there = stat.S_ISREG(path.stat().st_mode)  # since Python 3.14, `is_file` hides every error
+        # `is_file` is avoided, because it hides every error since Python 3.14.
+        is_there = stat.S_ISREG(path.stat().st_mode)
     except (FileNotFoundError, NotADirectoryError):
         is_there = False
-    except OSError as error:  # for example, the folder belongs to another account
+    except OSError as error:
+        # For example, the folder may belong to another account.
         raise LocalFile(path=path, reason=error.strerror or error) from error
     if not is_there:
         raise LocalFile(path=path, reason=without)

@@ -26,11 +26,17 @@ if TYPE_CHECKING:
 
 CADDYFILE = Path("/etc/caddy/Caddyfile")
 SITE = Path("/etc/caddy/cloudgrpc.caddy")
-REMOVED_SITE = RECORDS / SITE.name  # `uninstall` keeps it, because only it names the certificate authority
+
+# `uninstall` keeps this file, because only it names the certificate authority.
+REMOVED_SITE = RECORDS / SITE.name
+
 DOTENV = HOME / ".env"
 KIT = HOME / secrets_backup.KIT
 LETS_ENCRYPT = "https://acme-v02.api.letsencrypt.org/directory"
-PACKAGES = {"caddy": "caddy", "ffmpeg": "ffmpeg"}  # the last for previews
+
+# Previews of videos need ffmpeg.
+PACKAGES = {"caddy": "caddy", "ffmpeg": "ffmpeg"}
+
 RENAMED = """
 The drive also answers at {former}. Keep that pointing here, because these are tied to it:
   - links, apps and shells from before the change, and the webhook until you change it at Campay
@@ -61,7 +67,8 @@ def set_up(args: argparse.Namespace) -> None:
     had_nginx = takeover.replace_nginx(proxy)
     proxy.file(SITE, site)
     proxy.file(RESTART_FILE, RESTART)
-    if _caddyfile() != machine.read(CADDYFILE):  # the package may still bring its own
+    # Caddy's package may still bring a Caddyfile of its own.
+    if _caddyfile() != machine.read(CADDYFILE):
         proxy.add(f"add its import and options to {CADDYFILE}", lambda: machine.write(CADDYFILE, _caddyfile().encode()))
     first = [] if gateways.has_run() else ["create what is missing of secrets and authority"]
     later = [*first, *(["restore the newest backup from the nodes"] if args.recover else [])]
@@ -73,9 +80,8 @@ def set_up(args: argparse.Namespace) -> None:
     machine.own("certs", "init", "--name", _domain(config), "--yes")
     gateways.start_in_turn(config, settings_file.PATH, DOTENV)
     if args.recover:
-        recovery.restore_drive(
-            args.moved, is_asking=not args.yes
-        )  # before the page opens: the first customer would make the gateway not empty
+        # The restore must come before the page opens, because after the first customer the gateway is no longer empty.
+        recovery.restore_drive(args.moved, is_asking=not args.yes)
     _renew_kit(is_recovered=bool(args.recover) and not settings.changes())
     proxy.apply()
     machine.start("caddy.service", SITE, CADDYFILE, RESTART_FILE, again="reload-or-restart")
@@ -98,7 +104,8 @@ def _settings(args: argparse.Namespace) -> SettingsFile:
     settings.put_missing("gateway", behind_proxy=True)
     settings.put_missing("cluster", listen=f"0.0.0.0:{settings.load([]).gateway.port + 1}")
     settings.put_missing("http", port=9090)
-    if not text:  # the links of an existing drive are only counted, until its operator decides
+    # Only a new drive gets this limit. The links of an existing one are only counted, until its operator decides.
+    if not text:
         settings.put_missing("links", daily_mb=102_400)
     is_asking = terminal.can_ask() and not args.yes and not (args.recover and text)
     earlier = _domain(settings.load([]))

@@ -41,7 +41,9 @@ LIVE_CAMPAY = "https://www.campay.net/api"
 LOCAL = "local"
 LOCAL_SOCKET = "/run/postgresql"
 WEBHOOK_FORMATS = {"api.telegram.org": "telegram", "hooks.slack.com": "slack"}
-NONE = "-"  # the answer that takes a value away, because Enter keeps it
+
+# This answer removes a value, because Enter keeps it.
+NONE = "-"
 
 
 class Interview:

@@ -104,7 +104,8 @@ def write(path: Path, content: bytes, *, is_private: bool = False) -> None:
     """Replace a file at once, with its final owner and mode."""
     path.parent.mkdir(mode=0o755, parents=True, exist_ok=True)
     private_files.write(aside := path.with_name(f".{path.name}.new"), content)
-    with os.fdopen(os.open(aside, os.O_RDONLY | os.O_NOFOLLOW)) as file:  # the services' user can swap names in HOME
+    # The file is changed through its descriptor, because the services' user can swap names in HOME.
+    with os.fdopen(os.open(aside, os.O_RDONLY | os.O_NOFOLLOW)) as file:
         if is_private:
             os.fchown(file.fileno(), *pwd.getpwnam(USER)[2:4])
         else:
@@ -184,7 +185,8 @@ def is_enabled(service: str) -> bool:
     return (UNITS / "multi-user.target.wants" / service).is_symlink()
 
 
-@cache  # a switch changes where the links lead
+# The result is cached, because a switch changes where the links lead.
+@cache
 def own_release() -> Path:
     return _release_of(Path(sys.executable if getattr(sys, "frozen", False) else sys.argv[0]))
 
@@ -232,7 +234,8 @@ def _install(names: Sequence[str]) -> None:
     print(f"Installing {', '.join(names)} …", flush=True)
     environment = {**os.environ, "DEBIAN_FRONTEND": "noninteractive"}
     run("apt-get", "update", env=environment)
-    patience = "DPkg::Lock::Timeout=300"  # a new server is often still updating itself
+    # apt waits for its lock, because a new server is often still updating itself.
+    patience = "DPkg::Lock::Timeout=300"
     run("apt-get", "-o", patience, "install", "--yes", "--no-install-recommends", *names, env=environment)
 
 

@@ -85,7 +85,8 @@ def set_up(args: argparse.Namespace) -> None:
 
 def _code(args: argparse.Namespace, nodes: int) -> str:
     if args.join or not nodes:
-        return joining.read_code(args.join or "-") or " "  # an empty code is an error
+        # An empty input becomes a space, so that it is reported as an invalid code.
+        return joining.read_code(args.join or "-") or " "
     return joining.read_code("-").strip() if nodes > 1 and not sys.stdin.isatty() else ""
 
 
@@ -110,7 +111,8 @@ def _plan_disk(plan: machine.Plan, args: argparse.Namespace, node_id: str, value
     # The services' user can change the link, so root trusts only its own file.
     earlier = re.search(r"(?m)^RequiresMountsFor=(.+)", machine.read(_drop_in(node_id)))
     disk = _disk(args, store, Path(earlier[1]) if earlier else None)
-    if disk and not (store.is_symlink() and disk.is_dir()):  # a replaced disk lacks the folder
+    # A replaced disk lacks the folder, so it is created again.
+    if disk and not (store.is_symlink() and disk.is_dir()):
         plan.add(f"keep the chunks in {disk}", partial(_link, store, disk))
     if disk:
         # With the dash, the node starts without the folder, and says that it waits for its disk.
@@ -219,6 +221,7 @@ def _join(node_id: str, values: dict[str, str], code: str) -> None:
         finally:
             timer.cancel()
             node.terminate()
-    if (RECORDS / service).exists():  # it ran before, and its certificate is still there
+    # The node ran before, and its certificate is still there.
+    if (RECORDS / service).exists():
         machine.attempt("systemctl", "start", service)
     raise SetupFailed(reason="the node did not join; the lines above say why")

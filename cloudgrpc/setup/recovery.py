@@ -18,7 +18,10 @@ if TYPE_CHECKING:
 
 NODES_S = 180
 COMPARING_S = 3600
-ARRIVAL_S = rpc.CONNECTION_S + NODES_S  # while an old server answers, a node may keep its connection to it
+
+# While an old server answers, a node may keep its connection to it for this long.
+ARRIVAL_S = rpc.CONNECTION_S + NODES_S
+
 LATER_FILES = """Files were stored after the backup of {made_at}. Opening the drive here loses them.
 If the old server still runs, point the name back to it, run cloudgrpc move there, and begin anew on an empty server."""
 
@@ -30,7 +33,8 @@ def status() -> dict[str, Any]:
 
 def restore_secrets(kit: Path) -> None:
     """Restore the secrets, unless the machine has others. Raises: SetupFailed."""
-    copy = HOME / "restored.kit"  # which the services' user can read
+    # The kit is copied to a place where the services' user can read it.
+    copy = HOME / "restored.kit"
     machine.write(copy, kit.read_bytes(), is_private=True)
     try:
         machine.own("secrets", "restore", str(copy))
@@ -70,7 +74,8 @@ def _open(moved: str | None, *, is_asking: bool) -> None:
     if is_losing := not moved and found.get("later_chunks"):
         print(LATER_FILES.format(made_at=made_at), flush=True)
     may_open = not is_losing or (is_asking and terminal.confirm_change("Is the old server lost for good?"))
-    force = ["--force"] if moved else []  # nothing is missing, so no node or payment needs to be waited for
+    # After a move nothing is missing, so the drive need not wait for any node or payment.
+    force = ["--force"] if moved else []
     if may_open and machine.wait_for("the drive to open", lambda: _admin("reconcile", "--open", "--yes", *force), 30):
         back = f"The drive is back as of {made_at}, without later changes. People must sign in again."
         print("The drive has moved here." if moved else f"{back} See also: cloudgrpc admin restored-access")

@@ -24,7 +24,8 @@ def run(_load: object, args: argparse.Namespace) -> int | None:
     if not args.dry_run:
         terminal.check_can_ask(args)
     machine.check()
-    os.umask(0o022)  # the services' user must be able to run what root installs
+    # The services' user must be able to run what root installs.
+    os.umask(0o022)
     try:
         return {"setup": _set_up, "upgrade": upgrade.run, "uninstall": uninstall.run}[args.role](args)
     except OSError as error:

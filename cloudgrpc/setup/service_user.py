@@ -15,8 +15,13 @@ if TYPE_CHECKING:
 USER = "cloudgrpc"
 HOME = Path("/var/lib/cloudgrpc")
 PROGRAM = Path("/opt/cloudgrpc/bin/cloudgrpc")
-RECORDS = Path("/etc/cloudgrpc/setup")  # exists on a machine that `setup` manages
-UPGRADES = "NODE_UPGRADES"  # in the environment of a node's service: "yes" or "no"
+
+# This folder exists on a machine that `setup` manages.
+RECORDS = Path("/etc/cloudgrpc/setup")
+
+# In the environment of a node's service, this variable is "yes" or "no".
+UPGRADES = "NODE_UPGRADES"
+
 OPERATORS_ROLES = frozenset({"admin", "certs", "secrets", "doctor"})
 PASSED_ON = ("PATH", "LANG", "LC_ALL", "TERM", "COLORTERM", "NO_COLOR", "TZ")
 

@@ -90,7 +90,8 @@ def _written(value: object) -> str:
         return f"{{ {', '.join(f'{key} = {_written(one)}' for key, one in value.items())} }}"
     if isinstance(value, list) and any(isinstance(one, dict) for one in value):
         return "[\n" + "".join(f"    {_written(one)},\n" for one in value) + "]"
-    return json.dumps(value, ensure_ascii=False).replace("\x7f", "\\u007f")  # the one letter that TOML escapes too
+    # DEL is the one character that TOML escapes and JSON does not.
+    return json.dumps(value, ensure_ascii=False).replace("\x7f", "\\u007f")
 
 
 def _values(text: str) -> dict[config.Key, object]:

@@ -29,7 +29,9 @@ if TYPE_CHECKING:
 
     from cloudgrpc.meta.accounts.accounts import Caller
 
-Figures = dict[str, float]  # milliseconds by call
+# The values are the milliseconds of each call.
+Figures = dict[str, float]
+
 PAGE = 50
 
 

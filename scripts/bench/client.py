@@ -27,7 +27,8 @@ from cloudgrpc.client.transfers.transfer import Transfers
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-PATCH_BYTES = 64 << 20  # what the page sends with one request on a fast line
+# On a fast line, the page sends so many bytes with one request.
+PATCH_BYTES = 64 << 20
 
 
 def upload(session: Session, path: str) -> dict[str, object]:

@@ -34,14 +34,18 @@ if TYPE_CHECKING:
 OURS = "WebDAV"
 BARE = "bare starlette"
 MINIO = "MinIO"
-MIN_FILES_S = {"up": 310, "down": 1500}  # what MinIO once did on two cores
+
+# MinIO once reached these rates on two cores.
+MIN_FILES_S = {"up": 310, "down": 1500}
+
 UNPACED = "--webdav-pacer-min-sleep"
 UNLIMITED = {"limits_calls_per_second": 100_000, "limits_peer_calls_per_second": 100_000}
 
 
 @dataclass(frozen=True)
 class Server:
-    remote: str  # in rclone's notation
+    # This is written in rclone's notation.
+    remote: str
     options: Sequence[str]
     pids: Sequence[int]
 

@@ -27,7 +27,9 @@ if TYPE_CHECKING:
 
     System = Drive | peers.ObjectStore
 
-ROUNDS_S = 220.0  # a further round begins only if it will probably end within this time
+# A further round begins only if it will probably end within this time.
+ROUNDS_S = 220.0
+
 ZIPPED_PER_FILE = 2
 
 

@@ -47,7 +47,7 @@ class Site:
         credentials = Credentials(cluster.certs, THE_GATEWAY)
         certify(cluster.authority, credentials, [*HERE, *(host.address for host in (self.front, *self.storage))])
         self.certs = folder / "certs"
-        # as MinIO names them
+        # MinIO expects these names.
         self.certificate = self.certs / "public.crt"
         self.key = self.certs / "private.key"
         (self.certs / "CAs").mkdir(parents=True)

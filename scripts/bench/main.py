@@ -27,7 +27,10 @@ if TYPE_CHECKING:
 UNITS = {"": 1, "KIB": 1 << 10, "MIB": 1 << 20, "GIB": 1 << 30}
 STEP_BYTES = 32 << 20
 MEMORY = Path("/dev/shm")  # noqa: S108 - only private folders are created in it
-PARTS = ("near", "peers", "zip", "far")  # of the main table
+
+# These are the parts of the main table.
+PARTS = ("near", "peers", "zip", "far")
+
 CROWD_PARTS = ("evening", "units", "home")
 MAX_ACCOUNTS = 5000
 MAX_SECONDS = 600

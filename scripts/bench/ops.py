@@ -35,7 +35,10 @@ GIB = 1 << 30
 COPIES = 2
 NODES = 3
 SMALL_BYTES = 4 << 10
-CAPACITY_MB = 1_000_000  # large, so that neither a quota nor a node's capacity limits the benchmark
+
+# The capacity is large, so that neither a quota nor a node limits the benchmark.
+CAPACITY_MB = 1_000_000
+
 SETTINGS: dict[str, Any] = {
     "quick": False,
     "cluster_replication_factor": COPIES,
@@ -43,7 +46,8 @@ SETTINGS: dict[str, Any] = {
     "drive_new_account_mb": CAPACITY_MB // COPIES,
 }
 
-Cost = dict[str, float]  # values for "client", "gateway" and "nodes"
+# The keys are "client", "gateway" and "nodes".
+Cost = dict[str, float]
 
 
 @dataclass(frozen=True)

@@ -20,7 +20,9 @@ KEY_ID = "bench"
 SECRET = secrets.token_hex(16)
 KEYS = {"AWS_ACCESS_KEY_ID": KEY_ID, "AWS_SECRET_ACCESS_KEY": SECRET}
 START_S = 45.0
-AT_ONCE = 16  # small files
+
+# So many small files are transferred at once.
+AT_ONCE = 16
 
 
 class ObjectStore:
@@ -76,7 +78,8 @@ def minio(site: Site) -> ObjectStore:
     drives = [f"https://{host.address}:9000{site.folder}/minio{n}/drive" for n, host in enumerate(site.storage)]
     env = {"MINIO_ROOT_USER": KEY_ID, "MINIO_ROOT_PASSWORD": SECRET, "MINIO_STORAGE_CLASS_STANDARD": "EC:1"}
     env |= dict.fromkeys(["MINIO_UPDATE", "MINIO_CALLHOME_ENABLE", "MINIO_BROWSER"], "off")
-    env["MINIO_CI_CD"] = "on"  # allows drives on the system's disk
+    # This lets MinIO use drives on the system's disk.
+    env["MINIO_CI_CD"] = "on"
     words = ["minio", "server", "--certs-dir", site.certs, *drives]
     pids = [site.serve(host, f"minio{number}", words, env) for number, host in enumerate(site.storage)]
     return ObjectStore(site, f"https://{site.storage[0].address}:9000", pids)

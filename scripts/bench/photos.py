@@ -61,7 +61,8 @@ def previews(bench: Bench, count: int, idle_period_s: float) -> Iterator[Figure]
     photo = media_files.jpeg(size=media_files.CAMERA, grain=media_files.CAMERA_GRAIN, orientation=6)
     folder = user.mkdir("camera")
     file_ids = [user.upload(f"{number}.bin", photo, folder=folder).file_id for number in range(count)]
-    user.upload("first.jpg", photo)  # it starts the worker, which stays for all that follow
+    # The first photo starts the worker, which stays for all that follow.
+    user.upload("first.jpg", photo)
     cluster.wait(lambda: cluster.rows("SELECT 1 FROM media WHERE state = 'ready'"))
     servers = [psutil.Process(program.pid) for program in cluster.programs.values()]
     with Browser(user) as browser:
@@ -70,7 +71,8 @@ def previews(bench: Bench, count: int, idle_period_s: float) -> Iterator[Figure]
         _list_while(browser, lambda: time.monotonic() < idle_from + idle_period_s)
         began = time.monotonic()
         idle_s = _cpu_s(servers) - before_s
-        for number, file_id in enumerate(file_ids):  # photos only from now on, so that their upload does not count
+        # The files become photos only now, so that their upload is not measured.
+        for number, file_id in enumerate(file_ids):
             user.move(file_id, folder, f"{number}.jpg")
         calls_s = _list_while(browser, lambda: cluster.rows("SELECT 1 FROM media WHERE state = 'waiting' LIMIT 1"))
         # Less what the servers and these calls take anyway.
@@ -90,7 +92,8 @@ def backing_up(chromium: Chromium, user: User, camera: Path, count: int) -> Iter
     photos = [scene + bytes(number) for number in range(count)]
     for number, photo in enumerate(photos):
         (camera / f"IMG_{number:05}.jpg").write_bytes(photo)
-    renamed = [small_file(f"{number}.bin", photo) for number, photo in enumerate(photos)]  # so they get no previews
+    # With this ending, the photos get no previews.
+    renamed = [small_file(f"{number}.bin", photo) for number, photo in enumerate(photos)]
     for start in range(0, count, BATCH_FILES):
         user.upload_small(*renamed[start : start + BATCH_FILES])
     used_bytes = user.storage().used_bytes
@@ -177,7 +180,8 @@ def looking(bench: Bench, chromium: Chromium) -> Iterator[Figure]:
         tab.link("camera.jpg").tap()
         tab.page.wait_for_function(ALL_SHOWN, arg=".frame img")
         yield Figure(f"looking at a photo of {len(photo) / 1e6:.1f} MB: seconds", time.monotonic() - began)
-        tab.page.wait_for_timeout(2000)  # whatever else the viewer might fetch
+        # The wait lets the viewer fetch whatever else it wants.
+        tab.page.wait_for_timeout(2000)
         yield Figure(f"looking at a photo of {len(photo) / 1e6:.1f} MB: kB", sum(received) / 1000, 200)
 
 

@@ -54,7 +54,11 @@ MIB = 1 << 20
 NODES = 3
 COPIES = 2
 USERS = 8
-LOOK_S = 10  # a connection to PostgreSQL may end during long work, and take its CPU time with it
+
+# The CPU time is read this often, because a connection to PostgreSQL may end during long work, and take its time with
+# it.
+LOOK_S = 10
+
 SERVING = "SELECT pid FROM pg_stat_activity WHERE datname = current_database() AND backend_type = 'client backend'"
 SETTINGS: dict[str, Any] = {
     **CALM,
@@ -121,7 +125,8 @@ def _loads(users: list[User], options: argparse.Namespace) -> Figures:
     for at_once in options.transfers_at_once:
         loads.append((f"uploads of {size_mib} MiB", "MiB", at_once, lambda user: user.upload(str(next(names)), data)))
         loads.append((f"downloads of {size_mib} MiB", "MiB", at_once, lambda user: user.download(stored[user.email])))
-    _load(users, 16, lambda user: user.ls(), 0)  # opens the connections to the database
+    # This first load opens the connections to the database.
+    _load(users, 16, lambda user: user.ls(), 0)
     figures = {}
     for name, unit, at_once, work in loads:
         per_s, cpu_ms = _load(users, at_once, work, seconds)
@@ -173,7 +178,8 @@ def _metadata(folder: Path, place: Database | None, options: argparse.Namespace)
 def _fill(database: db.Database, account_id: str, first: int, end: int) -> None:
     say(f"generating the rows of {end:,} files …")
     database.call(generated.files, account_id, first, end, NODES)
-    for table in ("audit_range", "range_tally", "total_tally"):  # as after an upgrade or a restore
+    # The tallies are emptied, as they are after an upgrade or a restore.
+    for table in ("audit_range", "range_tally", "total_tally"):
         _sql(database, f"DELETE FROM {table}")  # noqa: S608 - our own tables
     if db.is_postgres():
         engine: Any = database.engine

@@ -40,7 +40,10 @@ FORMS = {
     "folder": [str(build.folder() / "cloudgrpc")],
     "Python": [str(PYTHON), "-m", "cloudgrpc"],
 }
-READY = "  listens on"  # the beginning of the line that the gateway prints when it is ready
+
+# The gateway prints a line that begins like this when it is ready.
+READY = "  listens on"
+
 PATIENCE_S = 60
 
 

@@ -86,7 +86,8 @@ def first_visits(chromium: Chromium, user: User, rounds: int) -> Iterator[Figure
             if page == "files":
                 tab.sign_in_as(user)
             tab.page.add_init_script(USABLE)
-            tab.page.wait_for_timeout(1000)  # the start of the browser's own processes does not count
+            # The start of the browser's own processes must not be measured.
+            tab.page.wait_for_timeout(1000)
             tab.slow_down(LATENCY_MS, BITS_PER_S)
             tab.page.goto("/", wait_until="networkidle")
             seconds.append(tab.page.evaluate("usable") / 1000)
@@ -137,7 +138,8 @@ def transfers(bench: Bench, source: Path, rounds: int) -> Iterator[Figure]:
 
 def _small_call_s(bench: Bench, works: list[list[object]]) -> float:
     """Return the median time of listing a folder while all of these transfers run."""
-    calls: dict[float, float] = {}  # seconds by their start
+    # This maps the start of each call to its duration in seconds.
+    calls: dict[float, float] = {}
     with ThreadPoolExecutor(1) as pool, Browser(bench.user) as browser:
         running = pool.submit(bench.run_clients, works)
         while not running.done():

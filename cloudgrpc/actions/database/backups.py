@@ -47,7 +47,8 @@ class Backups:
         self._folder = folder
         self._nodes = nodes
         self._restore_mode = restore_mode
-        self._lock = asyncio.Lock()  # for one backup at a time
+        # This lock allows one backup at a time.
+        self._lock = asyncio.Lock()
 
     async def make(self, operator: Operator) -> AsyncIterator[bytes]:
         """Yield a backup of the current metadata in pieces. Record an event once the caller has taken the last piece.

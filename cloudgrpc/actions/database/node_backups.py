@@ -25,16 +25,26 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.database.restoring import Restored
     from cloudgrpc.meta.db import Database
 
-    Trial = Callable[[AsyncIterator[bytes]], Awaitable[None]]  # raises BackupUnreadable
+    # A trial raises BackupUnreadable if the backup cannot be restored.
+    Trial = Callable[[AsyncIterator[bytes]], Awaitable[None]]
 
 log = logging.getLogger(__name__)
 
-SETTLING_S = 60.0  # after the gateway's start, so that the nodes are back
-FIRST_US = 10 * MINUTE_US  # after the drive was created
+# No backup is made for this long after the gateway's start, so that the nodes are back.
+SETTLING_S = 60.0
+
+# The first backup is made this long after the drive was created.
+FIRST_US = 10 * MINUTE_US
+
 RETRY_US = 5 * MINUTE_US
-REST_FACTOR = 5  # a backup is followed by a pause of this many times its duration, for the nodes' lines
+
+# To spare the nodes' lines, a backup is followed by a pause of so many times its duration.
+REST_FACTOR = 5
+
 TRIED_EVERY = 24
-OLD_AFTER = 6  # intervals
+
+# A backup counts as old after so many intervals.
+OLD_AFTER = 6
 
 
 class NodeBackups:
@@ -97,7 +107,8 @@ class NodeBackups:
                 await self._thin(name)
                 raise
             await self._thin(name)
-        await self.find()  # for the suspects
+        # The search is run only to update the list of suspects.
+        await self.find()
         return name
 
     async def find(self) -> Found:

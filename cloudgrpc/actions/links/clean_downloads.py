@@ -25,9 +25,14 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.files.descriptions import File
     from cloudgrpc.meta.files.tree import Person
 
-REMEMBERED = 256  # versions, because a player asks for many ranges of one video
-AT_ONCE = 3  # each holds up to two chunks outside the memory budget
-MAX_FETCHES = 64  # chunks that finding the position of one file may read
+# The results for so many versions are cached, because a player asks for many ranges of one video.
+REMEMBERED = 256
+
+# Only so many files are examined at once, because each holds up to two chunks outside the memory budget.
+AT_ONCE = 3
+
+# The search for the position in one file may read so many chunks.
+MAX_FETCHES = 64
 
 
 class CleanDownloads(Downloads):
@@ -35,7 +40,8 @@ class CleanDownloads(Downloads):
 
     def __init__(self, parts: Parts, fetches: Fetches) -> None:
         super().__init__(parts, fetches)
-        self._known: OrderedDict[str, Cleaning | None] = OrderedDict()  # by version; None if it cannot be cleaned
+        # The keys are version IDs. The value is None if the version cannot be cleaned.
+        self._known: OrderedDict[str, Cleaning | None] = OrderedDict()
         self._turns = asyncio.Semaphore(AT_ONCE)
 
     async def open(
@@ -73,7 +79,8 @@ class CleanDownloads(Downloads):
     async def _cleaning(self, file: File) -> Cleaning:
         if file.version_id not in self._known:
             async with self._turns:
-                if file.version_id not in self._known:  # others may have waited for the same file
+                # Another request may have examined the same file during the wait.
+                if file.version_id not in self._known:
                     self._known[file.version_id] = await self._examine(file)
         self._known.move_to_end(file.version_id)
         cleaning = self._known[file.version_id]
@@ -102,7 +109,8 @@ class CleanDownloads(Downloads):
             return held[number]
 
         async def read(offset: int, length: int) -> bytes:
-            await asyncio.sleep(0)  # thousands of reads within one chunk must not hold up other calls
+            # Thousands of reads within one chunk must not hold up other calls.
+            await asyncio.sleep(0)
             data = b""
             end = min(offset + length, file.size_bytes)
             while offset + len(data) < end:
@@ -126,7 +134,8 @@ async def clean_jpeg(picture: bytes) -> bytes:
 
 async def _cleaned(name: str, mime_type: str, content: bytes) -> bytes:
     async def read(offset: int, length: int) -> bytes:
-        await asyncio.sleep(0)  # as in `_examine`
+        # As in `_examine`, many reads must not hold up other calls.
+        await asyncio.sleep(0)
         return content[offset : offset + length]
 
     cleaning = await position.clean(name, mime_type, len(content), read)

@@ -35,7 +35,8 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.links.reports import Decision, Handled, ListedReport
     from cloudgrpc.meta.links.traffic import AccountTraffic
 
-    Options = Mapping[str, Any]  # the fields of the proto's LinkOptions that are set
+    # These are the fields of the proto's LinkOptions that are set.
+    Options = Mapping[str, Any]
 
 MAX_PAGE_SIZE = 500
 REASON_LETTERS = 200

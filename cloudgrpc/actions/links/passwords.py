@@ -23,9 +23,16 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.db import Database
 
 MAX_LETTERS = 200
-GUESSERS = 100  # parties that must guess at full speed to lock everybody out of a link
-HASHES_PER_HOUR = 600  # for one account: two minutes of a core
-CHECKS_PER_HOUR = 120  # for one party, of passwords that need a hash
+
+# So many parties must guess at full speed to lock everybody out of a link.
+GUESSERS = 100
+
+# One account may cause so many hashes, which take two minutes of a core.
+HASHES_PER_HOUR = 600
+
+# One party may have so many passwords checked that need a hash.
+CHECKS_PER_HOUR = 120
+
 MAX_REMEMBERED = 10_000
 
 
@@ -55,7 +62,8 @@ class Passwords:
         """Check what a visitor typed. Raises: LinkPasswordWrong, TooManyTries."""
         what = f"link {link_id} tries"
         guesses = [*wrong_guesses(what, VISITOR.get(), self._tries), per_hour(what, self._tries * GUESSERS)]
-        async with self._link_turns.setdefault(link_id, asyncio.Lock()):  # or parallel guesses would pass the limit
+        # Without this lock, parallel guesses would pass the limit.
+        async with self._link_turns.setdefault(link_id, asyncio.Lock()):
             if wait_us := await self._db.read(rate_limits.wait, guesses):
                 raise TooManyTries(seconds=in_seconds(wait_us))
             if not await self._is_right(password, stored):

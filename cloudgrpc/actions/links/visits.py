@@ -41,7 +41,10 @@ if TYPE_CHECKING:
 UNLOCKED_DAYS = 7
 REPORTS_PER_HOUR = 5
 NOTE_LETTERS = 800
-BROWSER_LETTERS = 32  # of the random part of a visitor's cookie, and of its signature
+
+# The random part of a visitor's cookie has this length, and so has its signature.
+BROWSER_LETTERS = 32
+
 # Bytes are counted in steps before they are sent, so a crash or a dead connection costs a download one step.
 STEPS = 64
 MIN_STEP_BYTES = 1 << 20
@@ -52,7 +55,8 @@ class Visit:
     """A request that was let in. `browser`: the visitor's cookie, "" unless the link gave it out."""
 
     link: OpenLink
-    names: list[str]  # of the path below the link
+    # These are the names of the path below the link.
+    names: list[str]
     entry: File | Folder
     browser: str
 

@@ -34,7 +34,9 @@ if TYPE_CHECKING:
 # The number of values of a chunk ID's first 8 hex digits. A scrub pass reads the chunks in the order of their random
 # IDs. So the first digits of the last ID show the progress of the pass.
 SCRUB_IDS = 1 << 32
-UNPROVEN_US = 3 * DAY_US  # the hours of an honest node come every day
+
+# An honest node is within its allowed hours every day, so it gives a proof well within this time.
+UNPROVEN_US = 3 * DAY_US
 
 
 @dataclass(frozen=True)
@@ -80,7 +82,8 @@ class Status:
     promisable_bytes: int
     zone_safe_bytes: int
     repair_bytes_s: float
-    repair_seconds_left: float  # below 0 if unknown
+    # This is negative if the time is unknown.
+    repair_seconds_left: float
     can_write: bool
     encrypts: bool
     health: float
@@ -132,7 +135,8 @@ class Overviews:
         self._watchers = watchers
         self.is_key_unsaved = is_key_unsaved
         self.started_at = clock.wall_us()
-        self._drains: dict[str, list[Sample]] = {}  # node ID -> recent samples of the copies left on a draining node
+        # For each draining node, this holds recent samples of how many copies are left on it.
+        self._drains: dict[str, list[Sample]] = {}
 
     async def status(self) -> Status:
         """Return the state of the cluster. Raises: DatabaseUnavailable."""

@@ -13,9 +13,11 @@ if TYPE_CHECKING:
 
     from cloudgrpc.chunks.base import Chunk
 
-KEPT_S = 3.0  # short, because only a new connection checks the source's certificate
+# A connection is kept only briefly, because only a new one checks the source's certificate.
+KEPT_S = 3.0
 
-Address = tuple[str, str, int]  # node ID, host and port
+# An address is a node's ID, its host and its port.
+Address = tuple[str, str, int]
 
 
 class Source(Protocol):
@@ -29,7 +31,8 @@ class Source(Protocol):
 @dataclass
 class _Connection:
     source: Source
-    users: int = 1  # its calls, and the task that keeps it
+    # The users are the connection's calls, and the task that keeps it open.
+    users: int = 1
 
     async def release(self) -> None:
         self.users -= 1
@@ -43,7 +46,8 @@ class CopySources:
     def __init__(self, reach: Callable[[str, str, int], Source]) -> None:
         self._reach = reach
         self._open: dict[Address, _Connection] = {}
-        self._keeping: set[asyncio.Task[None]] = set()  # keeps the tasks alive, as the event loop does not
+        # This set keeps the tasks alive, because the event loop holds only weak references to them.
+        self._keeping: set[asyncio.Task[None]] = set()
 
     async def get(self, address: Address, chunk_id: str) -> Chunk:
         """Return a verified chunk. Raises: the source's error; NodeUnavailable."""
@@ -52,7 +56,8 @@ class CopySources:
         try:
             return await connection.source.get(chunk_id)
         except NodeUnavailable:
-            self._forget(address, connection)  # gRPC would fail its next calls, even if the node is back
+            # The connection is dropped, because gRPC would fail its next calls even if the node is back.
+            self._forget(address, connection)
             raise
         finally:
             await connection.release()

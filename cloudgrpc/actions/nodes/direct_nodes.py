@@ -19,12 +19,15 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.nodes.nodes import NodeState
 
 FRESH_S = 5.0
-PATIENCE_S = 1.0  # for an answer; after that the last one is used
+
+# A caller waits this long for a node's answer. After that, the node's last answer is used.
+PATIENCE_S = 1.0
 
 
 @dataclass
 class _Known:
-    store: NodeStore  # another one after the node has registered again
+    # The node gets another store when it registers again.
+    store: NodeStore
     access: DirectAccess | None = None
     asking: asyncio.Task[None] | None = None
     waited_until: float = 0.0
@@ -33,7 +36,8 @@ class _Known:
     async def ask(self) -> None:
         try:
             self.access = await self.store.direct_access()
-        except CloudError:  # also of a node that is too old for the call
+        except CloudError:
+            # A node that is too old for this call fails here, too.
             self.access = None
         self.answered_at = clock.monotonic()
 

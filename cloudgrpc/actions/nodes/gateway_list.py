@@ -24,7 +24,8 @@ class GatewayList:
         self.others: list[str] = []
         self._db = database
         self._address = address
-        self._older_until = math.inf if address else 0.0  # monotonic
+        # This is a time of the monotonic clock.
+        self._older_until = math.inf if address else 0.0
 
     @property
     def all_read_zstd(self) -> bool:
@@ -33,7 +34,8 @@ class GatewayList:
 
     async def run(self, round_s: float, lease_us: int) -> None:
         """Keep this gateway in the list and read the others, until cancelled."""
-        older_until = 0.0  # one round may miss an older gateway that has the same address
+        # This outlasts a round, because one round may miss an older gateway that has the same address.
+        older_until = 0.0
         while self._address:
             try:
                 self.others, has_older = await self._db.run(nodes.list_gateway, self._address, lease_us)

@@ -51,11 +51,18 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-CODE_S = 15 * 60  # how long a join code is valid
+# A join code is valid for this long.
+CODE_S = 15 * 60
+
 CODE_ERRORS = (JoinCodeUnknown, JoinCodeExpired, JoinCodeForOther, JoinCodeUsed)
 MICROS = 1_000_000
-REVOKED_S = 1.0  # how long the list of revoked certificates is cached
-RECORDED_S = 60.0  # how long a certificate counts as recorded before the database is asked again
+
+# The list of revoked certificates is cached for this long.
+REVOKED_S = 1.0
+
+# A certificate counts as recorded for this long, before the database is asked again.
+RECORDED_S = 60.0
+
 MAX_RECORDED = 10_000
 REQUEST_BYTES = 16 << 10
 # Limits on new certificates for one node: 20 at once, and then one an hour, or six in a certificate's life if that is
@@ -76,7 +83,8 @@ class JoinEndpoint:
     host: str
     port: int
     name: str
-    root: bytes  # DER
+    # The certificate is encoded in DER.
+    root: bytes
 
 
 @dataclass(frozen=True)
@@ -132,9 +140,11 @@ class Joining:
         self._secret = secret
         self._cluster_place = cluster_place
         self._tries_per_hour = tries_per_hour
-        self._trusted: dict[str, str] = {}  # node -> digest of the authorities that it reported last
+        # For each node, this holds the digest of the authorities that it reported last.
+        self._trusted: dict[str, str] = {}
         self._revoked = Cached[list[str]](partial(database.read, certificates.revoked_serials), REVOKED_S, initial=[])
-        self._recorded_at: dict[str, float] = {}  # serial -> when the database was last seen to have it
+        # For each serial number, this holds when the database was last seen to have the certificate.
+        self._recorded_at: dict[str, float] = {}
 
     async def invite(self, operator: str, node_id: str, address: str = "", limit_bytes: int = 0) -> Invitation:
         """Create a join code for a node.

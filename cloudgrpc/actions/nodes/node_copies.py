@@ -16,8 +16,11 @@ if TYPE_CHECKING:
 
     from cloudgrpc.meta.nodes.nodes import NodeState
 
-RELAYS_AT_ONCE = 4  # each holds a chunk in the gateway's memory
-APART_S = 600.0  # for how long a target that could not call a source is not asked again
+# Each relayed copy holds a chunk in the gateway's memory.
+RELAYS_AT_ONCE = 4
+
+# A target that could not call a source is not asked to do so again for this long.
+APART_S = 600.0
 
 
 class Copying(ChunkStore, Protocol):

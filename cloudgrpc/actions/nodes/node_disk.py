@@ -25,7 +25,10 @@ MAX_DELETE = 10_000
 MAX_VERIFY = 1000
 MAX_GET = 64
 MAX_GET_BYTES = 3 << 20
-MAX_PUT = 1000  # far more than gateways send at once; without a limit, a message could hold two million empty chunks
+
+# This is far more than gateways send at once. Without a limit, a message could hold two million empty chunks.
+MAX_PUT = 1000
+
 # How many IDs fit in a reply of 4 MiB. Each ID takes 34 bytes, and 64 bytes are left for the other fields.
 MAX_WHOLE_LIST = ((4 << 20) - 64) // 34
 
@@ -34,7 +37,8 @@ MAX_WHOLE_LIST = ((4 << 20) - 64) // 34
 class IdPage:
     chunk_ids: Sequence[str]
     total: int
-    next_token: str  # "" on the last page
+    # The token is "" on the last page.
+    next_token: str
 
 
 class NodeDisk:
@@ -91,7 +95,8 @@ class NodeDisk:
             reads = [self._verify_one(*claim) for claim in claims[start : start + at_once]]
             for outcome, length in await asyncio.gather(*reads):
                 if isinstance(outcome, NodeUnavailable):
-                    raise outcome  # otherwise a scrub would pass over chunks that it has not read
+                    # The whole call fails, or a scrub would pass over chunks that it has not read.
+                    raise outcome
                 outcomes.append(outcome)
                 bytes_read += length
         return Verified(outcomes, bytes_read)

@@ -17,7 +17,9 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-MEMORY_S = 60.0  # a call this old counts 1/e as much as one that is made now
+# A call of this age counts 1/e as much as one that is made now.
+MEMORY_S = 60.0
+
 # An error rate is computed from at least three recent calls. The limit is lower than 3, because a call begins to count
 # less than 1 as soon as it was made.
 FEWEST_CALLS = 2.5
@@ -64,9 +66,11 @@ class NodeWatch:
     def __init__(self, clock: Callable[[], float] = monotonic) -> None:
         self._clock = clock
         self._records: defaultdict[str, _Record] = defaultdict(_Record)
-        self._failing_since: dict[str, float] = {}  # outlasts `forget`, or a node that often registers would never fail
+        # `forget` leaves this alone. Otherwise a node that often registers would never count as failing.
+        self._failing_since: dict[str, float] = {}
         self._awake_since = clock()
-        self.answered: set[str] = set()  # the nodes that have ever answered a probe
+        # These nodes have answered a probe at least once.
+        self.answered: set[str] = set()
 
     def note(self, node_id: str, error: CloudError | None) -> None:
         """Record how a call to the node ended. A missing chunk, a full disk or a refusal is no failure of the node."""
@@ -132,7 +136,9 @@ class NodeWatch:
                 await probe()
             except CloudError as error:
                 log.warning("probing the nodes failed: %s", error)
-                self._failing_since.clear()  # without the database, other gateways could not record their answers
+                # The failures are forgotten, because without the database other gateways could not record their
+                # answers.
+                self._failing_since.clear()
             except Exception:
                 log.exception("probing the nodes failed and will be retried")
             await asyncio.sleep(round_s)

@@ -55,9 +55,13 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-VIEW_S = 1.0  # how long the list of nodes is cached; an outdated list can cost a retry, but never a chunk
+# The list of nodes is cached for this long. An outdated list can cost a retry, but never a chunk.
+VIEW_S = 1.0
+
 PROBE_S = 5.0
-SUSPECT_S = 30.0  # for how long after a failure a node is tried last
+
+# After a failure, a node is tried last for this long.
+SUSPECT_S = 30.0
 
 
 class NodeStore(Fetching, Copying, Protocol):
@@ -116,10 +120,13 @@ class Nodes:
         self._view: dict[str, NodeState] = {}
         self._viewed_at = -VIEW_S
         self._read_at = -VIEW_S
-        self._forgotten = 0  # how often the view was discarded
+        # This counts how often the view was discarded.
+        self._forgotten = 0
         self._suspects: dict[str, float] = {}
-        self._logged_unhealthy: set[str] = set()  # nodes that the log already reports as unhealthy
-        self._placed: dict[str, tuple[int, int]] = {}  # node -> time of a heartbeat, and bytes sent to the node since
+        # The log already reports these nodes as unhealthy.
+        self._logged_unhealthy: set[str] = set()
+        # For each node, this holds the time of a heartbeat, and the bytes that were sent to the node since then.
+        self._placed: dict[str, tuple[int, int]] = {}
         self._background: set[asyncio.Task[None]] = set()
 
     async def register(
@@ -218,7 +225,8 @@ class Nodes:
         """Change the way to nodes when the other one has become better, until cancelled."""
         while True:
             await asyncio.sleep(self.settings.heartbeat_s)
-            with contextlib.suppress(CloudError):  # the database is away, which others report
+            # If the database is unavailable, other tasks report that.
+            with contextlib.suppress(CloudError):
                 await asyncio.gather(*map(self._review_way, (await self.view()).values()))
 
     def candidate(self, node: NodeState) -> Candidate:

@@ -23,10 +23,14 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-RECORDS = 3  # an answer is recorded at most this often within `offline_after_s`
+# An answer is recorded at most so many times within `offline_after_s`.
+RECORDS = 3
+
 # An idle node that answers is probed once in so many rounds, because its holder pays for every byte on its line.
 IDLE_ROUNDS = 24
-PATIENCE_S = 1.0  # of a round for its probes; slower ones go on, so that one node does not delay the probes of others
+
+# A round waits this long for its probes. Slower ones continue, so that one node does not delay the probes of others.
+PATIENCE_S = 1.0
 
 
 class Reachability:

@@ -11,7 +11,8 @@ from cloudgrpc.core.nodes.peers import VISITOR
 if TYPE_CHECKING:
     from cloudgrpc.errors import CloudError
 
-MAX_REFUSALS = 20  # how many different refusals a heartbeat can report; more would tell operators little
+# A heartbeat reports at most so many different refusals. More would tell operators little.
+MAX_REFUSALS = 20
 
 
 @dataclass(frozen=True)
@@ -19,7 +20,8 @@ class Refused:
     error_code: str
     message: str
     method: str
-    peer: str  # address of the caller
+    # This is the caller's address.
+    peer: str
 
 
 class Refusals:

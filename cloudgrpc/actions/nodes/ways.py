@@ -24,17 +24,24 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-CALLBACK_S = 3.0  # four round trips of a distant line, and less than a node waits for its registration
-TUNNEL_S = 10.0  # a new tunnel may have to be opened first
-LONGEST_PAUSE_S = 300.0  # between calls to an address that does not answer, which may be another machine's
+# This allows four round trips on a distant line, and is less than a node waits for its registration.
+CALLBACK_S = 3.0
+
+# This timeout is longer, because a new tunnel may have to be opened first.
+TUNNEL_S = 10.0
+
+# An address that does not answer is called ever less often, up to this pause. It may belong to another machine.
+LONGEST_PAUSE_S = 300.0
 
 
 @dataclass
 class _Decision:
-    registered: tuple[object, ...]  # what the database said when it was made
+    # This is what the database said when the decision was made.
+    registered: tuple[object, ...]
     way: str
     decided_at: float
-    tried_at: float  # the node's own address
+    # The node's own address was last tried at this time.
+    tried_at: float
 
 
 class Ways:

@@ -28,17 +28,25 @@ if TYPE_CHECKING:
 
     IsKnown = Callable[[str], bool]
 
-MAX_SENT_BYTES = 32 << 10  # of a thumbnail that a client sends
-PATIENCE_S = 25.0  # proxies give up after 30 s
+# A thumbnail that a client sends may have this size.
+MAX_SENT_BYTES = 32 << 10
+
+# A request waits at most this long, because proxies give up after 30 s.
+PATIENCE_S = 25.0
+
 LOOK_S = 0.05
-PIXELS_PER_BYTE = 16  # of the square around a shrunk preview: 40 kB for a side of 800
+
+# A shrunk preview gets one byte for so many pixels of the square around it, which is 40 kB for a side of 800.
+PIXELS_PER_BYTE = 16
 
 
 @dataclass(frozen=True)
 class Picture:
     file: File
-    content: bytes  # empty if the caller knows it
-    tag: str = ""  # "" for a client's thumbnail, which the gateway's own will replace
+    # The content is empty if the caller already has it.
+    content: bytes
+    # The tag is "" for a client's thumbnail, which the gateway's own will replace.
+    tag: str = ""
 
 
 class Previews:
@@ -48,7 +56,8 @@ class Previews:
         self._db = database
         self._downloads = downloads
         self._scheduler = scheduler
-        self._examined_id = ""  # the chunk after which the search for lost pictures continues
+        # The search for lost pictures continues after this chunk.
+        self._examined_id = ""
 
     async def read(
         self, person: Person, file_id: str, version: int, size: Size, is_known: IsKnown = lambda _: False
@@ -78,7 +87,8 @@ class Previews:
                         return picture
                     if not (self._scheduler.is_enabled and (found.is_waiting or found.picture)):
                         break
-                    await asyncio.sleep(min(tries * LOOK_S, 1))  # the backlog or another gateway is making it
+                    # The picture is being made by the backlog, or by another gateway.
+                    await asyncio.sleep(min(tries * LOOK_S, 1))
                     await self._scheduler.make_now(found.owner_id, file.version_id)
         except TimeoutError:
             raise PreviewPending(name=file.name) from None

@@ -13,7 +13,9 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.db import Database
     from cloudgrpc.meta.replication.tallies import Span
 
-NOTED_AT_ONCE = 32  # ranges; as many as a batch of repairs may touch
+# So many noted ranges are counted at once, which is as many as a batch of repairs may touch.
+NOTED_AT_ONCE = 32
+
 OVERDUE_AT_ONCE = 16
 
 
@@ -24,7 +26,8 @@ class ChunkAudit:
         self._db = database
         self._factor = factor
         self._counting = asyncio.Lock()
-        self._after = ""  # the search for notes continues here, so that busy ranges cannot starve the others
+        # The search for notes continues after this ID, so that busy ranges cannot starve the others.
+        self._after = ""
         self._loss_after = ""
         self._rest_until = 0.0
 

@@ -25,10 +25,17 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-AT_ONCE = 4  # copies made at the same time
-LOOK_S = 0.2  # between two checks whether a node is free for a copy
-BATCH = 2000  # chunks planned together
-BATCH_S = 30.0  # longest time for one batch; a new survey follows, because more urgent work may have appeared
+# So many copies are made at the same time.
+AT_ONCE = 4
+
+# The checks whether a node is free for a copy are this far apart.
+LOOK_S = 0.2
+
+# So many chunks are planned together.
+BATCH = 2000
+
+# A batch ends after this time. A new survey follows, because more urgent work may have appeared.
+BATCH_S = 30.0
 
 
 class Throttle:
@@ -40,7 +47,8 @@ class Throttle:
     def __init__(self, mib_s: float, busy: Callable[[], float]) -> None:
         self.mib_s = mib_s
         self._busy = busy
-        self._free_at = 0.0  # when the rate allows the next bytes, monotonic
+        # The rate allows the next bytes at this time of the monotonic clock.
+        self._free_at = 0.0
 
     @property
     def batch_bytes(self) -> int:
@@ -138,10 +146,12 @@ class ChunkCopier:
                 self._nodes.report(order.target, order.chunk_id, error)
                 return False
             except CloudError as error:
-                if not error.is_told:  # this gateway raised it, not the target, so the target itself is unreachable
+                # This gateway raised the error, not the target. So the target itself is unreachable.
+                if not error.is_told:
                     self._nodes.report(order.target, order.chunk_id, error)
                     return False
-                if isinstance(error, DiskFailed):  # either node's disk may have failed, so no copy is marked as bad
+                # Either node's disk may have failed, so no copy is marked as bad.
+                if isinstance(error, DiskFailed):
                     log.warning(
                         "could not copy chunk %s from %s to %s: %s", order.chunk_id, source, order.target, error
                     )

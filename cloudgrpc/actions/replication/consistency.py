@@ -29,10 +29,18 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-PAGE = 2_000  # chunk IDs that a node lists at a time
-PAUSE_S = 0.5  # much longer than the time between a change on a node and the matching change in the database
-MAX_REPORTED = 1_000  # most findings reported for each level; the summary counts all of them
-RANGES_PER_REPORT = 50  # ranges of IDs between two progress reports
+# A node lists so many chunk IDs at a time.
+PAGE = 2_000
+
+# This is much longer than the time between a change on a node and the matching change in the database.
+PAUSE_S = 0.5
+
+# At most so many findings of each level are reported. The summary counts all of them.
+MAX_REPORTED = 1_000
+
+# Progress is reported after so many ranges of IDs.
+RANGES_PER_REPORT = 50
+
 PARTS = {
     "accounts": consistency.accounts,
     "files": consistency.entries,
@@ -162,7 +170,8 @@ class ConsistencyCheck:
         await asyncio.sleep(self._pause_s)
         ids = {one.chunk_id for one in found}
         rows = await self._db.read(consistency.read_ids, sorted(ids))
-        await self._add_new_nodes(lists)  # otherwise a chunk that was moved to a new node would look missing
+        # Without this, a chunk that was moved to a new node would look missing.
+        await self._add_new_nodes(lists)
         after_it = await lists.list_again(after, id_range.last)
         either = {node_id: (before.get(node_id, set()) | here) & ids for node_id, here in after_it.items()}
         both = {node_id: before.get(node_id, set()) & here & ids for node_id, here in after_it.items()}
@@ -191,9 +200,11 @@ class _NodeLists:
 
     def __init__(self) -> None:
         self.met: set[str] = set()
-        self.seen: dict[str, int] = {}  # files compared so far, by reachable node
+        # This counts the files that were compared so far, for each reachable node.
+        self.seen: dict[str, int] = {}
         self._stores: dict[str, NodeStore] = {}
-        self._ahead: dict[str, list[str]] = {}  # IDs that were listed but not taken yet
+        # These IDs were listed, but not taken yet.
+        self._ahead: dict[str, list[str]] = {}
         self._ended: set[str] = set()
         self._failures: list[tuple[str, str]] = []
 

@@ -28,19 +28,27 @@ if TYPE_CHECKING:
 log = logging.getLogger(__name__)
 
 PAGE = 2_000
-MIN_PAGES = 3  # of each node in a round, so that a small node's inventory takes one round
-DELETES = 1_000  # chunks in one message to a node
+
+# A round reads at least so many pages of each node, so that a small node's inventory takes one round.
+MIN_PAGES = 3
+
+# One message asks a node to delete so many chunks.
+DELETES = 1_000
+
 # If the database does not know a larger share of a node's files, it is probably wrong or empty. So nothing is deleted
 # on that node.
 UNKNOWN_PART = 0.01
-MISSING_PART = 0.01  # a node that lacks more of its files fails like one that cannot return a chunk
+
+# A node that lacks a larger share of its files fails like one that cannot return a chunk.
+MISSING_PART = 0.01
 
 
 @dataclass
 class Inventory:
     """The progress of a node's inventory."""
 
-    node: NodeState  # as it was at the beginning
+    # This is the node's state at the beginning of the inventory.
+    node: NodeState
     began_at: int
     after: str = ""
     files: int = 0
@@ -74,7 +82,8 @@ class GarbageCollector:
                 try:
                     if node is not None:
                         await self._continue_inventory(node)
-                except CloudError as error:  # continue with the next node; the next call retries this one
+                except CloudError as error:
+                    # The other nodes still get their turn, and the next call retries this one.
                     log.warning("no inventory of %s: %s", node_id, error)
         finally:
             self._is_listing = False

@@ -25,7 +25,8 @@ if TYPE_CHECKING:
     from cloudgrpc.config import Upkeep
     from cloudgrpc.meta.db import Database
 
-SURVEYS_APART = 2  # a batch may copy for at least this many times as long as its survey took
+# A batch may copy for at least so many times as long as its survey took.
+SURVEYS_APART = 2
 
 
 class ReplicationManager:
@@ -47,7 +48,8 @@ class ReplicationManager:
         self._repair = repair
         self._surplus = extras
         self._rebalance = rebalance
-        self._not_before = 0.0  # reported work ends no batch before this time, or surveys would crowd out the copying
+        # Newly reported work ends no batch before this time. Otherwise surveys would crowd out the copying.
+        self._not_before = 0.0
 
     async def round(self) -> bool:
         """Process one batch of each kind, and return whether there may be more to do at once."""

@@ -23,9 +23,15 @@ if TYPE_CHECKING:
 FRESH_S = 10.0
 # A node outside its hours is asked less often, because its work waits all day, and beginning late does no harm.
 PAUSED_FRESH_S = 300.0
-PATIENCE_S = 1.0  # for a node's limits; after that its last ones are used
+
+# A round waits this long for a node's limits. After that, its last known limits are used.
+PATIENCE_S = 1.0
+
 LINE_SHARE = 0.5
-LARGE_BYTES = 1 << 20  # the time of a smaller copy says little about a line
+
+# The time of a smaller copy says little about a line.
+LARGE_BYTES = 1 << 20
+
 SLOW_COPY_S = 2.0
 
 
@@ -67,7 +73,8 @@ class NodeLimits:
         return asking.done() and clock.monotonic() - asked_at >= fresh_s
 
     async def _ask(self, node_id: str, store: NodeStore) -> None:
-        with contextlib.suppress(CloudError):  # also of a node that is too old for the call
+        # A node that is too old for this call fails here, too.
+        with contextlib.suppress(CloudError):
             self._known[node_id] = await store.upkeep_limits()
 
 
@@ -75,8 +82,10 @@ class NodeLimits:
 class _Pace:
     """The copies from one node, or to one node."""
 
-    large: int = 0  # running ones
-    bytes_s: float | None = None  # of the last large one; infinite if it was quick
+    # So many large copies are running.
+    large: int = 0
+    # This is the speed of the last large copy. It is infinite if that copy was quick.
+    bytes_s: float | None = None
     free_at: float = 0.0
 
 
@@ -125,7 +134,8 @@ class NodePace:
                     pace.large -= 1
         took_s = clock.monotonic() - began
         for pace, lane in ends if is_large and is_made else ():
-            is_quick = took_s < SLOW_COPY_S or lane.bytes_s >= 2 * SLOW_BYTES_S  # then the other end was slow
+            # If this lane is known to be fast, a slow copy was the fault of the other end.
+            is_quick = took_s < SLOW_COPY_S or lane.bytes_s >= 2 * SLOW_BYTES_S
             pace.bytes_s = math.inf if is_quick else length / took_s
             pace.free_at = began + length / (LINE_SHARE * pace.bytes_s)
         return is_made

@@ -24,9 +24,14 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.db import Database
     from cloudgrpc.meta.nodes.nodes import NodeState
 
-REPORT_HEARTBEATS = 2  # after this many heartbeats, every gateway knows what a node has deleted
-CHOSEN_AT_ONCE = 50_000  # of the unused chunks of one account, for which all of them are read
-FRESH_S = 0.25  # uploads that wait for space share one attempt to free it for this long
+# After so many heartbeats, every gateway knows what a node has deleted.
+REPORT_HEARTBEATS = 2
+
+# So many of an account's unused chunks are chosen at once, because each choice reads all of them.
+CHOSEN_AT_ONCE = 50_000
+
+# Uploads that wait for space share one attempt to free it for this long.
+FRESH_S = 0.25
 
 
 class Reclaiming:
@@ -45,9 +50,11 @@ class Reclaiming:
         self._copies = config.cluster.replication_factor
         # An inventory that began this long after a chunk's last use has seen every file that a late sender left.
         self._settled_us = int((config.upkeep.inventory_s + config.drive.upload_lease_s) * 1_000_000)
-        self._outdated: dict[str, int] = {}  # node -> its last heartbeat from before it deleted chunks
+        # For each node, this holds its last heartbeat from before it deleted chunks.
+        self._outdated: dict[str, int] = {}
         self._report_s = REPORT_HEARTBEATS * config.cluster.heartbeat_s + VIEW_S
-        self.longest_wait_s = config.drive.silence_s + 2 * self._report_s  # until an unused chunk's space can be used
+        # The space of an unused chunk can be used again after this time at the latest.
+        self.longest_wait_s = config.drive.silence_s + 2 * self._report_s
         self._freeing = asyncio.Lock()
         self._is_freeing = False
         self._fresh_until = 0.0
@@ -93,7 +100,8 @@ class Reclaiming:
     async def price(self, until_at: int | None) -> Price:
         """Return what `reclaim` would free and cost. Raises: DriveRestored."""
         await self._db.read(reclaiming.check_open)
-        await self._trash.sweep()  # so that files that were deleted a moment ago count
+        # The sweep comes first, so that files that were deleted a moment ago count.
+        await self._trash.sweep()
         return await self._db.read(reclaiming.price, until_at, self._holds.backup_us)
 
     async def reclaim(self, operator: Operator, until_at: int) -> int:
@@ -111,7 +119,8 @@ class Reclaiming:
             return
         if not pool_excess_bytes(((node.used_bytes, node.capacity_bytes) for node in nodes), self._copies):
             return
-        await self._trash.sweep()  # so that the chunks of deleted versions count as unused
+        # The sweep comes first, so that the chunks of deleted versions count as unused.
+        await self._trash.sweep()
         needed = [
             (node.used_bytes - await self._db.read(reclaiming.unused_bytes, node.node_id), node.capacity_bytes)
             for node in nodes

@@ -26,8 +26,11 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-DOUBTS = 64  # bad copies that are checked in one round
-RECHECK_S = 60.0  # between two checks of the same bad copy
+# One round checks so many bad copies.
+DOUBTS = 64
+
+# Two checks of the same bad copy are at least this far apart.
+RECHECK_S = 60.0
 
 
 class RepairBackoff:
@@ -71,7 +74,8 @@ class Repair:
         self._meters = meters
         self._checked_at: dict[tuple[str, str], float] = {}
         self._backoff = RepairBackoff()
-        self._bad_after = ""  # the examination of bad copies continues after this chunk ID
+        # The examination of bad copies continues after this chunk ID.
+        self._bad_after = ""
 
     async def make_missing(self, survey: Survey, stop: Stop) -> tuple[bool, bool]:
         """Restore one batch of missing copies.

@@ -35,10 +35,17 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-ROUND_S = 20.0  # how long a pass that an operator requested runs before all due passes are looked up again
+# A pass that an operator requested runs this long, before all due passes are looked up again.
+ROUND_S = 20.0
+
 DAY_US = 86_400 * 1_000_000
-PROOFS_AT_ONCE = 4  # each holds a chunk in the gateway's memory
-PROOF_TIMEOUT_S = 600.0  # 4 MiB at 56 kbit/s; without it, a node that trickles would stop all proofs
+
+# Each running proof holds a chunk in the gateway's memory.
+PROOFS_AT_ONCE = 4
+
+# This allows for 4 MiB at 56 kbit/s. Without a timeout, a node that trickles would stop all proofs.
+PROOF_TIMEOUT_S = 600.0
+
 # A timeout is no lie, but a node must not escape by stalling. It is asked for the same chunk again, and fails after so
 # many attempts between which it was never offline. An attempt does not count if its line was down.
 MAX_STALLS = 12
@@ -49,7 +56,8 @@ class _Proving:
     """The state of a node's proofs between two rounds."""
 
     not_before: float = 0.0
-    stalled_id: str = ""  # the chunk that it has yet to deliver
+    # The node has yet to deliver this chunk.
+    stalled_id: str = ""
     stalls: int = 0
 
 
@@ -81,7 +89,9 @@ class Scrub:
         view = await self._nodes.view()
         cut_off = await self._nodes.read_elsewhere()
         for node in view.values():
-            if not node.is_online or node.node_id in cut_off:  # then the fault is not the node's
+            # A stall is forgiven while the node is offline or cut off from this gateway, because it is then not the
+            # node's fault.
+            if not node.is_online or node.node_id in cut_off:
                 self._proving[node.node_id].stalls = 0
         due = [node for node in view.values() if self._is_proof_due(node)]
         await self._limits.refresh({node.node_id for node in due})

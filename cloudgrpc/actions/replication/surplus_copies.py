@@ -25,11 +25,13 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.replication.spread import Held
     from cloudgrpc.system.meters import Meters
 
-    Going = Mapping[str, Sequence[str]]  # chunk id -> nodes
+    # This maps the ID of each chunk to the nodes that are to lose their copies.
+    Going = Mapping[str, Sequence[str]]
 
 log = logging.getLogger(__name__)
 
-LONGEST = 1 << 62  # more than the length of any chunk, to search chunks of all lengths
+# This exceeds the length of any chunk, and so selects chunks of all lengths.
+LONGEST = 1 << 62
 
 
 class SurplusCopies:

@@ -121,7 +121,8 @@ class SmallUploads:
         self._limits = limits_of(settings)
         self._count_in = parts.meters.transferred_bytes.labels("in").inc
         self._refused = refused
-        self._running: Counter[str] = Counter()  # running batches by account
+        # This counts the running batches of each account.
+        self._running: Counter[str] = Counter()
         # Locks by account, so that a retry cannot begin before the first try, as `Uploads` explains. One lock for all
         # batches of an account makes them no slower, because they wait for the database lock of its drive anyway.
         self._begin_locks: weakref.WeakValueDictionary[str, asyncio.Lock] = weakref.WeakValueDictionary()
@@ -200,14 +201,15 @@ class SmallUploads:
                 sending.create_task(self._send(upload, placing))
 
     async def _send(self, upload: _Upload, placing: Placing | None) -> None:
-        # free the memory before others get it
+        # The upload lets go of its chunks, so that their memory is free before others get its share.
         chunks = upload.chunks
         upload.chunks = []
         try:
             for chunk in chunks:
                 copies = await self._parts.storing.store(chunk, placing)
                 if upload.key and kind_of(upload.file.request.name, upload.file.request.mime_type):
-                    self._parts.cache.put(chunk, Priority.CONTENT)  # for its previews
+                    # The chunk is cached, because its previews will be made soon.
+                    self._parts.cache.put(chunk, Priority.CONTENT)
                 upload.quorum = copies.quorum
                 length = len(upload.file.content)
                 saved = saved_bytes(upload.key, chunk, length)

@@ -51,10 +51,13 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.transfers.uploads import Answer, UploadRequest
 
 MAX_PAGE_SIZE = 100
-# largest size in a reply: of a session, and of each span of its stored chunks
+
+# A session takes at most the first of these sizes in a reply, and each span of its stored chunks the second.
 SESSION_BYTES = 1300
 SPAN_BYTES = 14
-RENEW_S = 1.0  # shortest time between two renewals of the lease while content is read back
+
+# While content is read back, two renewals of the lease are at least this far apart.
+RENEW_S = 1.0
 
 
 class UploadSessions:
@@ -175,7 +178,8 @@ class UploadSessions:
         quorum = await self.quorum()
         session = await self._db.read(sessions.check_finishable, person, upload_id, quorum, expected_version)
         if isinstance(content, ReportedContent) and (session.seal is None or session.size_bytes <= DIRECT_BYTES):
-            content = Content()  # such an upload gets no tickets
+            # Such an upload gets no tickets, so the gateway computes the digest itself.
+            content = Content()
         if session.answer is None and isinstance(content, Content):
             await self._read_back(session, content)
         try:

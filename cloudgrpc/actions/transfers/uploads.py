@@ -70,7 +70,8 @@ class Uploads:
         try:
             async with self._begin_lock(request):
                 begun = await run(beginning.begin, upload_id, request, planned, self._lease_us, self.limits)
-            if isinstance(begun, Answer):  # an earlier try with this request_id succeeded
+            # An earlier attempt with this request ID has succeeded.
+            if isinstance(begun, Answer):
                 return begun
             intake = Intake(self._parts, chunk_range, planned, read, seal=begun.seal, content=content)
             await intake.run()

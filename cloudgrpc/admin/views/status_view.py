@@ -21,7 +21,8 @@ if TYPE_CHECKING:
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 LABEL_LETTERS = 14
-# widths in terminal cells
+
+# These are widths in terminal cells.
 BAR = 30
 GRAPH = 30
 # ANSI styles

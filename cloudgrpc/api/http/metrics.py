@@ -30,7 +30,9 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-PATIENCE_S = 5.0  # half of Prometheus' default timeout for a scrape
+# This is half of Prometheus' default timeout for a scrape.
+PATIENCE_S = 5.0
+
 NODE_STATES = ("online", "offline", "read-only", "draining", "drained")
 
 

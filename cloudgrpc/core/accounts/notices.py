@@ -19,14 +19,18 @@ class Notice(Entry):
     """`words` and `french` are its line. A mail lists the lines of all waiting notices with one code."""
 
     formats: ClassVar = units.FORMATS | {"xaf": Locale().xaf}
-    french: ClassVar[str] = ""  # if it differs from `words`
+    # This is set only if the French line differs from `words`.
+    french: ClassVar[str] = ""
     # English and French. They have no facts, so nothing that people typed goes into a header.
     subject: ClassVar[tuple[str, str]]
     closing: ClassVar[tuple[str, str]]
     page: ClassVar[str] = "/"
-    rank: ClassVar[Rank | None] = None  # by default that of the reader's warnings
-    is_costly: ClassVar[bool] = False  # also goes by SMS
-    follows_account: ClassVar[bool] = True  # to a new address, while it waits
+    # With None, the notice has the rank of its reader's warnings.
+    rank: ClassVar[Rank | None] = None
+    # Such a notice also goes by SMS.
+    is_costly: ClassVar[bool] = False
+    # If the account gets a new address while the notice waits, the notice goes there.
+    follows_account: ClassVar[bool] = True
     give_up_days: ClassVar[int] = 3
 
     def line(self, locale: Locale) -> str:
@@ -434,7 +438,7 @@ class Announced(Notice):
     words = "{text_en}[{text_en:unless}{text_fr}]"
     page = "/notices"
     french = "{text_fr}[{text_fr:unless}{text_en}]"
-    # the budget may need weeks for all customers
+    # This notice waits long, because the mail budget may need weeks to reach all customers.
     rank = Rank.NEWS
     give_up_days = 60
     subject = "A message to all customers", "Un message à tous les clients"
@@ -444,10 +448,13 @@ class Announced(Notice):
 
 
 NOTICES = Notice.entries()
-# also the kinds of countdowns
+
+# These codes also name the kinds of countdowns.
 OVER_QUOTA = OverQuota.code
 IDLE = Idle.code
-ABOUT_SHARES = frozenset({Shared.code, ShareEnded.code})  # their reader can stop the mails
+
+# The reader of these notices can stop the mails.
+ABOUT_SHARES = frozenset({Shared.code, ShareEnded.code})
 
 
 def stored(kind: str, facts: str, line: str = "") -> Notice:

@@ -25,12 +25,14 @@ from cloudgrpc.core.encryption.sealing import Seal
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
-# the prefixes of IDs
+# The IDs of the chunks begin with these prefixes.
 BACKUPS = "fffffffffffe"
 JOURNALS = "fffffffffffd"
 MARKS = "fffffffffffc"
 KEPT_OF_EACH = 3
-STRIDES = (1, 8, 64)  # hourly backups then reach back hours, a day, and a week
+
+# With these strides, hourly backups reach back by hours, by a day, and by a week.
+STRIDES = (1, 8, 64)
 
 
 class Manifest(msgspec.Struct):
@@ -55,7 +57,8 @@ def retention_s(backup_s: float, grace_s: float) -> float:
 @dataclass(frozen=True)
 class Piece:
     prefix: str
-    name: str  # of its backup; later backups have greater names
+    # This is the name of the piece's backup. Later backups have greater names.
+    name: str
     count: int
     position: int
 

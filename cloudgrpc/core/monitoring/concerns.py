@@ -95,7 +95,9 @@ class NodeOffline(Concern):
     words = "{node_id} is offline."
     gravity = "critical"
     extra_hint = "Check its power and its line.[ If it is lost for good: cloudgrpc admin node remove --lost {lost_id}]"
-    lost_id: str = ""  # only after a day, while others are online: it may serve a server that has replaced this one
+    # This is set only after a day, and while other nodes are online. Otherwise the node may serve a server that has
+    # replaced this one.
+    lost_id: str = ""
 
 
 class NodeUnreachable(Concern):
@@ -382,7 +384,8 @@ class PlaceholderDigestKey(Concern):
 
 
 class CertificateEnding(Concern):
-    name: str  # of the node or the authority
+    # This names the node or the authority.
+    name: str
     ends_at: int
 
 

@@ -18,7 +18,8 @@ OWN_US = 14 * DAY_US
 class Whose(Enum):
     NODE = "node"
     GATEWAY = "gateway"
-    PEOPLE = "people"  # the certificate in `[tls] certificate_file`, which people renew outside of CloudGrpc
+    # This is the certificate in `[tls] certificate_file`, which people renew outside of CloudGrpc.
+    PEOPLE = "people"
     AUTHORITY = "authority"
 
 

@@ -12,9 +12,15 @@ if TYPE_CHECKING:
     from cloudgrpc.config import Cluster
     from cloudgrpc.core.nodes.problems import NodeProblem
 
-BEATS = 2  # heartbeat intervals before the score drops, because a single heartbeat may get lost
-AMPLE_SHARE = 0.1  # the score drops when less than this share of the node's capacity is free
-PROMPT_S = 0.1  # the score drops when a small call takes longer; it uses the network and the node's disk
+# The score drops only after so many intervals without a heartbeat, because a single one may get lost.
+BEATS = 2
+
+# The score drops when less than this share of the node's capacity is free.
+AMPLE_SHARE = 0.1
+
+# The score drops when a small call, which uses the network and the node's disk, takes longer than this.
+PROMPT_S = 0.1
+
 # The lowest factor for latency. It is above the default of `least_health`, so that nodes which are merely busy still
 # accept writes.
 SLOWEST = 0.4

@@ -17,7 +17,10 @@ from msgspec import Struct
 from cloudgrpc.errors import JoinCodeUnreadable
 
 MARK = "join1-"
-CHECK_BYTES = 4  # length of the checksum, which detects incompletely copied codes
+
+# A checksum of this length detects codes that were copied incompletely.
+CHECK_BYTES = 4
+
 MAX_LETTERS = 16_384
 
 
@@ -35,10 +38,12 @@ class JoinCode(Struct, frozen=True, array_like=True):
     name: str
     root: bytes
     secret: str
-    cluster_place: tuple[str, int] | None = None  # host and port for nodes; codes before 0.4.0 lack it
+    # These are the host and the port for nodes. Codes from before 0.4.0 lack them.
+    cluster_place: tuple[str, int] | None = None
 
     def __repr__(self) -> str:
-        return f"JoinCode({self.node_id!r}, {self.host!r}, {self.port})"  # without the secret
+        # The secret is left out.
+        return f"JoinCode({self.node_id!r}, {self.host!r}, {self.port})"
 
 
 def encoded(code: JoinCode) -> str:

@@ -9,11 +9,17 @@ from cloudgrpc.errors import InvalidField
 
 NODE_ID = re.compile(r"[a-z0-9][a-z0-9-]{0,62}\Z")
 INSTANCE_ID = re.compile(r"[0-9a-f]{32}\Z")
-MAX_BYTES = 1 << 50  # largest capacity of a node, so that the sum over all nodes fits into a database column
+
+# A node's capacity is limited, so that the sum over all nodes fits into a database column.
+MAX_BYTES = 1 << 50
+
 ZONE = re.compile(r"([A-Za-z0-9][A-Za-z0-9._-]{0,62})?\Z")
 ZONE_RULE = "must be 1 to 63 letters, digits, '.', '_' or '-', and begin with a letter or digit"
 ADDRESS = re.compile(r"([A-Za-z0-9.:\[\]-]{1,255}:[0-9]{1,5})?\Z")
-MAX_REASON_LENGTH = 300  # characters in a node's reason for being read-only, which tables show in one line
+
+# A node's reason for being read-only may have so many characters. Tables show it in one line.
+MAX_REASON_LENGTH = 300
+
 HOST = re.compile(r"[A-Za-z0-9.:\[\]-]{1,255}\Z")
 # The ways to a node: the gateway connects to its address, or uses connections that the node has opened.
 INBOUND = "inbound"
@@ -40,7 +46,8 @@ class NodeRegistration:
     zone: str = ""
     metrics_address: str = ""
     machine: str = ""
-    way: str = INBOUND  # found by the gateway
+    # The node does not report this. The gateway finds it out.
+    way: str = INBOUND
 
 
 def check_introduction(

@@ -17,16 +17,25 @@ if TYPE_CHECKING:
 
 # Clocks that were never set show these days: the beginning of time for MP4, Unix and FAT.
 UNSET_DAYS = frozenset({-24107, -1, 0, 3652})
-EARLIEST_US = -25567 * DAY_US  # 1900, for scans that somebody has dated
-ZONES_US = 15 * 3600 * 1_000_000  # no time zone is further from UTC
+
+# Dates go back to 1900, for scans that somebody has dated.
+EARLIEST_US = -25567 * DAY_US
+
+# No time zone is further from UTC than this.
+ZONES_US = 15 * 3600 * 1_000_000
+
 AHEAD_US = 2 * DAY_US
 
 _IN_CONTENT = re.compile(r"(\d{4})[-:](\d\d)[-:](\d\d)(?:[ T](\d\d):(\d\d)(?::(\d\d))?)?", re.ASCII)
 _TIME = r"(?:\D{0,4}?([01]\d|2[0-3])[-_.:h]?([0-5]\d)[-_.:m]?([0-5]\d)|(?![0-9a-f]))"
 # IMG-20240315-WA0007, IMG_20240315_183012, PXL_20240315_183012345, WhatsApp Image 2024-03-15 at 18.30.12
 _YEAR_FIRST = re.compile(rf"(?<![0-9a-f])((?:19|20)\d\d)([-_.]?)(\d\d)\2(\d\d){_TIME}", re.ASCII)
-_DAY_FIRST = re.compile(rf"(?<!\d)(\d\d?)([-_.])(\d\d)\2((?:19|20)\d\d){_TIME}", re.ASCII)  # scan 14-02-2019
-_UNIX_MS = re.compile(r"(?<![0-9a-f])1[2-9]\d{11}(?![0-9a-f])", re.ASCII)  # FB_IMG_1589025600000; from 2008 on
+
+# This matches a name such as "scan 14-02-2019".
+_DAY_FIRST = re.compile(rf"(?<!\d)(\d\d?)([-_.])(\d\d)\2((?:19|20)\d\d){_TIME}", re.ASCII)
+
+# This matches the milliseconds in a name such as FB_IMG_1589025600000, from the year 2008 on.
+_UNIX_MS = re.compile(r"(?<![0-9a-f])1[2-9]\d{11}(?![0-9a-f])", re.ASCII)
 
 
 def by_name(name: str, modified_ns: int | None, stored_at: int, zone: tzinfo) -> int:
@@ -49,7 +58,8 @@ def by_content(written: Sequence[str], name: str, stored_at: int, zone: tzinfo) 
             continue
         if not one.endswith("Z"):
             return taken_at
-        named_at, has_time = _in_name(name, stored_at, zone)  # which knows the local time also abroad
+        # The time in the name is preferred, because it is the local time even if the photo was taken abroad.
+        named_at, has_time = _in_name(name, stored_at, zone)
         is_named = named_at is not None and has_time and abs(named_at - taken_at) <= ZONES_US
         return named_at if is_named else _in_zone(taken_at, zone)
     return None

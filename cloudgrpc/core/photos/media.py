@@ -10,14 +10,22 @@ from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, chunk_count
 
 Size = Literal["thumbnail", "preview"]
 
-MIME_TYPE = "image/jpeg"  # of thumbnails and previews; browsers, apps and messengers all show it
+# Thumbnails and previews have this type, which browsers, apps and messengers all show.
+MIME_TYPE = "image/jpeg"
+
 SIGNATURE = b"\xff\xd8\xff"
 # Thumbnail and preview are chunks of their version, at these positions before its content. So they are repaired,
 # copied, encrypted and collected with it.
 POSITIONS: dict[Size, int] = {"thumbnail": -1, "preview": -2}
-THUMBNAIL_BYTES = 9_000  # a phone's screen of 32 tiles stays under 300 kB
+
+# At this size, a phone's screen of 32 tiles stays under 300 kB.
+THUMBNAIL_BYTES = 9_000
+
 PREVIEW_BYTES = 150_000
-MIN_BUDGET_BYTES = 4_096  # a block of a disk
+
+# This is one block of a disk.
+MIN_BUDGET_BYTES = 4_096
+
 # How many chunks are read from the beginning and from the end of a file. A video's index is at one of them.
 CHUNKS_READ = {"picture": (15, 1), "pdf": (12, 4), "video": (2, 3)}
 
@@ -30,7 +38,9 @@ ENDINGS = {
     if ending not in _DRAWINGS
     if (group := mime_type.partition("/")[0]) in _GROUPS
 } | {"pdf": "pdf"}
-TYPES = {BY_ENDING[ending]: kind for ending, kind in ENDINGS.items() if ending not in {"mts", "m2ts"}}  # or TypeScript
+
+# The type of these two endings is left out, because files of TypeScript may have it, too.
+TYPES = {BY_ENDING[ending]: kind for ending, kind in ENDINGS.items() if ending not in {"mts", "m2ts"}}
 
 
 @dataclass(slots=True)
@@ -53,7 +63,8 @@ class MediaInfo:
 
 def kind_of(name: str, mime_type: str) -> str:
     """Return "picture", "video" or "pdf" by the MIME type or else the name, and "" for other files."""
-    if name.startswith("._") or name.endswith(".d.mts"):  # macOS's attributes of a file, and TypeScript
+    # These are macOS's attributes of another file, and TypeScript's declarations.
+    if name.startswith("._") or name.endswith(".d.mts"):
         return ""
     _, dot, ending = name.rpartition(".")
     return TYPES.get(usual_type(mime_type)) or (ENDINGS.get(ending.lower(), "") if dot else "")

@@ -18,16 +18,26 @@ from cloudgrpc.core.photos.media import kind_of
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Awaitable, Callable
 
-    ReadAt = Callable[[int, int], Awaitable[bytes]]  # by offset and length; fewer bytes at the end of the file
+    # This function takes an offset and a length. It returns fewer bytes at the end of the file.
+    ReadAt = Callable[[int, int], Awaitable[bytes]]
 
-MAX_READS = 20_000  # so that a crafted file cannot keep the gateway busy
+# The reads are limited, so that a crafted file cannot keep the gateway busy.
+MAX_READS = 20_000
+
 MAX_BLANKS = 500
-MAX_TAGS = 200  # that are read of a directory of EXIF
+
+# So many tags of one directory of EXIF are read.
+MAX_TAGS = 200
+
 WINDOW_BYTES = 256 << 10
 TABLE_BYTES = 1 << 20
 
-_JPEG_MARKER = re.compile(rb"\xff[^\x00\xd0-\xd7\xff]")  # within compressed data
-_JPEG_KEPT = (b"\xe0JFIF\0", b"\xe2ICC_PROFILE\0", b"\xeeAdobe")  # of the segments for applications
+# This finds the next marker within compressed data.
+_JPEG_MARKER = re.compile(rb"\xff[^\x00\xd0-\xd7\xff]")
+
+# Of the segments for applications, only these are kept.
+_JPEG_KEPT = (b"\xe0JFIF\0", b"\xe2ICC_PROFILE\0", b"\xeeAdobe")
+
 _JPEG_IMAGE = frozenset({*range(0xC0, 0xD0), *range(0xDA, 0xE0)})
 _START_OF_SCAN = 0xDA
 _END_OF_IMAGE = 0xD9
@@ -113,7 +123,8 @@ class _File:
     read_at: ReadAt
     copy: Cleaning
     reads: int = 0
-    has_items: bool = False  # HEIF has one table of them
+    # A HEIF file has one table of items.
+    has_items: bool = False
 
     async def read(self, offset: int, length: int) -> bytes:
         self.reads += 1
@@ -134,7 +145,8 @@ async def _jpeg(file: _File) -> None:
     at = 2
     while at < file.copy.size_bytes:
         head = await file.read(at, 16)
-        if head.startswith(b"\xff\xff"):  # padding
+        # Such bytes are padding.
+        if head.startswith(b"\xff\xff"):
             at += 1
             continue
         if not head.startswith(b"\xff"):
@@ -147,7 +159,8 @@ async def _jpeg(file: _File) -> None:
         if label.startswith(b"\xe1" + _EXIF) and stop > at + 10:
             file.blank(at + 10, stop, _plain_exif(await file.read(at + 10, stop - at - 10)))
         elif head[1] not in _JPEG_IMAGE and not label.startswith(_JPEG_KEPT):
-            file.blank(at, stop, b"\xff\xfe" + head[2:4])  # a comment
+            # The segment becomes an empty comment.
+            file.blank(at, stop, b"\xff\xfe" + head[2:4])
         at = await _next_marker(file, stop) if head[1] == _START_OF_SCAN else stop
 
 
@@ -176,11 +189,13 @@ def _plain_exif(tiff: bytes) -> bytes:
         (at,) = struct.unpack(f"{order}I", values(first[_EXIF_DIRECTORY])[_TAKEN])
         taken = tiff[at : at + 19]
     except (struct.error, KeyError):
-        pass  # what was read until then is kept
+        # The tags that were read before the error are kept.
+        pass
     entries = [struct.pack(">HHIH2x", _ORIENTATION, 3, 1, orientation)]
     rest = b""
     if re.fullmatch(rb"[0-9: ]{19}", taken):
-        entries.append(struct.pack(">HHII", _EXIF_DIRECTORY, 4, 1, 38))  # the offsets of what follows
+        # The numbers 38 and 56 are the offsets of the directory and of the date that follow.
+        entries.append(struct.pack(">HHII", _EXIF_DIRECTORY, 4, 1, 38))
         rest = struct.pack(">HHHII4x20s", 1, _TAKEN, 2, 20, 56, taken)
     plain = b"MM\0*" + struct.pack(">IH", 8, len(entries)) + b"".join(entries) + bytes(4) + rest
     return plain if len(plain) <= len(tiff) else b""
@@ -194,7 +209,8 @@ async def _png(file: _File) -> None:
         stop = at + 8 + length
         if kind not in _PNG_KEPT:
             data = await file.read(at + 8, length)
-            head = kind + _plain_exif(data) if kind == b"eXIf" else b"blNk"  # a private kind, which readers skip
+            # A blanked chunk gets a private kind, which readers skip.
+            head = kind + _plain_exif(data) if kind == b"eXIf" else b"blNk"
             file.blank(at + 4, stop, head)
             file.blank(stop, stop + 4, zlib.crc32(head.ljust(length + 4, b"\0")).to_bytes(4))
         at = stop + 4
@@ -237,7 +253,8 @@ async def _children(file: _File, at: int, end: int) -> AsyncIterator[tuple[bytes
 
 async def _boxes(file: _File, parent: bytes, start: int, end: int) -> None:
     async for kind, at, content, stop in _children(file, start, end):
-        if kind in {b"moof", b"gps "}:  # tracks in fragments, and a dashcam's positions among the frames
+        # These boxes mean tracks in fragments, or a dashcam's positions among the frames.
+        if kind in {b"moof", b"gps "}:
             raise Uncleanable
         if (parent, kind) in {(b"", b"moov"), (b"moov", b"trak")}:
             await _boxes(file, kind, content, stop)
@@ -295,7 +312,8 @@ async def _heif(file: _File, start: int, end: int) -> None:
         kind = kinds.get(number(id_bytes))
         is_indirect = number(2 if version else 0) + number(2)
         base = number(base_bytes)
-        head = bytes(4) + b"MM\0*\0\0\0\x08" if kind == b"Exif" else b""  # a directory without entries
+        # EXIF is replaced by a directory without entries.
+        head = bytes(4) + b"MM\0*\0\0\0\x08" if kind == b"Exif" else b""
         for _ in range(number(2)):
             number(index_bytes if version else 0)
             offset = base + number(offset_bytes)

@@ -15,9 +15,11 @@ GOOD = "good"
 class Level(StrEnum):
     PROGRESS = "progress"
     NOTE = "note"
-    MISSING = "missing"  # repair creates the missing copies
+    # Repair creates the missing copies.
+    MISSING = "missing"
     LOST = "lost"
-    WRONG = "wrong"  # the metadata contradicts itself
+    # The metadata contradicts itself.
+    WRONG = "wrong"
 
 
 @dataclass(frozen=True)
@@ -37,8 +39,10 @@ class IdRange:
 
     last: str
     chunks: Mapping[str, Known]
-    on_the_way: Set[str]  # chunks of running uploads, which may be on any node
-    doomed: Set[tuple[str, str]]  # (chunk, node) of files that are not recorded as copies and will be deleted
+    # These are the chunks of running uploads, which may be on any node.
+    on_the_way: Set[str]
+    # Each pair is a chunk and a node with a file that is not recorded as a copy, and will be deleted.
+    doomed: Set[tuple[str, str]]
 
 
 @dataclass(frozen=True)

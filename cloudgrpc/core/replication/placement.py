@@ -10,7 +10,8 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from collections.abc import Collection, Sequence
 
-FIRST_SHARE = 0.05  # of a node that has proved nothing; it needs some chunks to prove anything
+# A node that has proved nothing gets this part of its share, because it needs some chunks to prove anything.
+FIRST_SHARE = 0.05
 
 
 @dataclass(frozen=True)
@@ -19,10 +20,13 @@ class Candidate:
 
     node_id: str
     free_bytes: int
-    is_suspect: bool = False  # it failed a moment ago, and is used only if there are too few others
+    # The node failed a moment ago, and is used only if there are too few others.
+    is_suspect: bool = False
     zone: str = ""
-    is_crowded: bool = False  # its line is slow and in use, so it comes last as far as the zones allow
-    earned: float = 1.0  # how much of its share its proofs have earned, 0 to 1
+    # The node's line is slow and in use, so the node comes last as far as the zones allow.
+    is_crowded: bool = False
+    # The node's proofs have earned it this part of its share, from 0 to 1.
+    earned: float = 1.0
 
     @property
     def zone_key(self) -> str:

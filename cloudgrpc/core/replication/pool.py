@@ -9,23 +9,40 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable
 
-PRESSED = 0.9  # a node that is fuller than this deletes unused chunks before their grace period ends
-RELIEVED = 0.8  # until it is only this full
-HEADROOM_BYTES = 8 << 20  # two chunks; on a tiny node this is more than those shares
-UNUSED_QUOTAS = 2  # the unused chunks of an account may take this many times its quota
-MIN_UNUSED_BYTES = 32 << 20  # or this much, so that a tiny account can repeat an upload without waiting
-UNUSED_CHUNK_BYTES = 4 << 10  # a smaller chunk counts as this much, because it takes a block of the disk and its rows
-CHECKS_PER_LIMIT = 8  # a gateway counts them this often while an account uploads as much as that limit
+# A node that is fuller than this deletes unused chunks before their grace period ends.
+PRESSED = 0.9
+
+# It continues to delete them until it is only this full.
+RELIEVED = 0.8
+
+# This leaves space for two chunks, which on a tiny node is more than the shares above leave.
+HEADROOM_BYTES = 8 << 20
+
+# The unused chunks of an account may take so many times its quota.
+UNUSED_QUOTAS = 2
+
+# They may always take this much, so that a tiny account can repeat an upload without waiting.
+MIN_UNUSED_BYTES = 32 << 20
+
+# A smaller chunk counts as this much, because it takes a block of the disk, and its rows.
+UNUSED_CHUNK_BYTES = 4 << 10
+
+# While an account uploads as much as that limit, a gateway counts its unused chunks so many times.
+CHECKS_PER_LIMIT = 8
 
 
 @dataclass(frozen=True)
 class DiskUse:
     """The disk space that recorded copies take on all nodes."""
 
-    live_bytes: int = 0  # one copy of the newest versions outside the trash
-    history_bytes: int = 0  # one copy of what only older versions and the trash need
-    deleted_bytes: int = 0  # all copies of the chunks that no file needs
-    replica_bytes: int = 0  # the second and further copies of what files need
+    # This is one copy of the newest versions outside the trash.
+    live_bytes: int = 0
+    # This is one copy of what only older versions and the trash need.
+    history_bytes: int = 0
+    # These are all copies of the chunks that no file needs.
+    deleted_bytes: int = 0
+    # These are the second and further copies of what files need.
+    replica_bytes: int = 0
 
     @property
     def total_bytes(self) -> int:

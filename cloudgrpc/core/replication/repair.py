@@ -25,13 +25,17 @@ class Shortage:
     chunk_id: str
     length: int
     checksum: str
-    holders: tuple[str, ...]  # nodes with a good copy
+    # These nodes have a good copy.
+    holders: tuple[str, ...]
     # These nodes must not get a copy, because they are about to delete theirs or have no storage to spare.
     barred: frozenset[str]
     missing: int
-    spread: int = 0  # how many of the missing copies may only go to zones without a copy
-    counted: tuple[str, ...] = ()  # the holders whose copies count, so that their zones are occupied
-    is_urgent: bool = True  # False if enough copies are still readable, so that repair may be slow
+    # So many of the missing copies may only go to zones without a copy.
+    spread: int = 0
+    # The copies of these holders count, so their zones are occupied.
+    counted: tuple[str, ...] = ()
+    # This is false if enough copies are still readable, so that repair may be slow.
+    is_urgent: bool = True
 
 
 @dataclass(frozen=True)

@@ -17,11 +17,20 @@ if TYPE_CHECKING:
 
     from cloudgrpc.errors import CloudError
 
-PASS_PART = 0.8  # share of the time span in which a pass runs; the rest is a reserve in case the node is offline
-BATCH = 64  # chunks read in one call
+# A pass runs within this share of the time span. The rest is a reserve in case the node is offline.
+PASS_PART = 0.8
+
+# One call reads so many chunks.
+BATCH = 64
+
 BATCH_BYTES = 64 << 20
-FULL_PROOFS = 288  # with so many a node has earned its full share; a day at the default rate
-NEW_RATE = 12  # until then it gives this many times as many proofs
+
+# With so many proofs a node has earned its full share. They take a day at the default rate.
+FULL_PROOFS = 288
+
+# Until then, it gives so many times as many proofs.
+NEW_RATE = 12
+
 # One failure may be a bad sector. A node that lacks a tenth of its chunks fails again within 50 proofs in 99.5 %.
 OWED_AFTER_FAILURE = 50
 OWED_AFTER_DISTRUST = 100

@@ -15,7 +15,6 @@ from cloudgrpc.core.replication.placement import FIRST_SHARE
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Mapping, Sequence
 
-
 # Extra copies for a node that is often away are made only on nodes that are emptier than the first share, and deleted
 # from nodes that are fuller than the second. The gap keeps a copy from being made each night and deleted each morning.
 MAKE_EXTRAS_BELOW = 0.7
@@ -27,15 +26,20 @@ class Member:
     """The state of a node, as far as the distribution of copies depends on it."""
 
     node_id: str
-    zone: str  # its placement.zone_key
+    # This is the node's `placement.zone_key`.
+    zone: str
     is_online: bool
-    is_staying: bool  # not draining
-    counts: bool  # its good copies count: it is trusted and not draining, and is online or only briefly offline
-    takes: bool  # it accepts new copies
+    # The node is not draining.
+    is_staying: bool
+    # The node's good copies count, because it is trusted, is not draining, and is online or only briefly offline.
+    counts: bool
+    # The node accepts new copies.
+    takes: bool
     free_bytes: int
     used_bytes: int
     capacity_bytes: int
-    is_trusted: bool = True  # if not, its copies are still tried, but nothing relies on them
+    # The copies of an untrusted node are still tried, but nothing relies on them.
+    is_trusted: bool = True
     # `core.nodes.absences` explains both. Only a node that is offline, and often away, is expected back.
     is_often_away: bool = False
     is_expected_back: bool = False
@@ -55,7 +59,8 @@ class Group:
 
     key: str
     chunks: int
-    size_bytes: int  # of one copy of all its chunks
+    # This is the size of one copy of all the group's chunks.
+    size_bytes: int
 
     @property
     def holders(self) -> frozenset[str]:
@@ -68,7 +73,8 @@ class Survey:
 
     groups: Sequence[Group]
     members: Mapping[str, Member]
-    wanted: int  # copies that each chunk should have
+    # Each chunk should have so many copies.
+    wanted: int
 
     def without(self, node_ids: Collection[str]) -> Survey:
         """Return the survey as if these nodes were offline."""
@@ -90,11 +96,16 @@ class Survey:
 class Lack:
     """The copies that each chunk of a group is missing."""
 
-    counted: int  # existing copies that count
-    copies: int  # missing copies
-    zones: int  # how many more zones should have a copy
-    max_free_bytes: int  # the most free bytes on any node that could take a copy
-    is_urgent: bool  # False if enough copies are readable, though some are on draining nodes or share a zone
+    # So many existing copies count.
+    counted: int
+    # So many copies are missing.
+    copies: int
+    # So many more zones should have a copy.
+    zones: int
+    # This is the largest free space on any node that could take a copy.
+    max_free_bytes: int
+    # This is false if enough copies are readable, although some are on draining nodes or share a zone.
+    is_urgent: bool
     # These nodes take copies, but have no storage to spare for one that only bridges another node's usual absence.
     too_full: frozenset[str] = frozenset()
 

@@ -10,22 +10,31 @@ if TYPE_CHECKING:
 
     from cloudgrpc.core.replication.spread import Member
 
-NOBODY = ""  # the holders of chunks without a good copy
+# The chunks without a good copy have this as their holders.
+NOBODY = ""
 
 
 @dataclass(frozen=True)
 class Tally:
     """The sums of some chunks. They report and they direct work, but never decide a deletion."""
 
-    chunks: int = 0  # that files need
-    size_bytes: int = 0  # of one copy of these
-    previews: int = 0  # those of them that can be made again
-    history_bytes: int = 0  # the part of size_bytes that only older versions and the trash need
-    unsealed: int = 0  # needed chunks that are not encrypted
+    # Files need so many chunks.
+    chunks: int = 0
+    # This is the size of one copy of those chunks.
+    size_bytes: int = 0
+    # So many of those chunks can be made again.
+    previews: int = 0
+    # Only older versions and the trash need this part of `size_bytes`.
+    history_bytes: int = 0
+    # So many needed chunks are not encrypted.
+    unsealed: int = 0
     bytes_unsealed: int = 0
-    saved_bytes: int = 0  # by compression, of one copy of the needed chunks
-    deleted_bytes: int = 0  # of all copies of the chunks that no file needs
-    files: int = 0  # outside the trash; no node holds an entry, so they count for NOBODY
+    # Compression saves so many bytes in one copy of the needed chunks.
+    saved_bytes: int = 0
+    # This is the size of all copies of the chunks that no file needs.
+    deleted_bytes: int = 0
+    # So many files are outside the trash. No node holds an entry, so they count for NOBODY.
+    files: int = 0
 
     def __add__(self, other: Tally) -> Tally:
         return Tally(*(getattr(self, name) + getattr(other, name) for name in SUMS))
@@ -42,17 +51,24 @@ NOTHING = Tally()
 class Redundancy:
     """How many of the chunks that files need have all, some or none of their copies."""
 
-    whole: int = 0  # with all wanted copies on trusted online nodes
-    together: int = 0  # those of them whose copies are in fewer zones than they could be
-    missing: int = 0  # with fewer copies
-    unreachable: int = 0  # those of them whose good copies are all on offline nodes
-    lost: int = 0  # without a good copy on any node
+    # So many chunks have all wanted copies on trusted online nodes.
+    whole: int = 0
+    # So many of the whole chunks have their copies in fewer zones than they could.
+    together: int = 0
+    # So many chunks have fewer copies than wanted.
+    missing: int = 0
+    # So many of those have all their good copies on offline nodes.
+    unreachable: int = 0
+    # So many chunks have no good copy on any node.
+    lost: int = 0
     copies_missing: int = 0
     bytes_missing: int = 0
-    live_bytes: int = 0  # this and the next two are as in `pool.DiskUse`
+    # This field and the next two mean the same as in `pool.DiskUse`.
+    live_bytes: int = 0
     history_bytes: int = 0
     replica_bytes: int = 0
-    saved_bytes: int = 0  # by compression, of all copies
+    # Compression saves so many bytes in all copies.
+    saved_bytes: int = 0
 
 
 def total(tallies: Iterable[Tally]) -> Tally:

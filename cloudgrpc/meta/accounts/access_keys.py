@@ -37,7 +37,8 @@ if TYPE_CHECKING:
     from cloudgrpc.core.accounts.access_keys import KeyTerms
     from cloudgrpc.meta.files.tree import Limits
 
-MAX_KEYS = 100  # of one account
+# One account may have so many keys.
+MAX_KEYS = 100
 
 
 @dataclass(frozen=True)
@@ -46,7 +47,8 @@ class ListedKey:
 
     key_id: str
     name: str
-    folder: str  # its present path; "" if it was deleted
+    # This is the folder's present path, or "" if it was deleted.
+    folder: str
     is_read_only: bool
     is_for_backups: bool
     is_for_device: bool
@@ -69,13 +71,15 @@ def create(user: str, terms: KeyTerms, digest: str, limits: Limits, **cause: Any
     is_by_operator = bool(cause.get("operator"))
     tree.lock([account_id])
     account = users.find(account_id)
-    if is_by_operator and account.last_login_at is not None:  # an admin key must not open a person's files
+    # An admin key must not open the files of a person.
+    if is_by_operator and account.last_login_at is not None:
         raise NoServiceAccount(email=account.email)
     if terms.until_at is not None and terms.until_at <= now():
         raise InvalidField(field="until", reason=faults.NotInFuture())
     AccessKey.delete().where(AccessKey.account == account_id, _is_lapsed()).execute()
     names = [key.name for key in _of(account_id)]
-    if terms.is_for_device:  # two phones of one model report the same name
+    # A device's name is numbered if it is taken, because two phones of one model report the same name.
+    if terms.is_for_device:
         numbered = (f"{terms.name} ({number})" for number in itertools.count(2))
         terms = replace(terms, name=next(one for one in itertools.chain([terms.name], numbered) if one not in names))
     if terms.name in names:

@@ -73,7 +73,8 @@ def rename(user: str, full_name: str, email: str, operator: str, visitor: Visito
 
 def remove(user: str, confirmation: str, operator: str, visitor: Visitor) -> None:
     """Remove an account and the shares that it received. Raises: UserUnknown, InvalidField, PaymentOpen."""
-    overcommit.take_turn()  # no payment begins meanwhile
+    # While this lock is held, no payment begins.
+    overcommit.take_turn()
     account = _locked(user)
     if confirmation.strip().lower() != account.email:
         raise InvalidField(field="confirmation", reason=faults.NotConfirmed())
@@ -150,6 +151,7 @@ def _locked(user: str) -> Account:
     account: Account | None = locked(
         Account.select().where((Account.account_id == account_id) & users.IS_NOT_REMOVED)
     ).first()
-    if account is None:  # removed during the wait for the lock
+    # The account was removed during the wait for the lock.
+    if account is None:
         raise UserUnknown(user=user)
     return account

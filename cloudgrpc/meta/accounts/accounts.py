@@ -55,10 +55,14 @@ class Caller:
     root_id: str
     created_at: int
     session_id: str
-    session_expires_at: int | None  # None for an access key without an end
-    closes_at: int | None  # when the files of a closed account are deleted; None if the account is open
-    read_at: int = field(default=0, compare=False)  # when the session was checked
-    key: KeyScope | None = None  # with an access key, `root_id` is its folder and `session_id` is ""
+    # This is None for an access key without an end.
+    session_expires_at: int | None
+    # The files of a closed account are deleted at this time. It is None if the account is open.
+    closes_at: int | None
+    # The session was checked at this time.
+    read_at: int = field(default=0, compare=False)
+    # With an access key, `root_id` is the key's folder, and `session_id` is "".
+    key: KeyScope | None = None
     # The same as `session_id` if the shell or the library has opened the session, and otherwise "".
     shell_id: str = ""
 
@@ -126,7 +130,8 @@ class NewSession:
     digest: str
     valid_us: int
     visitor: Visitor
-    is_renewed: bool = False  # each use lets it last for another `valid_us`
+    # Each use lets the session last for another `valid_us`.
+    is_renewed: bool = False
 
 
 @dataclass(frozen=True)
@@ -160,7 +165,8 @@ def remember_code(
         raise TooManyCodes(seconds=in_seconds(wait))
     grant = spend() if spend else Grant.MAIL
     if grant is Grant.NO_MAIL:
-        # only a guess could match, and no limit on mails counts these
+        # A code that is not mailed must match nothing. Only a guess could match it, and no limit on mails counts
+        # guesses.
         digest = "unsent"
         seed = ""
         link_digest = ""
@@ -227,7 +233,8 @@ def judge_code(
     subject = parties.subject(email, visitor)
     sent = _sent_code(subject)
     verdict = otp.check_code(sent, digest, moment)
-    if subject != email and (sent is None or verdict is Verdict.WRONG):  # it may have been requested elsewhere
+    # The code may have been requested on another device.
+    if subject != email and (sent is None or verdict is Verdict.WRONG):
         other = _sent_code(email)
         if sent is None or otp.check_code(other, digest, moment) is Verdict.OK:
             subject = email
@@ -251,7 +258,8 @@ def use_link(email: str, link_digest: str, proof_digest: str, visitor: Visitor) 
     Raises: SignInLinkWrong.
     """
     moment = now()
-    for subject in (parties.on_known_devices(email), email):  # it may be opened in any browser
+    # Both subjects are tried, because the link may be opened in any browser.
+    for subject in (parties.on_known_devices(email), email):
         row = _code(subject)
         if row and row.link_digest == link_digest and moment < row.expires_at:
             _accept(email, subject, proof_digest, visitor)
@@ -263,7 +271,8 @@ def _accept(email: str, subject: str, proof_digest: str, visitor: Visitor) -> No
     """Replace a code and its link by the proof that the address was verified."""
     moment = now()
     _forget_code(subject)
-    rate_limits.give_back(resend_limit(subject))  # its owner may need the next one at once, for a second device
+    # The owner may need the next code at once, for a second device.
+    rate_limits.give_back(resend_limit(subject))
     insert_row(
         Proof,
         digest=proof_digest,

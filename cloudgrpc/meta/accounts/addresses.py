@@ -34,7 +34,8 @@ def change_own(caller: Caller, email: str, proofs: tuple[str, str], configured: 
     Raises: ProofMissing, SessionEnded, AccountDisabled, NotInvited, EmailTaken.
     """
     use_proof(caller.email, proofs[0], visitor)
-    use_proof(email, proofs[1], visitor)  # first, so that only its owner learns whether the address has an account
+    # The proof is checked first, so that only its owner learns whether the address has an account.
+    use_proof(email, proofs[1], visitor)
     overcommit.take_turn()
     is_unmoved = (Account.account_id == caller.account_id) & (Account.email == caller.email)
     account = locked(Account.select().where(is_unmoved)).first()
@@ -43,7 +44,8 @@ def change_own(caller: Caller, email: str, proofs: tuple[str, str], configured: 
     check_enabled(account.disabled_at, account.disabled_reason)
     check_free(email)
     settings = site.current(configured)
-    if settings.join == DOMAIN or settings.blocks(email):  # or one good address would bring in any number of others
+    # Without this check, one admitted address could bring in any number of others.
+    if settings.join == DOMAIN or settings.blocks(email):
         invitations.check_admitted(email, configured)
     sessions.end_others(caller, visitor)
     move(account, email, visitor=visitor)

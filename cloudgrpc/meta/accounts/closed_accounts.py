@@ -92,7 +92,8 @@ def erase(account: Account, **cause: Any) -> None:
     queue.remove_of_account(account_id)
     Payment.update(sealed_phone="").where(Payment.account_id == account_id).execute()
     for (payment_id,) in rows(Payment.select(Payment.payment_id).where(Payment.account_id == account_id).limit(1)):
-        journal_changes.note(payment_id)  # so that no replay brings the buyer back
+        # The change is journalled, so that no replay brings the buyer back.
+        journal_changes.note(payment_id)
     revocations.note(Kind.ACCOUNT, account_id)
     quota.clear(account_id)
     authors.forget(account_id, account.email)
@@ -115,7 +116,8 @@ def forget(limit: int) -> None:
         Account.delete().where(Account.account_id == account_id).execute()
 
 
-_HAS_ROOT_FOLDER = Account.root_id != ""  # false for a removed account whose rows are still being deleted
+# This is false for a removed account whose rows are still being deleted.
+_HAS_ROOT_FOLDER = Account.root_id != ""
 
 
 @prepared.rows(str)

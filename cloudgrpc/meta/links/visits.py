@@ -74,10 +74,14 @@ class OpenLink:
 class Downloader:
     """What a visitor is recognized by, as keyed digests."""
 
-    browser: str  # of their cookie; "" without one
-    resumer: str  # of the content together with their cookie, or else with their address
-    content: str  # not a digest: the ID of the version or folder
-    has_tag: bool = False  # they name the ETag of the content, which only a download has told
+    # This is the digest of the visitor's cookie, or "" without one.
+    browser: str
+    # This is the digest of the content together with the visitor's cookie, or else with the visitor's address.
+    resumer: str
+    # This is no digest, but the ID of the version or folder.
+    content: str
+    # The visitor names the content's entity tag, which only a download can have revealed.
+    has_tag: bool = False
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -91,9 +95,11 @@ class _Row(LinkTerms):
     downloads: int
     uploads: int
     uploaded_bytes: int
-    name: str  # of the album, or else of the entry
+    # This is the name of the album, or else of the entry.
+    name: str
     is_selection: bool
-    root_id: str  # this and the following are the owner's
+    # This field and the following ones describe the owner.
+    root_id: str
     full_name: str
     closes_at: int | None
     disabled_at: int | None
@@ -162,7 +168,8 @@ def count_download(link_id: str, who: Downloader, portion: Portion, host: str, f
         if limit and is_continued(sent, portion, may_restart=is_same_day and name == who.resumer):
             count_sent(link_id, name, first_bytes, portion.size_bytes)
             return name
-    if not is_same_day or who.resumer in earlier:  # otherwise it is another file of a browser's download
+    # In the remaining case, the portion is a further file of a download that this browser has begun.
+    if not is_same_day or who.resumer in earlier:
         _count_new(link, who)
     _remember(link_id, who.resumer, who.content, first_bytes, now())
     return who.resumer

@@ -29,8 +29,11 @@ from cloudgrpc.meta.events.models import Event
 from cloudgrpc.meta.nodes.models import Certificate, Invite, Node, RemovedNode
 from cloudgrpc.text.collation import sort_key
 
-KEPT_US = 30 * 86400 * 1_000_000  # how long expired certificates and join codes are kept for lists
-LATE_US = 86400 * 1_000_000  # a machine whose clock is up to a day late may still accept expired certificates
+# Expired certificates and join codes are kept this long for lists.
+KEPT_US = 30 * 86400 * 1_000_000
+
+# A machine whose clock is up to a day late may still accept expired certificates.
+LATE_US = 86400 * 1_000_000
 
 
 @dataclass(frozen=True)
@@ -130,7 +133,8 @@ def _insert(certificate: NewCertificate) -> None:
         issued_at=certificate.issued_at,
         expires_at=certificate.expires_at,
     )
-    row.on_conflict_ignore().execute()  # another gateway may have recorded it already
+    # Another gateway may have recorded the certificate already.
+    row.on_conflict_ignore().execute()
 
 
 def _record(certificate: NewCertificate, kind: type[kinds.CertificateIssued]) -> None:
@@ -145,7 +149,8 @@ def _refuse(digest: str, node_id: str, key_digest: str) -> None:
         raise JoinCodeUnknown
     if found.node_id != node_id:
         raise JoinCodeForOther(node_id=node_id)
-    if found.used_by not in {"", key_digest}:  # checked before expiry, because use by another machine is more serious
+    # This is checked before the expiry, because use by another machine is more serious.
+    if found.used_by not in {"", key_digest}:
         raise JoinCodeUsed(node_id=node_id)
     raise JoinCodeExpired(node_id=node_id)
 
@@ -160,7 +165,8 @@ def revoke(node_id: str, operator: str) -> tuple[list[str], int]:
     Raises: CertificateUnknown if there is nothing to revoke.
     """
     moment = now()
-    list(locked(Node.select().where(Node.node_id == node_id)))  # lock the node first, as `node_admin.remove` does
+    # The node is locked first, as in `node_admin.remove`.
+    list(locked(Node.select().where(Node.node_id == node_id)))
     good, codes = shut_out(node_id, moment)
     if not good and not codes:
         raise CertificateUnknown(node_id=node_id)
@@ -181,8 +187,10 @@ def shut_out(node_id: str, moment: int) -> tuple[list[str], list[str]]:
     # Used codes are deleted too. A simultaneous join then either fails, or is complete before this function continues.
     Invite.delete().where(Invite.node_id == node_id).execute()
     of_node = Certificate.node_id == node_id
-    list(locked(Certificate.select().where(of_node)))  # waits for a simultaneous renewal
-    rate_limits.give_back(turns_of(node_id))  # a thief may have used up this limit, which must not delay the owner
+    # This lock waits for a simultaneous renewal.
+    list(locked(Certificate.select().where(of_node)))
+    # A thief may have used up this limit, which must not delay the owner.
+    rate_limits.give_back(turns_of(node_id))
     Certificate.update(revoked_at=moment).where(of_node & Certificate.revoked_at.is_null()).execute()
     revoked = Certificate.select().where(
         of_node & (Certificate.revoked_at == moment) & (Certificate.expires_at > moment)
@@ -209,7 +217,8 @@ def is_removed(serial: str) -> bool:
 
 def _mark_offline(node_id: str, moment: int) -> None:
     """Mark a node as offline at once, so that it gets no more chunks, without waiting for missing heartbeats."""
-    Node.update(is_unreachable=False).where(Node.node_id == node_id).execute()  # or an answer would bring it back
+    # If the node stayed marked as unreachable, an answer to a probe would bring it back.
+    Node.update(is_unreachable=False).where(Node.node_id == node_id).execute()
     gone = Node.update(is_online=False, offline_since_at=moment).where((Node.node_id == node_id) & Node.is_online)
     if gone.execute():
         events.record(kinds.NodeShutOut(node_id=node_id))

@@ -30,17 +30,22 @@ from cloudgrpc.meta.transfers.models import Receipt
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-NAMED = 20  # how many lost files are listed by name
+# So many lost files are listed by name.
+NAMED = 20
 
 
 @dataclass(frozen=True)
 class Draining:
     """The result of starting or cancelling a drain."""
 
-    copies_wanted: int  # copies that each chunk should have now
-    copies_before: int  # copies that each chunk should have had before
-    is_new: bool  # False if the drain had already been started or cancelled
-    copies_left: int  # copies on the node
+    # Each chunk should have so many copies now.
+    copies_wanted: int
+    # Each chunk should have had so many copies before.
+    copies_before: int
+    # This is false if the drain had already been started or cancelled.
+    is_new: bool
+    # The node has so many copies.
+    copies_left: int
 
 
 @dataclass(frozen=True)
@@ -50,7 +55,8 @@ class Loss:
     copies: int
     chunks: int
     files: int
-    names: Sequence[str]  # owner and path of some of the files
+    # These are the owners and paths of some of the files.
+    names: Sequence[str]
 
 
 def drain(node_id: str, factor: int, operator: str) -> Draining:
@@ -145,7 +151,8 @@ def forget_spare(node_id: str, after: str) -> tuple[int, str]:
     its = Copy.select(Copy.chunk).where(Copy.node == node_id, Copy.chunk > after).order_by(Copy.chunk)
     batch = [chunk_id for (chunk_id,) in rows(its.limit(nodes.COPIES_AT_ONCE))]
     if len(batch) < nodes.COPIES_AT_ONCE:
-        return 0, ""  # `remove` takes the rest
+        # `remove` deletes the last, smaller batch itself.
+        return 0, ""
     is_meant = (Copy.node == node_id) & (Copy.chunk > after) & (Copy.chunk <= batch[-1])
     audit.note(batch)
     return int(Copy.delete().where(is_meant & _is_good_elsewhere(node_id)).execute()), batch[-1]
@@ -206,7 +213,8 @@ def _holds_any(node_id: str) -> bool:
 
 
 def _loss(node_id: str) -> Loss:
-    is_preview = fn.EXISTS(Extent.select().where(Extent.chunk == Copy.chunk, ~IS_CONTENT))  # they are made again
+    # Previews do not count as lost, because they are made again.
+    is_preview = fn.EXISTS(Extent.select().where(Extent.chunk == Copy.chunk, ~IS_CONTENT))
     lost = rows(_last_copies(node_id).select(Copy.chunk).where(~is_preview))
     files = [entry_id for (entry_id,) in rows(_files_of(node_id))] if lost else []
     files = _without_purged(files)
@@ -225,7 +233,8 @@ def _last_copies(node_id: str) -> Any:
 def _is_good_elsewhere(node_id: str) -> Any:
     other = Copy.alias()
     trusted = Node.select(Node.node_id).where(Node.node_id != node_id, Node.distrusted_at.is_null())
-    is_trusted = other.node.concat("").in_(trusted)  # the concat keeps SQLite from searching once for each node
+    # The concatenation keeps SQLite from searching once for each node.
+    is_trusted = other.node.concat("").in_(trusted)
     return fn.EXISTS(other.select().where(other.chunk == Copy.chunk, other.state == "good", is_trusted))
 
 

@@ -27,7 +27,10 @@ if TYPE_CHECKING:
 
 GATEWAY_LEASE = "gateway at "
 ZSTD_LEASE = "zstd at "
-COPIES_AT_ONCE = 5000  # of a lost node; a transaction for all of them could block the database for minutes
+
+# The copies of a lost node are handled in batches, because one transaction for all could block the database for
+# minutes.
+COPIES_AT_ONCE = 5000
 
 
 @dataclass(frozen=True)
@@ -73,8 +76,10 @@ class NodeState:
     upgrade_reason: str
     absence_ended_at: int
     proofs_lost: int
-    failure_zone: str  # its zone, else that of another node on its machine, else its machine; "" if all are unknown
-    read_at: int  # when the row was read, by the database's clock like all times here
+    # This is the node's zone, else that of another node on its machine, else its machine. It is "" if all are unknown.
+    failure_zone: str
+    # The row was read at this time, which like all times here is by the database's clock.
+    read_at: int
 
     @property
     def free_bytes(self) -> int:
@@ -250,7 +255,8 @@ def call_unreachable(node_id: str, silence_us: int, unanswered_us: int) -> bool:
 
 def call_late(silence_us: int) -> list[str]:
     """Mark nodes as offline that sent no heartbeat for `silence_us`. Return their IDs."""
-    moment = confirmed.state().checked(now())  # a jump of the clock is no silence
+    # A jump of the clock must not count as silence.
+    moment = confirmed.state().checked(now())
     late = _silent(moment - silence_us)
     for node_id in late:
         Node.update(is_online=False, offline_since_at=moment).where(Node.node_id == node_id).execute()
@@ -362,7 +368,8 @@ def _forget_folder(node: Node) -> None:
     Stray.delete().where(Stray.node == node_id).execute()
     Node.update(
         inventory_at=None,
-        draining_at=None,  # the drain was meant for the old folder
+        # The drain was meant for the old folder.
+        draining_at=None,
         scrub_after="",
         scrub_began_at=None,
         scrubbed_at=None,
@@ -443,7 +450,8 @@ def _all_nodes(moment: int) -> Any:
     other = Node.alias()
     machine = fn.NULLIF(Node.machine, "")
     named = other.select(fn.MIN(other.zone)).where(other.machine == machine, other.zone != "")
-    zone = fn.COALESCE(fn.NULLIF(Node.zone, ""), named, machine.concat(":machine"), "")  # no zone's name has a ":"
+    # The suffix cannot collide with a zone, because no zone's name contains ":".
+    zone = fn.COALESCE(fn.NULLIF(Node.zone, ""), named, machine.concat(":machine"), "")
     return Node.select(Node, zone.alias("failure_zone"), Cast(moment, "BIGINT").alias("read_at")).order_by(Node.node_id)
 
 

@@ -18,43 +18,63 @@ from cloudgrpc.meta.models import Table
 class Payment(Table):
     """A purchase of storage. core.payments.payment_states explains its states."""
 
-    payment_id = TextField(primary_key=True)  # Campay, the payment provider, stores it as "external reference"
-    account_id = TextField()  # "" if it was rebuilt from Campay's list, and the buyer or the tier is unknown
-    email = TextField()  # of the account at the time of purchase
+    # Campay, the payment provider, stores this ID as the "external reference".
+    payment_id = TextField(primary_key=True)
+    # This is "" if the payment was rebuilt from Campay's list, and the buyer or the tier is unknown.
+    account_id = TextField()
+    # The account had this address at the time of the purchase.
+    email = TextField()
     # The offer (tier) as it was sold. Later changes of the offer do not change this row.
     tier_id = TextField()
     tier_name = TextField()
     storage_bytes = BigIntegerField()
     price_xaf = BigIntegerField()
-    days = IntegerField(default=0)  # how long the storage lasts; 0 for ever
-    quantity = IntegerField(default=1)  # storage and price are those of so many of the tier
-    amount_xaf = BigIntegerField()  # the amount that is charged; in demo mode it can be less than the price
-    mode = TextField()  # "sandbox", "demo" or "production", see config.Campay.mode; or "voucher"
+    # The storage lasts so many days. With 0 it lasts forever.
+    days = IntegerField(default=0)
+    # The storage and the price are those of so many of the tier.
+    quantity = IntegerField(default=1)
+    # This amount is charged. In demo mode it can be less than the price.
+    amount_xaf = BigIntegerField()
+    # The mode is "sandbox", "demo" or "production", as in `config.Campay.mode`, or else "voucher".
+    mode = TextField()
     provider = TextField()
-    phone = TextField()  # masked
-    sealed_phone = TextField(default="")  # the whole number, for SMS, until the account is removed
-    request_id = TextField(null=True)  # chosen by the client to make retries safe; unique for each account
-    state = TextField()  # payment_states.State; at most one payment per account, tier and mode is open
+    # This number is masked.
+    phone = TextField()
+    # The whole number is kept encrypted for SMS, until the account is removed.
+    sealed_phone = TextField(default="")
+    # The client chooses this ID to make retries safe. It is unique for each account.
+    request_id = TextField(null=True)
+    # This is a `payment_states.State`. At most one payment is open for each account, tier and mode.
+    state = TextField()
     # Campay's ID of the transaction. It is set once, and never changes.
     reference = TextField(null=True, unique=True)
-    operator_reference = TextField(default="", index=True)  # the ID in the SMS of the payer's mobile operator
-    fee_cents = BigIntegerField(null=True)  # what Campay kept, in hundredths of a franc; null if it did not say
+    # This is the ID in the SMS of the payer's mobile operator.
+    operator_reference = TextField(default="", index=True)
+    # Campay kept this fee, in hundredths of a franc. It is null if Campay did not say.
+    fee_cents = BigIntegerField(null=True)
     ussd_code = TextField(default="")
-    is_unclear = BooleanField(default=False)  # Campay may have been asked to collect, but has not confirmed it
-    reason = TextField(default="")  # why it failed or is unclear, for the buyer
-    attention = TextField(default="")  # why an operator must check the payment; "" if that is not needed
+    # Campay may have been asked to collect, but has not confirmed that.
+    is_unclear = BooleanField(default=False)
+    # This tells the buyer why the payment failed or is unclear.
+    reason = TextField(default="")
+    # This says why an operator must check the payment. It is "" if that is not needed.
+    attention = TextField(default="")
     # Code and facts of these two as JSON, see core.payments.reasons. They count only while their text is not "".
     reason_coded = TextField(default="")
     attention_coded = TextField(default="")
-    looks = IntegerField(default=0)  # how often Campay was asked about it, which determines the next interval
-    look_at = BigIntegerField(null=True)  # when the gateway asks Campay next; null for never
+    # Campay was asked so many times about the payment. The number determines the next interval.
+    looks = IntegerField(default=0)
+    # The gateway asks Campay next at this time, or never if it is null.
+    look_at = BigIntegerField(null=True)
     created_at = BigIntegerField()
     completed_at = BigIntegerField(null=True)
     # The receipt. Its period is the one at that time, which a later purchase or refund may have changed.
     from_at = BigIntegerField(null=True)
     until_at = BigIntegerField(null=True)
-    receipt_number = BigIntegerField(null=True, unique=True)  # of real money; only a restore leaves a gap
-    seller = TextField(default="")  # name, address and tax number, each on a line
+    # Only payments with real money get a number. Only a restore leaves a gap in the numbers.
+    receipt_number = BigIntegerField(null=True, unique=True)
+    # These are the seller's name, address and tax number, each on a line.
+    seller = TextField(default="")
     refunded_at = BigIntegerField(null=True)
     refund_reason = TextField(default="")
 
@@ -68,7 +88,8 @@ class JoinedRequest(Table):
 
     payment_id: str
     account_id = TextField()
-    request_id = TextField()  # no payment of the account has it
+    # No payment of the account has this ID as its own.
+    request_id = TextField()
     payment = ForeignKeyField(Payment, on_delete="CASCADE")
 
     class Meta:
@@ -86,23 +107,33 @@ class StorageGrant(Table):
     account_id = TextField()
     storage_bytes = BigIntegerField()
     granted_at = BigIntegerField()
-    is_timed = BooleanField(default=False)  # it counts through the account's Plan
-    is_gift = BooleanField(default=False)  # of a voucher that cost nothing; false for those before 0.4.0
-    taken_back_at = BigIntegerField(null=True)  # set when a refund lowers the quota again
+    # The storage counts through the account's `Plan`.
+    is_timed = BooleanField(default=False)
+    # The storage came from a voucher that cost nothing. Grants from before 0.4.0 have false.
+    is_gift = BooleanField(default=False)
+    # This is set when a refund lowers the quota again.
+    taken_back_at = BigIntegerField(null=True)
 
 
 class Plan(Table):
     """What an account's purchases with a duration give it now. `payments.plans.settle` derives it from them."""
 
     account = ForeignKeyField(Account, primary_key=True, on_delete="CASCADE")
-    storage_bytes = BigIntegerField(default=0)  # its part of the account's quota
-    until_at = BigIntegerField(default=0)  # when that storage ends or ended
-    ended_at = BigIntegerField(null=True)  # when storage ran out that no purchase has replaced since
-    settled_at = BigIntegerField(default=0)  # the confirmed time for which this row was derived
-    check_at = BigIntegerField(null=True)  # when to derive it again
-    reminders = IntegerField(default=0)  # how many of them were due for that end
+    # The plan adds this much to the account's quota.
+    storage_bytes = BigIntegerField(default=0)
+    # That storage ends, or has ended, at this time.
+    until_at = BigIntegerField(default=0)
+    # Storage ran out at this time, and no purchase has replaced it since.
+    ended_at = BigIntegerField(null=True)
+    # This row was derived for this confirmed time.
+    settled_at = BigIntegerField(default=0)
+    # The row is derived again at this time.
+    check_at = BigIntegerField(null=True)
+    # So many reminders were due for that end.
+    reminders = IntegerField(default=0)
     provider = TextField(default="")
-    sealed_phone = TextField(default="")  # the number that paid last, to offer it for the renewal
+    # This number paid last, and is offered for the renewal.
+    sealed_phone = TextField(default="")
 
 
 class Voucher(Table):
@@ -114,21 +145,27 @@ class Voucher(Table):
     storage_bytes = BigIntegerField()
     days = IntegerField()
     price_xaf = BigIntegerField()
-    amount_xaf = BigIntegerField()  # what it is sold for; 0 for a gift
+    # The voucher is sold for this amount, which is 0 for a gift.
+    amount_xaf = BigIntegerField()
     note = TextField()
     created_at = BigIntegerField()
-    payment_id = TextField(default="")  # set when it is redeemed
-    is_revoked = BooleanField(default=False)  # the row stays, so that a replay can end it too
+    # This is set when the voucher is redeemed.
+    payment_id = TextField(default="")
+    # The row of a revoked voucher stays, so that a replay of the journal can revoke it, too.
+    is_revoked = BooleanField(default=False)
 
 
 class Countdown(Table):
     """The warnings before an account or its excess is deleted."""
 
     account = ForeignKeyField(Account, on_delete="CASCADE")
-    kind = TextField()  # of its mails
+    # This is the kind of the countdown's mails.
+    kind = TextField()
     warnings = IntegerField(default=0)
-    stepped_at = BigIntegerField()  # when it began, or the last warning left
-    seen_at = BigIntegerField(null=True)  # when the owner first read one of its warnings
+    # The countdown began at this time, or sent its last warning then.
+    stepped_at = BigIntegerField()
+    # The owner first read one of the warnings at this time.
+    seen_at = BigIntegerField(null=True)
 
     class Meta:
         primary_key = CompositeKey("account", "kind")

@@ -91,7 +91,8 @@ def redeem(caller: Caller, digest: str, promise: OvercommitPolicy, seller: str) 
         **{name: getattr(voucher, name) for name in names},
     ).payment_id
     if not crediting.complete(payment_id, caller.account_id):
-        raise VoucherUnknown  # the account was removed just now
+        # The account was removed just now.
+        raise VoucherUnknown
     Voucher.update(payment_id=payment_id).where(Voucher.digest == digest).execute()
     journal_changes.note(digest)
     return payments.known(payment_id)

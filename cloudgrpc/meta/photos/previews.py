@@ -24,12 +24,14 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.files.descriptions import File
     from cloudgrpc.meta.files.tree import Person
 
-PAGE = 1_000  # pictures that one round examines
+# One round examines so many pictures.
+PAGE = 1_000
 
 
 @dataclass(frozen=True)
 class Found:
-    picture: Piece | bytes | None  # the chunk, or else the thumbnail that a client has sent
+    # This is the picture's chunk, or else the thumbnail that a client has sent.
+    picture: Piece | bytes | None
     owner_id: str
     is_waiting: bool
 
@@ -68,7 +70,8 @@ def discard(version_id: str) -> None:
     row = _state(version_id)
     if row is None or is_read_only():
         return
-    tree.lock([row[0]])  # against a copy, which would refer to the chunks again
+    # The lock keeps a simultaneous copy of the file from referring to the chunks again.
+    tree.lock([row[0]])
     purging.release_previews(version_id)
     Media.update(state="waiting").where(Media.version == version_id, Media.state == "ready").execute()
     media.queue_waiting(Media.version == version_id)

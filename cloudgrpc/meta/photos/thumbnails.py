@@ -13,7 +13,8 @@ from cloudgrpc.meta.photos.models import Thumbnail
 if TYPE_CHECKING:
     from cloudgrpc.meta.files.tree import Person
 
-SMALLER_BY = 4  # thumbnails count in no quota, so this factor bounds what an account can put into the database
+# Thumbnails count in no quota, so this factor bounds what an account can put into the database.
+SMALLER_BY = 4
 
 
 def store(person: Person, file_id: str, version: int, picture: bytes) -> None:

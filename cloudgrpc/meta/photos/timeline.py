@@ -30,9 +30,12 @@ class PhotoFilter:
     only_favourites: bool = False
     since: int | None = None
     before: int | None = None
-    is_by_change: bool = False  # by the time of change instead, by which the sync apps page
-    is_undecoded: bool = False  # only the files that have such a type but no `Media`, by their time of change
-    joins_live_photos: bool = False  # their videos are not listed, but come with their pictures
+    # The list is ordered by the time of change instead, because the sync apps page by that.
+    is_by_change: bool = False
+    # The list has only the files of such a type that have no `Media` row, ordered by their time of change.
+    is_undecoded: bool = False
+    # The videos of Live Photos are not listed on their own, but come with their pictures.
+    joins_live_photos: bool = False
 
     @property
     def moment(self) -> Any:
@@ -126,7 +129,8 @@ def _photos(account_id: str, folder: Reached | _Folder, wanted: PhotoFilter) -> 
         query = _joined(Favourite, Entry, Version, Media)
         query = query.where(Favourite.account == account_id, Entry.entry_id == Favourite.entry)
     else:
-        query = _joined(Media, Version, Entry)  # by an index of dates, so that a page reads only its own rows
+        # This order of joins uses an index of dates, so that a page reads only its own rows.
+        query = _joined(Media, Version, Entry)
         if wanted.joins_live_photos:
             query = query.where(~live_photos.has_still())
     query = _below(folder, query.where(Media.account_id == folder.owner_id, Entry.version_id == Version.version_id))
@@ -159,7 +163,8 @@ def _joined(first: Any, *others: Any) -> Any:
 
 def _below(folder: Reached | _Folder, query: Any) -> Any:
     """Confine a query to the entries below a folder. For a whole drive, it reads only the deleted folders."""
-    parent = Entry.parent.concat("")  # as an expression, it uses no index
+    # The concatenation makes an expression of the column, so that the database uses no index for it.
+    parent = Entry.parent.concat("")
     if folder.depth:
         folders = tree.folders_below(Entry.entry_id == folder.entry_id)
         return query.where(parent.in_(folders.select(folders.c.entry_id))).with_cte(folders)

@@ -28,9 +28,12 @@ if TYPE_CHECKING:
 
 # A range is cut to this many chunks, extents or entries when it has more than twice as many.
 RANGE_ROWS = 2500
-ANY = 1 << 62  # more than any length or moment
 
-_Tallies = dict[tuple[str, str], tuple[int | None, Tally]]  # by range and holders; with the shortest chunk's length
+# This is more than any length or moment.
+ANY = 1 << 62
+
+# The keys are a range and its holders. Each tally comes with the length of its shortest chunk.
+_Tallies = dict[tuple[str, str], tuple[int | None, Tally]]
 
 
 @dataclass(frozen=True)
@@ -38,9 +41,12 @@ class Recount:
     """A new count of a span, and the rows that it replaces."""
 
     span: Span
-    ranges: list[tuple[str, int]]  # after_id and counted_at
-    notes: list[tuple[str, str]]  # note_id and chunk_id
-    counted: list[Counted]  # the new ranges; none in a small drive
+    # Each range is given by its `after_id` and its `counted_at`.
+    ranges: list[tuple[str, int]]
+    # Each note is given by its `note_id` and its `chunk_id`.
+    notes: list[tuple[str, str]]
+    # These are the new ranges. A small drive has none.
+    counted: list[Counted]
     counted_at: int
 
     @property
@@ -85,7 +91,8 @@ def overdue() -> Span | None:
     """
     left = _departures()
     asked = _repair_asked_at()
-    moment = now()  # later moments come from a clock that was ahead
+    # Moments later than this come from a clock that was ahead, and are ignored.
+    moment = now()
     causes = [at for row in (*left, *asked) for at in row if at and at <= moment]
     row = _oldest(max(causes)) if causes else None
     return Span(*row) if row else None
@@ -94,7 +101,8 @@ def overdue() -> Span | None:
 def recount(span: Span) -> Recount:
     """Count a range. One that has grown is cut, and one that has shrunk is joined with the next. This only reads."""
     moment = now()
-    span = _span(_range_from(span.after))  # it may have changed since the caller chose it
+    # The range is read again, because it may have changed since the caller chose it.
+    span = _span(_range_from(span.after))
     following = _range_from(span.last)
     if following and following[0] == span.last and not cut(Span(span.after, following[1]), RANGE_ROWS):
         span = Span(span.after, following[1])

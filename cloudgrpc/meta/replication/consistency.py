@@ -55,7 +55,8 @@ class Lost:
 
     chunks: int
     files: int
-    some: list[str]  # owner and path of some of the files
+    # These are the owners and paths of some of the files.
+    some: list[str]
 
 
 def accounts(after: str, limit: int = PAGE) -> Page:

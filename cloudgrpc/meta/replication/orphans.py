@@ -35,27 +35,35 @@ from cloudgrpc.meta.transfers.models import UploadChunk
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
 
-BATCH = 400  # how many IDs one statement takes
-NAMED = 10  # if a page lacks more copies than this, they share one event
+# One statement takes so many IDs.
+BATCH = 400
+
+# If a page lacks more copies than this, they share one event.
+NAMED = 10
 
 
 @dataclass(frozen=True)
 class Findings:
     """The result of comparing a page of a node's inventory, the list of its files, with the database."""
 
-    unknown: int  # files that are in no table; many of them suggest that this is the wrong database
-    missing: int  # copies that are recorded as good, but whose files are missing
+    # So many files are in no table. Many of them suggest that this is the wrong database.
+    unknown: int
+    # So many copies are recorded as good, but their files are missing.
+    missing: int
 
 
 @dataclass(frozen=True)
 class Differences:
     """How a page of a node's inventory differs from the database, by chunk IDs."""
 
-    missing: list[str]  # good copies without a file
+    # These good copies have no file.
+    missing: list[str]
     strays_gone: set[str]
     new_strays: set[str]
-    rescued: set[str]  # files without a copy row, whose chunks are needed and have too few copies
-    unknown: int  # as in Findings
+    # These files have no row as a copy, but their chunks are needed and have too few copies.
+    rescued: set[str]
+    # This means the same as in `Findings`.
+    unknown: int
 
     @property
     def changes_rows(self) -> bool:

@@ -32,7 +32,10 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
 _IS_UNUSED = Chunk.unreferenced_at.is_null(False)
-_IS_UNCONFIRMED = Chunk.checksum == ""  # no receipt says where it is, or whether it was sent at all
+
+# No receipt says where such a chunk is, or whether it was sent at all.
+_IS_UNCONFIRMED = Chunk.checksum == ""
+
 # Other chunks without a user may be ones that background encryption is storing right now.
 _IS_OF_ACCOUNT = Chunk.account_id.is_null(False)
 
@@ -41,9 +44,12 @@ _IS_OF_ACCOUNT = Chunk.account_id.is_null(False)
 class Holds:
     """How long an unused chunk is kept, unless an operator deletes it."""
 
-    transfer_us: int  # after its last use, for transfers that are still ending
-    unsealed_us: int  # the same for an unencrypted one: a download may have begun before encryption replaced it
-    backup_us: int  # after a backup that refers to it
+    # A chunk is kept this long after its last use, for transfers that are still ending.
+    transfer_us: int
+    # An unencrypted chunk is kept this long, because a download may have begun before encryption replaced it.
+    unsealed_us: int
+    # A chunk is kept this long after a backup that refers to it.
+    backup_us: int
 
 
 @dataclass(frozen=True)
@@ -52,16 +58,20 @@ class Price:
 
     until_at: int
     disk_bytes: int
-    unconfirmed_bytes: int  # the part of that for chunks without a receipt, each counted once
-    backups: list[tuple[int, int]]  # when each affected backup was made, and the bytes of content that it loses
+    # This part of the freed bytes belongs to chunks without a receipt, each counted once.
+    unconfirmed_bytes: int
+    # For each affected backup, this holds when it was made, and the bytes of content that it loses.
+    backups: list[tuple[int, int]]
 
 
 @dataclass(frozen=True)
 class Excess:
     """An account's unused chunks beyond its limit."""
 
-    chunk_ids: list[str]  # those to delete now
-    rest_bytes: int  # what is then still above the limit
+    # These chunks are to be deleted now.
+    chunk_ids: list[str]
+    # After that, so many bytes are still above the limit.
+    rest_bytes: int
 
 
 def relieve(node_id: str, excess_bytes: int, holds: Holds, limit: int) -> int:
@@ -236,7 +246,8 @@ def _doom(chunks: dict[str, int], nodes: Any) -> int:
     ids = Chunk.select(Chunk.chunk_id).where(unneeded)
     loses_chunk = fn.EXISTS(ids.where(was_used_in_backup(), _has(Copy.chunk)))
     if Backup.update(is_broken=True).where(~Backup.is_broken, loses_chunk).execute():
-        journal_changes.note("backups")  # the next journal tells a recovery which backups are still whole
+        # The next journal tells a recovery which backups are still whole.
+        journal_changes.note("backups")
     Copy.update(state="doomed").where(Copy.chunk.in_(ids) & _copies(nodes)).execute()
     Stray.update(doomed_at=now()).where(Stray.chunk_id.in_(ids.where(_IS_OF_ACCOUNT)) & _strays(nodes)).execute()
     return size

@@ -32,8 +32,10 @@ class Pass:
 
     node_id: str
     began_at: int
-    after: str  # the last chunk ID that was read; "" for none
-    is_asked: bool  # an operator requested it, so it does not wait for the schedule
+    # This is the last chunk ID that was read, or "" for none.
+    after: str
+    # An operator has requested the pass, so it does not wait for the schedule.
+    is_asked: bool
 
 
 @dataclass(frozen=True)

@@ -28,7 +28,9 @@ from cloudgrpc.meta.replication.models import Chunk, Copy
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Iterator, Sequence
 
-RANGES = 32  # from how many ranges one search takes chunks; the audit counts each of them again afterwards
+# One search takes chunks from at most so many ranges, because the audit counts each of them again afterwards.
+RANGES = 32
+
 # This must be written exactly as in the partial index of copies that are not good. Otherwise SQLite does not use it.
 NOT_GOOD = Copy.state != SQL("'good'")
 
@@ -116,7 +118,8 @@ def give_up(spares: Sequence[Spare], factor: int) -> list[str]:
         chunk.chunk_id: chunk.unreferenced_at is None
         for chunk in locked(Chunk.select().where(Chunk.chunk_id.in_(ids)).order_by(Chunk.chunk_id))
     }
-    states_by_chunk: dict[str, dict[str, str]] = {chunk_id: {} for chunk_id in ids}  # state of each copy by node
+    # For each chunk, this holds the state of its copy on each node.
+    states_by_chunk: dict[str, dict[str, str]] = {chunk_id: {} for chunk_id in ids}
     # Lock the copies too, so that no copy can be marked as bad while it counts as good here.
     copies = Copy.select(Copy.chunk, Copy.node, Copy.state).where(Copy.chunk.in_(ids) & (Copy.state != "doomed"))
     for chunk_id, node_id, state in rows(locked(copies.order_by(Copy.chunk, Copy.node))):

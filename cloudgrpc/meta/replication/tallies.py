@@ -20,9 +20,13 @@ from cloudgrpc.meta.replication.models import AuditRange, Chunk, Copy, RangeTall
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
 
-END = "z" * 33  # sorts after every ID
+# This sorts after every ID.
+END = "z" * 33
+
 RANGES_AT_ONCE = 16
-ROWS_AT_ONCE = 10_000  # of a drive that has no ranges yet; all its rows might not fit into memory
+
+# A drive that has no ranges yet is read in parts of this size, because all its rows might not fit into memory.
+ROWS_AT_ONCE = 10_000
 
 
 class Span(NamedTuple):
@@ -41,7 +45,8 @@ class Counted:
 
     span: Span
     tallies: dict[str, Tally]
-    shortest_bytes: dict[str, int]  # the length of the shortest needed chunk
+    # This is the length of the shortest needed chunk.
+    shortest_bytes: dict[str, int]
 
 
 @dataclass(frozen=True)
@@ -162,7 +167,8 @@ def _live(folder_ids: Iterable[str | None]) -> set[str]:
             children[parent_id].append(entry_id)
         todo = {parent_id for _, parent_id in found if parent_id} - seen
     live = children[None]
-    for entry_id in live:  # the list grows meanwhile
+    # The list grows during the loop, which so walks the whole tree (breadth first).
+    for entry_id in live:
         live.extend(children[entry_id])
     return set(live)
 

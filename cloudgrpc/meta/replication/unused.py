@@ -88,7 +88,8 @@ def forget_unsent(chunk_ids: Sequence[str]) -> None:
 def _adopt_chunks(moment: int, upload_id: str, first: int, last: int) -> Any:
     is_sealed = Upload.wrapped_key != ""
     rest = Upload.size_bytes - UploadChunk.position.cast("BIGINT") * CHUNK_BYTES
-    is_last = Upload.next_slot.is_null() & (rest < CHUNK_BYTES)  # a slot says nothing about a chunk's length
+    # An upload in parts is left out, because a slot says nothing about a chunk's length.
+    is_last = Upload.next_slot.is_null() & (rest < CHUNK_BYTES)
     length = fn.COALESCE(UploadChunk.length, Case(None, [(is_last, rest)], CHUNK_BYTES))
     columns = {
         Chunk.chunk_id: UploadChunk.chunk_id,
@@ -109,7 +110,8 @@ def _is_meant(upload_id: str, first: int, last: int) -> Any:
 
 
 def _typed(moment: int) -> Any:
-    return Cast(moment, "BIGINT")  # without a type, PostgreSQL treats a parameter in a SELECT as text
+    # Without a type, PostgreSQL treats a parameter in a SELECT as text.
+    return Cast(moment, "BIGINT")
 
 
 def _insert_strays(places: Any) -> Any:

@@ -40,7 +40,8 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.files.tree import Person, Reached
     from cloudgrpc.meta.sharing.ended_shares import Ended
 
-Place = tuple[int, str]  # creation time and ID of the last share on a page, after which the next page begins
+# A place is the creation time and the ID of the last share on a page. The next page begins after it.
+Place = tuple[int, str]
 
 MAX_BLOCKED = 10_000
 
@@ -49,8 +50,10 @@ MAX_BLOCKED = 10_000
 class Terms:
     """The permission that a share gives, and its end in microseconds since 1970."""
 
-    permission: str  # "read" or "write"
-    until_at: int | None  # None if it does not expire
+    # The permission is "read" or "write".
+    permission: str
+    # This is None if the share does not expire.
+    until_at: int | None
 
 
 @dataclass(frozen=True)
@@ -61,11 +64,13 @@ class WithMe:
     entry_id: str
     name: str
     is_folder: bool
-    size_bytes: int  # of a folder: of all files below it
+    # For a folder, this is the size of all files below it.
+    size_bytes: int
     owner_email: str
     terms: Terms
     created_at: int
-    share_name: str  # in the person's paths; unlike `name`, it is unique for the owner and never changes
+    # This name appears in the person's paths. Unlike `name`, it is unique for the owner, and never changes.
+    share_name: str
     is_waiting: bool = False
 
 
@@ -75,7 +80,8 @@ class Mine:
 
     share_id: str
     entry_id: str
-    path: str  # "" while the entry is in the trash
+    # The path is "" while the entry is in the trash.
+    path: str
     is_folder: bool
     email: str
     terms: Terms
@@ -305,7 +311,8 @@ def _notify(person: Person, entry: Reached, email: str) -> bool:
     if not earned.share_mails or rate_limits.take([per_day(f"share mails of {person.account_id}", earned.share_mails)]):
         return False
     if (consent := contacts.consent(email, person.email)) != BLOCKED:
-        name = entry.name if earned.is_established or consent == ACCEPTED else ""  # it may be a stranger's message
+        # The name is left out for strangers, who could use it to send a message of their own.
+        name = entry.name if earned.is_established or consent == ACCEPTED else ""
         notices.add(email, Shared(owner=person.email, name=name), None if earned.is_established else Rank.STRANGER)
     return True
 

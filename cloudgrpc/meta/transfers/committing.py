@@ -56,14 +56,21 @@ class Sent:
     """An upload whose chunks are all on nodes."""
 
     upload_id: str
-    stored: Sequence[Stored]  # the last chunks, whose receipts are not recorded yet; most files have only one
+    # These are the last chunks, whose receipts are not recorded yet. Most files have only one.
+    stored: Sequence[Stored]
     digest: str
-    quorum: int  # how many receipts each chunk needs
-    expected_version: int | None = None  # replaces the value from the beginning of the upload, unless it is None
-    is_placeholder: bool = False  # see `saves.Writing`
-    checksums: str = ""  # "" if the gateway has not computed them
-    claimed_by: str = ""  # who reported the digest, if the gateway has not computed it
-    shared: Sequence[Stored] = ()  # the chunks of an existing version, if nothing was sent: see `deduplication`
+    # Each chunk needs so many receipts.
+    quorum: int
+    # Unless this is None, it replaces the value from the beginning of the upload.
+    expected_version: int | None = None
+    # `saves.Writing` explains this flag.
+    is_placeholder: bool = False
+    # This is "" if the gateway has not computed the checksums.
+    checksums: str = ""
+    # If the gateway has not computed the digest, this says who reported it.
+    claimed_by: str = ""
+    # If nothing was sent, these are the chunks of an existing version. `deduplication` explains that.
+    shared: Sequence[Stored] = ()
 
 
 @dataclass(slots=True)
@@ -78,7 +85,8 @@ class OpenUpload:
     size_bytes: int
     expected_version: int | None
     credit_bytes: int
-    credited_id: str | None  # None if the credit has ended
+    # This is None if the credit has ended.
+    credited_id: str | None
     link_id: str
     key_id: str
     shell_id: str
@@ -90,14 +98,17 @@ class OpenUpload:
     created_at: int
     wrapped_key: str
     owners_key: str
-    account_id: str  # of the person who uploads, like the following fields
+    # This field and the following ones describe the person who uploads.
+    account_id: str
     email: str
     root_id: str
     disabled_at: int | None
     disabled_reason: str
-    was_missing: bool  # one of the sender's devices was refused a file of this name
+    # One of the sender's devices was refused a file of this name.
+    was_missing: bool
     key: KeyScope | None = None
-    stored_request_id: str = ""  # of no concern to a commit
+    # A commit does not use this field.
+    stored_request_id: str = ""
 
     @property
     def person(self) -> Person:
@@ -240,13 +251,15 @@ def _in_order(
         if not nodes.issuperset(chunk.node_ids):
             chunk = replace(chunk, node_ids=tuple(node_id for node_id in chunk.node_ids if node_id in nodes))
         chunks.append(chunk)
-    return None if last else chunks  # a chunk that is left over has been replaced by another attempt
+    # A chunk that is left over has been replaced by another attempt.
+    return None if last else chunks
 
 
 def _check(upload: OpenUpload, sent: Sent, chunks: Sequence[Stored] | None, targets: Targets, keep: int) -> _Checked:
     if upload.link_id:
         name = drops.admit(upload.link_id, upload.upload_id, upload.parent_id, upload.name, upload.size_bytes)
-        upload = replace(upload, name=name, email="")  # the owner is not its author
+        # The owner is not the author of a file that a visitor sends.
+        upload = replace(upload, name=name, email="")
     if upload.link_target:
         Attributes(link_target=upload.link_target).check_content(upload.size_bytes, sent.digest)
     try:
@@ -318,7 +331,8 @@ def _write(checked: Sequence[_Checked], keep: int) -> dict[str, Answer]:
             _report(one, answers[one.upload.upload_id])
     for one in checked:
         _conclude(one, answers[one.upload.upload_id], keep)
-    for one in checked:  # after all of them have pushed out their versions
+    # Overdrafts are settled only after all uploads have pushed out their old versions.
+    for one in checked:
         if one.is_overdrawn:
             auto_free.make_way(one.upload.owner_id, answers[one.upload.upload_id].file_id)
         if one.upload.credit_bytes and one.upload.claim.is_by_owner:
@@ -478,7 +492,8 @@ def _open(ids: Sequence[str], moment: int) -> Any:
         )
         .join(Account, on=(Account.account_id == Upload.actor_id))
         .where(Upload.upload_id.in_(ids), Upload.state == "open", Upload.lease_until_at > moment),
-        only=Upload,  # the sender's account is a drive, too, and would be locked out of order
+        # Only the upload is locked. The sender's account is a drive, too, and would be locked out of order.
+        only=Upload,
     )
 
 

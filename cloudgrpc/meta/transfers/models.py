@@ -24,41 +24,59 @@ class Upload(Table):
 
     account_id: str
     upload_id = TextField(primary_key=True)
-    account = ForeignKeyField(Account, on_delete="CASCADE")  # the owner of the drive, whose quota is charged
-    actor_id = TextField(default="")  # the account that uploads
+    # This account owns the drive, and its quota is charged.
+    account = ForeignKeyField(Account, on_delete="CASCADE")
+    # This account sends the file.
+    actor_id = TextField(default="")
     # The target folder, or the file that gets a new version. It is not a foreign key, because the target may be deleted
     # during the upload. The commit then fails.
     parent_id = TextField()
     name = TextField()
     mime_type = TextField()
-    size_bytes = BigIntegerField()  # as the client announced it; reserved in the quota while the upload is open
-    request_id = TextField(null=True)  # chosen by the client to make retries safe; unique for each actor_id
+    # The client announced this size. It is reserved in the quota while the upload is open.
+    size_bytes = BigIntegerField()
+    # The client chooses this ID to make retries safe. It is unique for each `actor_id`.
+    request_id = TextField(null=True)
     state = TextField(constraints=[Check("state IN ('open', 'committed', 'abandoned')")])
     lease_until_at = BigIntegerField()
     created_at = BigIntegerField()
-    is_resumable = BooleanField(default=False)  # the client may disconnect and continue later
-    fingerprint = TextField(default="")  # lets the client recognize the local file that it was uploading
-    metadata = TextField(default="")  # Upload-Metadata of tus, which the client gets back
-    expected_version = IntegerField(null=True)  # required newest version at the commit; 0: no file; null: any
-    entry_id = TextField(null=True)  # the commit sets this column and the next three, which are the reply
+    # The client may disconnect, and continue later.
+    is_resumable = BooleanField(default=False)
+    # The fingerprint lets the client recognise the local file that it was uploading.
+    fingerprint = TextField(default="")
+    # This is the header Upload-Metadata of tus, which the client gets back.
+    metadata = TextField(default="")
+    # This must be the file's newest version at the commit. With 0 no file may exist, and null accepts any.
+    expected_version = IntegerField(null=True)
+    # The commit sets this column and the next three, which are the reply.
+    entry_id = TextField(null=True)
     chunks_stored = IntegerField(default=0)
-    digest = TextField(default="")  # encrypted in the same way as Version.digest
+    # The digest is encrypted in the same way as `Version.digest`.
+    digest = TextField(default="")
     version = IntegerField(default=0)
-    wrapped_key = TextField(default="")  # the wrapped data key; the commit copies it to Version.wrapped_key
+    # This is the wrapped data key. The commit copies it to `Version.wrapped_key`.
+    wrapped_key = TextField(default="")
     # The size of the old versions that its commit is expected to delete. While it counts, entry_id is their file.
     credit_bytes = BigIntegerField(default=0)
-    link_id = TextField(default="")  # of the public link through which a visitor sends it; the actor is then the owner
-    key_id = TextField(default="")  # of the access key with which it was begun
+    # This is set if a visitor sends the file through a public link. The actor is then the link's owner.
+    link_id = TextField(default="")
+    # This is set if the upload was begun with an access key.
+    key_id = TextField(default="")
     # The session with which it was begun, if the shell or the library has opened that.
     shell_id = TextField(default="")
-    modified_ns = BigIntegerField(null=True)  # the commit copies this column and the next three to Version
+    # The commit copies this column and the next three to `Version`.
+    modified_ns = BigIntegerField(null=True)
     creation_s = BigIntegerField(null=True)
     mode = IntegerField(null=True)
     link_target = TextField(default="")
-    only_if_changed = BooleanField(default=False)  # content that the file has already makes no version
-    next_slot = IntegerField(null=True)  # set only for an upload in parts, see UploadPart
-    announced_bytes = BigIntegerField(default=0)  # the least that an upload in parts reserves
-    refused_bytes = BigIntegerField(default=0)  # at this size its parts did not fit, so it reserves as much or nothing
+    # With this flag, a content that the file already has makes no new version.
+    only_if_changed = BooleanField(default=False)
+    # Only an upload in parts has this column set. `UploadPart` describes its parts.
+    next_slot = IntegerField(null=True)
+    # An upload in parts reserves at least this much.
+    announced_bytes = BigIntegerField(default=0)
+    # At this size the upload's parts did not fit. From then on it reserves either as much, or nothing.
+    refused_bytes = BigIntegerField(default=0)
 
     class Meta:
         indexes = ((("actor_id", "request_id"), True), (("state", "lease_until_at"), False))
@@ -73,9 +91,12 @@ class UploadChunk(Table):
     chunk_id = TextField(primary_key=True)
     upload = ForeignKeyField(Upload, on_delete="CASCADE")
     position = IntegerField()
-    length = IntegerField(null=True)  # of the content, before encryption; null until nodes have confirmed the chunk
-    checksum = TextField(default="")  # XXH3-128 of the stored bytes, in hex
-    saved_bytes = IntegerField(default=0)  # by compression
+    # This is the length of the content before encryption. It is null until nodes have confirmed the chunk.
+    length = IntegerField(null=True)
+    # This is the XXH3-128 of the stored bytes, in hexadecimal.
+    checksum = TextField(default="")
+    # Compression has saved so many bytes.
+    saved_bytes = IntegerField(default=0)
 
     class Meta:
         indexes = ((("upload", "position"), True),)
@@ -101,9 +122,11 @@ class UploadTail(Table):
     """A page of the bytes that follow the last whole chunk of an open upload. An upload's pages have no gaps."""
 
     upload = ForeignKeyField(Upload, on_delete="CASCADE", index=False)
-    start_bytes = BigIntegerField()  # in the file
+    # The page begins at this offset in the file.
+    start_bytes = BigIntegerField()
     length = IntegerField()
-    content = TextField()  # in Base64, encrypted with the upload's data key if it has one
+    # The content is in Base64, and is encrypted with the upload's data key if it has one.
+    content = TextField()
 
     class Meta:
         primary_key = CompositeKey("upload", "start_bytes")
@@ -123,10 +146,13 @@ class Original(Table):
     """A file of a device that was backed up. The row outlives the version, so that a deleted photo does not return."""
 
     account = ForeignKeyField(Account, on_delete="CASCADE")
-    mark = TextField()  # keyed digest of what the device recognizes the file by
+    # This is a keyed digest of the facts by which the device recognises the file.
+    mark = TextField()
     size_bytes = BigIntegerField()
-    digest = TextField()  # keyed digest of the digest of its content
-    version_id = TextField()  # holds the file or a smaller copy of it; may no longer exist
+    # This is a keyed digest of the digest of the file's content.
+    digest = TextField()
+    # This version holds the file, or a smaller copy of it. The version may no longer exist.
+    version_id = TextField()
     created_at = BigIntegerField()
 
     class Meta:

@@ -31,12 +31,19 @@ log = logging.getLogger(__name__)
 
 FIRST_WAIT_S = 0.2
 LONGEST_WAIT_S = 2.0
-OLDER_WAIT_S = 60.0  # for a gateway that offers no tunnels; a registration ends the wait
-FORGET_S = 600.0  # of a gateway that no heartbeat has reported
+
+# A gateway that offers no tunnels is asked again after this time. A registration ends the wait sooner.
+OLDER_WAIT_S = 60.0
+
+# A gateway is forgotten if no heartbeat has reported it for this long.
+FORGET_S = 600.0
+
 # Pings find a dead line within half a minute, and keep the router from forgetting the connection. Gateways allow one in
 # 10 s.
 OPTIONS = [*rpc.CLUSTER_CHANNEL_OPTIONS, *rpc.client_keepalive(12)]
-ENDED = (grpc.aio.AioRpcError, asyncio.InvalidStateError)  # raised by writing to a call that has ended
+
+# Writing to a call that has ended raises one of these.
+ENDED = (grpc.aio.AioRpcError, asyncio.InvalidStateError)
 
 
 class _NotConnected(Exception):
@@ -125,7 +132,8 @@ class Dialer:
                             task.add_done_callback(used.discard)
                             continue
                 except _NotConnected:
-                    if not used:  # else their own pings tell whether the line is dead
+                    # While tunnels are in use, their own pings tell whether the line is dead.
+                    if not used:
                         return
                 except GatewayUnreachable:
                     return
@@ -160,7 +168,8 @@ class Dialer:
         call = channel.calls.Tunnel(metadata=((rpc.SECRET_KEY, self._secret.current), (rpc.NODE_KEY, self._node_id)))
         is_connected = False
         try:
-            with contextlib.suppress(*ENDED):  # reading reports the reason
+            # If the write fails, the following read reports the reason.
+            with contextlib.suppress(*ENDED):
                 await call.write(hello)
                 is_connected = True
             first = await _receive(call)
@@ -170,7 +179,8 @@ class Dialer:
         finally:
             task = asyncio.current_task()
             if task and task.cancelling():
-                raise asyncio.CancelledError  # gRPC swallows it while a call is still connecting
+                # gRPC swallows a cancellation while a call is still connecting, so it is raised again here.
+                raise asyncio.CancelledError
         return (call, first) if first else None
 
     async def _carry(self, call: Call, first: bytes, closing: contextlib.AsyncExitStack) -> None:

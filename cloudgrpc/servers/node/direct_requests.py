@@ -27,7 +27,9 @@ if TYPE_CHECKING:
     from cloudgrpc.system.meters import Meters
 
 OK_LINE = "HTTP/1.1 200 OK"
-KEPT_BUFFERS = 8  # clearing a new buffer for each chunk took a tenth of an upload's CPU time
+
+# Buffers are reused, because clearing a new one for each chunk took a tenth of an upload's CPU time.
+KEPT_BUFFERS = 8
 
 
 @dataclass(frozen=True)
@@ -36,9 +38,11 @@ class DirectLimits:
 
     connections: int = 256
     connections_of_peer: int = 64
-    requests: int = 48  # each write holds a chunk in memory
+    # The requests are limited, because each write holds a chunk in memory.
+    requests: int = 48
     requests_of_account: int = 32
-    head_s: float = 5.0  # for the TLS handshake, and for the next request's headers
+    # The TLS handshake may take this long, and so may the headers of the next request.
+    head_s: float = 5.0
     silence_s: float = 30.0
     request_s: float = tickets.REQUEST_MS / 1000
     onward_s: float = tickets.ONWARD_S
@@ -131,7 +135,8 @@ class DirectRequests:
                 connection.read_body(data)
                 chunk = Chunk(ticket.chunk_id, data, headers.get("checksum", ""))
                 self._store.put_new(chunk)
-                is_fresh = self._access().clock_ms < ticket.expires_ms  # the hop's ticket is as old as this one
+                # The ticket for the next hop is as old as this one, so it is useless once this one has expired.
+                is_fresh = self._access().clock_ms < ticket.expires_ms
                 further = self._onward.send(hop, chunk) if hop and is_fresh else {}
         except BadInput:
             return HTTPStatus.CONFLICT

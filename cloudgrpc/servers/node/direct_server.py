@@ -27,7 +27,9 @@ if TYPE_CHECKING:
 log = logging.getLogger(__name__)
 
 LIMITS = DirectLimits()
-RETRY_S = 0.1  # after a failure to accept, as when descriptors have run out
+
+# After a failure to accept, as when descriptors have run out, the listener pauses for this long.
+RETRY_S = 0.1
 
 
 class DirectServer:
@@ -105,7 +107,8 @@ class DirectServer:
             thread = threading.Thread(target=self._serve, args=(requests, connection, peer), daemon=True)
             self._threads[connection] = thread
             thread.start()
-        except (OSError, RuntimeError):  # the client has left, or the system has no more threads
+        except (OSError, RuntimeError):
+            # The client has left, or the system has no more threads.
             self._end(connection, peer)
 
     def _serve(self, requests: DirectRequests, connection: ChunkConnection, peer: str) -> None:

@@ -64,7 +64,8 @@ def read_code(source: str) -> str:
                 return text_files.decode_leniently(file.read(MAX_BYTES))
         except OSError as error:
             raise LocalFile(path=source, reason=error.strerror or error) from error
-    if not sys.stdin.isatty():  # input from a pipe: the first line is the code
+    # If the input comes from a pipe, its first line is the code.
+    if not sys.stdin.isatty():
         return sys.stdin.readline(MAX_BYTES)
     try:
         return getpass.getpass("Join code from cloudgrpc certs invite (hidden): ")
@@ -77,7 +78,8 @@ def load_credentials(config: Config, node_id: str) -> Credentials | None:
 
     Raises: PapersExpired, SettingsWrong, LocalFile.
     """
-    if node_id in RESERVED:  # files with these names belong to the gateway or the authority
+    # The files with these names belong to the gateway or the authority.
+    if node_id in RESERVED:
         return None
     credentials = Credentials.open(config.data_folder / FOLDER, node_identity(node_id))
     if credentials is not None and credentials.expires_at < time.time():

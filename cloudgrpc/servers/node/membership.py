@@ -49,8 +49,13 @@ log = logging.getLogger(__name__)
 FIRST_WAIT_S = 0.2
 LONGEST_WAIT_S = 5.0
 CALL_S = 5.0
-REGISTER_S = 10.0  # includes the gateway's attempt to call back
-SHORTEST_HEARTBEAT_S = 0.05  # keeps a node from flooding a gateway that sends no interval
+
+# This timeout includes the gateway's attempt to call back.
+REGISTER_S = 10.0
+
+# This minimum keeps a node from flooding a gateway that sends no interval.
+SHORTEST_HEARTBEAT_S = 0.05
+
 # Errors that do not go away by waiting: a person has to act, so the node stops.
 FINAL = (ClusterSecretWrong, NodeForeign, NodeRemoved, BadInput, CertificateRevoked, IdentityWrong)
 
@@ -63,9 +68,12 @@ class NodeProfile:
     port: int
     cpu_cores: int
     zone: str = ""
-    http_port: int = 0  # 0 if it has none
-    address: str = ""  # HOST:PORT to report instead of its own, or ""
-    reserve_bytes: int | None = None  # what stays free on its disk; None if no disk bounds its capacity
+    # The port is 0 if the node serves no HTTP.
+    http_port: int = 0
+    # Unless this is "", the node reports this HOST:PORT instead of its own.
+    address: str = ""
+    # So many bytes stay free on the node's disk. It is None if no disk bounds the capacity.
+    reserve_bytes: int | None = None
 
 
 @dataclass
@@ -74,7 +82,8 @@ class Trust:
 
     credentials: Credentials
     refusals: Refusals
-    revoked: frozenset[str] = frozenset()  # serial numbers, as last reported by the gateway
+    # These are the serial numbers that the gateway last reported.
+    revoked: frozenset[str] = frozenset()
 
     def tls(self) -> rpc.Tls:
         return self.credentials.tls
@@ -115,15 +124,19 @@ class Membership:
         self._trust = trust
         self._dialer = dialer
         self._on_renamed = on_renamed
-        self._is_leaving = False  # the gateway has stopped for a move
+        # This is true while the gateway has stopped for a move.
+        self._is_leaving = False
         self._upgrader = upgrader
         self._own = OwnAddress(profile.host, gateway_address)
-        self._host = ""  # the own one when it registered
-        self._peer = ""  # the address that the gateway sees, which is the router's behind NAT
+        # This was the node's own host when it registered.
+        self._host = ""
+        # The gateway sees this address, which behind NAT is the router's.
+        self._peer = ""
         self._way = ""
         self._has_joined = False
         self._offered_bytes = store.capacity_bytes
-        self._logged: type[CloudError] | None = None  # the kind of problem that was logged last, to log it only once
+        # This kind of problem was logged last, and is not logged again.
+        self._logged: type[CloudError] | None = None
 
     async def keep(self) -> None:
         """Stay registered until cancelled.
@@ -151,7 +164,8 @@ class Membership:
     async def _follow(self, current: GatewayChannels, response: pb.HeartbeatResponse) -> None:
         """Follow a drive to its new server, and to its new name if it answers there."""
         if response.is_stopped:
-            await current.reconnect()  # the name may lead to the new server by now
+            # By now, the gateway's name may lead to the new server.
+            await current.reconnect()
         host = response.new_host
         if not (host and self._on_renamed):
             return
@@ -204,7 +218,8 @@ class Membership:
         sent_at = clock.monotonic()
         address = self.gateway
         while address == self.gateway:
-            await asyncio.sleep(sent_at + heartbeat_s - clock.monotonic())  # at once after one that took too long
+            # After a heartbeat that took too long, the next follows at once.
+            await asyncio.sleep(sent_at + heartbeat_s - clock.monotonic())
             sent_at = clock.monotonic()
             try:
                 response = await self._heartbeat(channel)

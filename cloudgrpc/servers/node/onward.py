@@ -35,7 +35,8 @@ class Onward:
         self._tls = tls
         self._within_s = within_s
         self._context_of = lru_cache(1)(chunk_http.client_context)
-        self._left_out: dict[str, float] = {}  # until when
+        # The values say until when each node is left out.
+        self._left_out: dict[str, float] = {}
         self._connections = NodeConnections(self)
 
     def send(self, hop: Hop, chunk: Chunk) -> dict[str, str]:

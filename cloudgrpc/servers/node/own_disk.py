@@ -61,7 +61,8 @@ def unmounted(data_folder: Path) -> dict[Path, Path]:
     """Return the mount points for which nodes of this data folder would wait, each with its record."""
     places = [record.parent for record in _records(data_folder / "node_storage_")]
     names = {record.name.replace("disk", "storage", 1) for place in places for record in place.glob("node_disk_*")}
-    names |= {name.rpartition("_")[0] for name in names}  # without the digest
+    # Each name is also tried without its digest.
+    names |= {name.rpartition("_")[0] for name in names}
     return dict(filter(None, (_missing(data_folder / name) for name in sorted(names))))
 
 

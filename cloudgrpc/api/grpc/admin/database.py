@@ -142,7 +142,8 @@ class AdminCare:
         with suppress(*[] if request.open and not request.force else [BackupUnreadable]):
             await self.journal.replay()
         found = await self.restore_mode.reconcile(operator, is_opening=request.open, force=request.force)
-        await self.moving.look()  # learns the latest generation, and leaves the new one once the drive is open
+        # This learns the latest generation from the nodes, and leaves the new one there once the drive is open.
+        await self.moving.look()
         return pb.ReconcileClusterResponse(
             success=True,
             message=_state_message(found, is_open=request.open),

@@ -100,7 +100,8 @@ class NodeService(NodeServiceServicer):
             max(0, request.chunk_count),
             is_read_only=request.read_only,
             read_only_reason=_problem(request),
-            machine=reason_line(request.clock_id) or VISITOR.get().host,  # nodes of 0.1.0 name no clock
+            # Nodes of release 0.1.0 name no clock, so their address stands for their machine.
+            machine=reason_line(request.clock_id) or VISITOR.get().host,
             offered_bytes=min(max(0, request.storage_capacity), MAX_BYTES),
         )
         self._clock.hear(request.node_id, request.clock_id, request.clock_us)
@@ -141,7 +142,8 @@ class NodeService(NodeServiceServicer):
         self, request: pb.RenewCertificateRequest, _context: Context
     ) -> pb.RenewCertificateResponse:
         caller = CALLER.get()
-        if caller is None:  # on a port that requires no certificates
+        # There is no identified caller on a port that requires no certificates.
+        if caller is None:
             raise IdentityWrong(method="RenewCertificate", needed=f"node {request.node_id!r}", shown="none")
         issued = await self._joining.renew(request.node_id, caller.serial, request.csr)
         return pb.RenewCertificateResponse(
