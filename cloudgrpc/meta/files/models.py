@@ -1,4 +1,12 @@
-"""Define the tables of folders, files and their versions."""
+"""Define the tables of folders, files and their versions.
+
+A drive is a tree of entries, in which each entry names its parent (an adjacency list). A file has immutable versions.
+A version is a list of extents, each of which refers to one chunk. Copies of a file refer to the same chunks.
+
+    Entry ─< Version ─< Extent >─ Chunk
+
+These are the first tables to read. The others record favourites, the steps of a save, and what a rewind needs.
+"""
 
 from __future__ import annotations
 
@@ -30,31 +38,63 @@ class Entry(Table):
     account_id: str
     entry_id = TextField(primary_key=True)
     account = ForeignKeyField(Account, on_delete="CASCADE")
-    # null for a root folder, and for an entry that was itself moved to the trash or permanently deleted
+
+    # The folder that holds the entry. It is null for a root folder, and for an entry that was itself moved to the trash
+    # or permanently deleted.
     parent = ForeignKeyField("self", null=True, on_delete="RESTRICT")
     kind = TextField(constraints=[Check("kind IN ('folder', 'file')")])
-    name = TextField()  # as the client sent it
-    name_key = TextField()  # core.files.paths.name_key(name); unique among the live entries of a folder
-    sort_key = TextField(default="")  # text.collation.sort_key(name), for lists and searches; "" if the name is
-    version_id = TextField(null=True)  # the newest version of a file; null for a folder
+
+    # The name as the client sent it.
+    name = TextField()
+
+    # The name as `core.files.paths.name_key` normalizes it. It is unique among the live entries of a folder.
+    name_key = TextField()
+
+    # The name as `text.collation.sort_key` prepares it for sorting and searching. It is "" only for an empty name.
+    sort_key = TextField(default="")
+
+    # The newest version of a file. It is null for a folder.
+    version_id = TextField(null=True)
     created_at = BigIntegerField()
     modified_at = BigIntegerField()
-    trashed_at = BigIntegerField(null=True)  # set only for the deleted entry itself, not for its contents
-    trashed_from_id = TextField(null=True)  # the folder that it was deleted from, which may no longer exist
-    trashed_path = TextField(default="")  # path of that folder at the time of deletion
+
+    # When the entry was moved to the trash. Only the deleted entry itself has this set, not its contents.
+    trashed_at = BigIntegerField(null=True)
+
+    # The folder from which the entry was deleted, which may no longer exist, and that folder's path at the time.
+    trashed_from_id = TextField(null=True)
+    trashed_path = TextField(default="")
+
     # The device that last moved it to the trash, see `tree.device_id_of`.
     trashed_by = TextField(default="")
-    deleted_by = TextField(default="")  # the account that last moved it to the trash; "" for the owner
-    purged_at = BigIntegerField(null=True)  # when it was permanently deleted; not set for its contents
-    modified_ns = BigIntegerField(null=True)  # this and mode are as in Version, but set only for folders
+
+    # The account that last moved it to the trash. It is "" if that was the owner.
+    deleted_by = TextField(default="")
+
+    # When the entry was permanently deleted. Its contents do not have this set.
+    purged_at = BigIntegerField(null=True)
+
+    # These three mean the same as in Version. Only folders use them, because a file has them in each version.
+    modified_ns = BigIntegerField(null=True)
     mode = IntegerField(null=True)
-    is_foreign = BooleanField(default=False)  # as in Version
-    entered_at = BigIntegerField(default=0)  # when it was last moved into the reach of a share, see `shared_versions`
-    # Triggers keep the next four columns, see `files.stamps`.
-    entry_number = BigIntegerField(null=True, unique=True)  # for apps whose IDs are numbers; above 1, and never reused
-    stamp = BigIntegerField(default=0)  # rises with each change of the entry, its shares, or anything below it
-    total_bytes = BigIntegerField(default=0)  # of the newest versions of all files below a folder; 0 for a file
-    rename_count = BigIntegerField(default=0)  # of the entries directly in a folder, see `core.files.paged_lists`
+    is_foreign = BooleanField(default=False)
+
+    # When the entry was last moved into a shared folder. `sharing.shared_versions` hides older versions by this.
+    entered_at = BigIntegerField(default=0)
+
+    # Triggers write the four columns below, see `files.stamps`.
+
+    # A number for the apps that cannot use text as an ID. It is above 1, and is never reused.
+    entry_number = BigIntegerField(null=True, unique=True)
+
+    # This rises with each change of the entry, of its shares, or of anything below it.
+    stamp = BigIntegerField(default=0)
+
+    # The size of the newest versions of all files below a folder. It is 0 for a file.
+    total_bytes = BigIntegerField(default=0)
+
+    # How often the entries directly in a folder were renamed. `core.files.paged_lists` explains why that matters.
+    rename_count = BigIntegerField(default=0)
 
     class Meta:
         # These are for listing folders. The unique index of live names is in the migration, because it is a partial
@@ -79,23 +119,47 @@ class Version(Table):
     entry_id: str
     version_id = TextField(primary_key=True)
     entry = ForeignKeyField(Entry, on_delete="CASCADE")
-    number = IntegerField()  # 1, 2, 3 … within the file
+
+    # The versions of a file are numbered 1, 2, 3 and so on.
+    number = IntegerField()
     size_bytes = BigIntegerField()
-    digest = TextField()  # "blake3:<hex>" of the content, encrypted if wrapped_key is set
+
+    # The digest of the content, as "blake3:<hex>". It is encrypted if `wrapped_key` is set.
+    digest = TextField()
     mime_type = TextField()
     created_at = BigIntegerField()
-    made_by = TextField(default="")  # the author, see `files.authors`; "" in old versions and for visitors of links
-    # The data key that encrypts the chunks and the digest, wrapped with the owner's account key. "" if not encrypted.
+
+    # The author, see `files.authors`. It is "" for a visitor of a link, and in versions of earlier releases.
+    made_by = TextField(default="")
+
+    # The data key that encrypts the chunks and the digest, wrapped with the owner's account key. It is "" if the
+    # version is not encrypted.
     wrapped_key = TextField(default="")
-    modified_ns = BigIntegerField(null=True)  # the time of change by the client's clock; null if it sent none
-    creation_s = BigIntegerField(null=True)  # when the file was created on the device of a sync app
-    mode = IntegerField(null=True)  # permission bits, at most 0o777; null if unknown
-    link_target = TextField(default="")  # equals the content of a symbolic link; "" for other files
-    is_foreign = BooleanField(default=False)  # somebody else than the owner chose `mode` or `link_target`
-    # The account or access key that reported the digest of a direct upload. "" if the gateway has computed the digest.
+
+    # When the file was last changed, by the client's clock. It is null if the client sent no time.
+    modified_ns = BigIntegerField(null=True)
+
+    # When the file was created on the device of a sync app.
+    creation_s = BigIntegerField(null=True)
+
+    # The permission bits, at most 0o777. They are null if the client sent none.
+    mode = IntegerField(null=True)
+
+    # The target of a symbolic link, which is also its content. It is "" for other files.
+    link_target = TextField(default="")
+
+    # Somebody other than the owner chose `mode` or `link_target`, so clients must not trust them.
+    is_foreign = BooleanField(default=False)
+
+    # The account or access key that reported the digest of a direct upload. It is "" once the gateway has computed the
+    # digest itself.
     claimed_by = TextField(default="")
-    checksums = TextField(default="")  # "SHA1:<hex> MD5:<hex>", encrypted as the digest is; "" until they are computed
-    # Kept beyond the version limit, see `core.files.retention`. It is not in used_bytes, and never the newest.
+
+    # The checksums for WebDAV, as "SHA1:<hex> MD5:<hex>", encrypted as the digest is. They are "" until computed.
+    checksums = TextField(default="")
+
+    # The version is kept beyond the limit on versions, see `core.files.retention`. Such a version does not count in the
+    # account's `used_bytes`, and is never the newest.
     is_extra = BooleanField(default=False)
 
     class Meta:
@@ -106,21 +170,31 @@ class Extent(Table):
     """The position of a chunk in a version. A chunk is needed while it has an extent. There are no reference counts."""
 
     version = ForeignKeyField(Version, on_delete="CASCADE")
-    position = IntegerField()  # 0, 1, 2 … without gaps; below 0 for previews, see `core.photos.media`
+
+    # The content has the positions 0, 1, 2 and so on, without gaps. Previews have negative positions, see
+    # `core.photos.media`.
+    position = IntegerField()
     chunk = ForeignKeyField(Chunk, on_delete="RESTRICT")
-    length = IntegerField()  # of the content, before compression and encryption
+
+    # The number of bytes in the chunk, before compression and encryption.
+    length = IntegerField()
 
     class Meta:
         primary_key = CompositeKey("version", "position")
 
 
-IS_CONTENT = Extent.position >= 0  # an extent that cannot be made again, unlike a preview
+# This selects the extents of the file's own bytes. Unlike a preview, they cannot be made again.
+IS_CONTENT = Extent.position >= 0
 
 
 class Favourite(Table):
-    """A person's mark on a file or folder, which only they see. It rests while they cannot reach the entry."""
+    """A person's mark on a file or folder, which only they see.
 
-    account = ForeignKeyField(Account, on_delete="CASCADE", index=False)  # who marked it, not always the owner
+    The row stays while the person cannot reach the entry, but is not listed then.
+    """
+
+    # The account that set the mark. It need not own the entry.
+    account = ForeignKeyField(Account, on_delete="CASCADE", index=False)
     entry = ForeignKeyField(Entry, on_delete="CASCADE")
 
     class Meta:
@@ -128,16 +202,25 @@ class Favourite(Table):
 
 
 class VacatedName(Table):
-    """A name from which an access key has deleted or moved a file. The key's next such step deletes its old rows."""
+    """A name from which an access key has deleted or moved a file, perhaps as one step of an editor's save.
+
+    `files.saves` reads these rows. Expired rows are deleted when the same key next deletes or moves a file.
+    """
 
     entry_id: str
     folder_id = TextField()
     name_key = TextField()
-    entry = ForeignKeyField(Entry, on_delete="CASCADE")  # the file that had the name
+
+    # The file that had the name.
+    entry = ForeignKeyField(Entry, on_delete="CASCADE")
     key_id = TextField()
     vacated_at = BigIntegerField()
-    successor_id = TextField(default="")  # the file that the key put at the name while the old one lived on elsewhere
-    is_retry = BooleanField(default=False)  # the key deleted the file because its upload to it had failed
+
+    # The file that the access key put at this name while the old file still existed under another name.
+    successor_id = TextField(default="")
+
+    # The access key deleted the file because its upload to that file had failed.
+    is_retry = BooleanField(default=False)
 
     class Meta:
         primary_key = CompositeKey("folder_id", "name_key")
@@ -149,22 +232,32 @@ class ScratchFile(Table):
 
     entry = ForeignKeyField(Entry, primary_key=True, on_delete="CASCADE")
     key_id = TextField()
-    placeholder_id = TextField(default="")  # of its first version, if that only holds the name and nobody wrote it
+
+    # The file's first version, if nobody wrote that version and it only reserves the name.
+    placeholder_id = TextField(default="")
 
 
 class FormerState(Table):
-    """What an entry was like until a change. It outlives entry and version, so that a rewind can name what is lost."""
+    """What an entry was like until a change. These rows are the undo log from which a folder is rewound.
+
+    A row outlives its entry and its version, so that a rewind can name the files that it cannot bring back.
+    """
 
     entry_id = TextField()
     ended_at = BigIntegerField(index=True)
     account = ForeignKeyField(Account, on_delete="CASCADE", index=False)
-    parent_id = TextField(null=True)  # this and the next three are as in Entry
+
+    # These four are the entry's columns as they were until `ended_at`.
+    parent_id = TextField(null=True)
     name = TextField()
     version_id = TextField(null=True)
     created_at = BigIntegerField()
+
     # The device that made the change, see `tree.device_id_of`.
     key_id = TextField(default="")
-    is_loss = BooleanField(default=False)  # the change deleted or replaced content
+
+    # The change deleted or replaced content.
+    is_loss = BooleanField(default=False)
     is_by_rewind = BooleanField(default=False)
 
     class Meta:
@@ -178,9 +271,14 @@ class Rewind(Table):
     account_id: str
     account = ForeignKeyField(Account, primary_key=True, on_delete="CASCADE")
     folder_id = TextField()
-    target_at = BigIntegerField()  # the changes at this moment and later are undone
+
+    # The rewind undoes the changes of this moment and later.
+    target_at = BigIntegerField()
     began_at = BigIntegerField()
-    worked_at = BigIntegerField(null=True, index=True)  # its last step; null when it is finished
+
+    # When the rewind took its last step. It is null once the rewind is finished.
+    worked_at = BigIntegerField(null=True, index=True)
+
     # The next three are as in `Request` and `Options` of `core.files.rewinding`.
     is_undo = BooleanField(default=False)
     reveals = BooleanField(default=False)
@@ -203,8 +301,10 @@ class DisplacedEntry(Table):
 
     entry_id: str
     entry = ForeignKeyField(Entry, primary_key=True, on_delete="CASCADE")
+
     # The account that restored it.
     actor_id = TextField(index=True)
+
     # The folder and the name that it had, and when it was deleted there.
     folder_id = TextField()
     name = TextField()
@@ -224,7 +324,9 @@ class DriveTotal(Table):
     kind = TextField()
     name = TextField()
     item_count = BigIntegerField()
-    size_bytes = BigIntegerField()  # only of a type, otherwise 0
+
+    # Only the kind "type" has a size. It is 0 for the other kinds.
+    size_bytes = BigIntegerField()
 
     class Meta:
         primary_key = CompositeKey("account", "kind", "name")

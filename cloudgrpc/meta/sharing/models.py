@@ -15,18 +15,34 @@ class Share(Table):
 
     account_id: str
     entry_id: str
-    share_id = TextField(primary_key=True)  # the receiver of the share also uses it as a token to open the share
+
+    # The receiver also uses this ID as a token to open the share.
+    share_id = TextField(primary_key=True)
     entry = ForeignKeyField(Entry, on_delete="CASCADE")
-    account = ForeignKeyField(Account, on_delete="CASCADE")  # owner of the entry
-    email = TextField()  # of the receiver, who may not have an account yet; normalized by core.accounts.otp
+
+    # The owner of the entry.
+    account = ForeignKeyField(Account, on_delete="CASCADE")
+
+    # The address of the receiver, as `core.accounts.otp` normalizes it. The receiver may have no account yet.
+    email = TextField()
     permission = TextField(constraints=[Check("permission IN ('read', 'write')")])
     created_at = BigIntegerField()
-    until_at = BigIntegerField(null=True)  # null if the share does not expire
-    name = TextField(default="")  # in the receiver's paths; ShareName reserves it
-    is_suspended = BooleanField(default=False)  # by an operator, after a restore; it gives no access meanwhile
+
+    # When the share expires. It is null if the share does not expire.
+    until_at = BigIntegerField(null=True)
+
+    # The share's name in the receiver's paths. A ShareName reserves it.
+    name = TextField(default="")
+
+    # An operator has suspended the share after a restore. It gives no access until it is resumed.
+    is_suspended = BooleanField(default=False)
+
+    # The receiver's answer, which is one of the values in `core.sharing.consent`.
     consent = TextField(default=ACCEPTED)
+
     # The invitation link by which the receiver joined, which may have ended. It is "" if the owner named the receiver.
     link_id = TextField(default="")
+
     # A rewind has hidden the versions that the shared file had lost by then, see `shared_versions.hide_older`.
     versions_since_at = BigIntegerField(default=0)
 
@@ -42,9 +58,14 @@ class Share(Table):
 class Contact(Table):
     """A person's consent to the shares of another, who may not have an account yet."""
 
+    # The person who has answered.
     email = TextField()
+
+    # The owner whose shares the answer is about.
     other_email = TextField(index=True)
-    consent = TextField()  # ACCEPTED or BLOCKED
+
+    # The answer is ACCEPTED or BLOCKED. A person who has not answered has no row.
+    consent = TextField()
 
     class Meta:
         table_name = "contact"
@@ -54,18 +75,34 @@ class Contact(Table):
 class ShareName(Table):
     """A name in the paths of a person's shares. It outlives share, entry and owner, so it has no foreign keys."""
 
-    email = TextField()  # of the receiver
-    owner = TextField()  # the owner's folder in paths; "" for the name of the folder that holds those folders
-    entry_id = TextField()  # "" if owner is ""
+    # The address of the receiver.
+    email = TextField()
+
+    # A share has the path FOLDER/OWNER/NAME. These three columns are OWNER, the shared entry, and NAME. One further row
+    # for each receiver reserves FOLDER as its name, and has "" as owner and as entry.
+    owner = TextField()
+    entry_id = TextField()
     name = TextField()
-    loose_key = TextField()  # core.files.paths.loose_key(name), because clients also find names by that
-    check_at = BigIntegerField(index=True)  # when upkeep next checks whether a share has the name
-    is_unused = BooleanField(default=False)  # no share had it at the last check, or since
-    # The next four list a share after its end, see `ended_shares`. The numbers are 0 until it is accepted.
+
+    # The name as `core.files.paths.loose_key` simplifies it, because clients also find a name by that.
+    loose_key = TextField()
+
+    # When upkeep next checks whether a share still has this name.
+    check_at = BigIntegerField(index=True)
+
+    # No share had this name at the last check, and none has taken it since.
+    is_unused = BooleanField(default=False)
+
+    # With the columns below, `ended_shares` lists a share after its end.
+
+    # The `Entry.entry_number` of the shared entry, and of its owner's root folder. Both are 0 until the share is
+    # accepted.
     entry_number = BigIntegerField(default=0)
-    owner_number = BigIntegerField(default=0)  # of the owner's root folder
+    owner_number = BigIntegerField(default=0)
     is_folder = BooleanField(default=False)
-    ended_at = BigIntegerField(null=True)  # when upkeep first found no live share; 0 once it is no longer listed
+
+    # When upkeep first found no live share with this name. It becomes 0 when the share is no longer listed.
+    ended_at = BigIntegerField(null=True)
 
     class Meta:
         primary_key = CompositeKey("email", "owner", "entry_id")
