@@ -204,7 +204,7 @@ class Favourite(Table):
 class VacatedName(Table):
     """A name from which an access key has deleted or moved a file, perhaps as one step of an editor's save.
 
-    `files.saves` reads these rows. Expired rows are deleted when the same key next deletes or moves a file.
+    `files.saves` reads these rows. A key's expired rows are deleted when it next deletes or moves a file.
     """
 
     entry_id: str
