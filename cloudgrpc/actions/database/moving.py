@@ -1,4 +1,8 @@
-"""Hand the drive over to another server, and learn from the nodes whether another one has taken it over."""
+"""Hand the drive over to another server, and learn from the nodes whether another one has taken it over.
+
+An old and a new server share no database, but they share the nodes. So each server stores its generation there as a
+signed mark, which works as a fencing token. A server that finds the mark of a later generation stops all changes.
+"""
 
 from __future__ import annotations
 
@@ -24,13 +28,23 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.db import Database
     from cloudgrpc.meta.nodes.nodes import NodeState
 
+# A look at the nodes counts as recent for this long.
 LOOK_S = 4.0
-PATIENCE_S = 0.5  # slower nodes are heard later
+
+# A look waits this long for the nodes. The answers of slower nodes are still handled when they arrive.
+PATIENCE_S = 0.5
+
 # A node that reports no change is still asked this often, in case a new mark and a deletion cancel out in its figures.
 UNCHANGED_LOOK_S = 900.0
+
 # After so many intervals without a heartbeat, a node may be sending them to another server.
 LATE_HEARTBEATS = 2
-MAX_MARKS = 100  # each restore leaves one
+
+# At most so many marks are read from a node. Each restore leaves one.
+MAX_MARKS = 100
+
+# This is the highest chunk ID below those of the marks. A list of the IDs after it begins with the marks.
+BEFORE_MARKS = f"{int(MARKS, 16) - 1:x}".ljust(32, "f")
 
 
 @dataclass(frozen=True)
@@ -42,7 +56,10 @@ class _Look:
 
 
 class Moving:
-    """`keys`: as for `BackupStore`."""
+    """Stops and resumes the drive, and watches the marks on the nodes.
+
+    `keys` returns the keys that sign marks, with the current one first, as for `BackupStore`.
+    """
 
     def __init__(
         self,
@@ -82,14 +99,19 @@ class Moving:
                 return
             if state.is_replaced and not force:
                 raise DriveReplaced
+
+            # A newer backup supersedes the one for the move, so that no server can take over from that one any more.
             await self._db.run(moving.note_last_backup, "")
-            with suppress(*[CloudError] if force else []):
-                await self._backups.make(is_stopped=True)  # so that no server takes over from the one before
+            try:
+                await self._backups.make(is_stopped=True)
+            except CloudError:
+                if not force:
+                    raise
             await self._db.run(moving.resume, operator.name, force=force)
             self._mode.forget()
 
     async def is_paused(self) -> bool:
-        """Do as `RestoreMode.is_paused` after a recent look at the nodes."""
+        """Return `RestoreMode.is_paused`, after making sure by a recent look that no other server has taken over."""
         await self._looked.get()
         return await self._mode.is_paused()
 
@@ -119,15 +141,23 @@ class Moving:
         return is_silent or look.began_s - last.began_s >= UNCHANGED_LOOK_S
 
     async def _look_at(self, node: NodeState, look: _Look) -> None:
-        with suppress(CloudError):  # the next look tries again
+        """Read a node's marks.
+
+        Stop if they show a later generation, and leave this drive's mark if the node lacks it.
+        """
+        # If the node or the database fails, the next look tries again.
+        with suppress(CloudError):
             store = self._nodes.store(node)
-            listed = await store.page(f"{int(MARKS, 16) - 1:x}".ljust(32, "f"), MAX_MARKS)
+            chunk_ids = await store.page(BEFORE_MARKS, MAX_MARKS)
             state = await self._db.look(restore_mode.state)
             keys = self._keys()
-            latest = generation_of(listed[:MAX_MARKS], state.cluster_id, keys)
-            if latest > state.generation and not state.is_replaced:
-                await self._db.run(moving.hear, latest)
+            marked_generation = generation_of(chunk_ids[:MAX_MARKS], state.cluster_id, keys)
+
+            if marked_generation > state.generation and not state.is_replaced:
+                await self._db.run(moving.hear, marked_generation)
                 self._mode.forget()
-            elif latest < state.generation and state.restored_at is None:
-                await store.put(Chunk.of_parts(mark_id(state.generation, state.cluster_id, keys[0]), [b"mark"]))
+            elif marked_generation < state.generation and state.restored_at is None:
+                # The chunk's ID carries the generation and its signature, so the content does not matter.
+                own_mark_id = mark_id(state.generation, state.cluster_id, keys[0])
+                await store.put(Chunk.of_parts(own_mark_id, [b"mark"]))
             self._last_looks[node.node_id] = look

@@ -1,4 +1,7 @@
-"""Show the unread notices in the sync apps. Dismissing one there marks it as read."""
+"""Show a customer's unread notices in the sync apps, through Nextcloud's API for notifications.
+
+The apps poll this list. Dismissing a notification there marks the notice as read, also for the page.
+"""
 
 from __future__ import annotations
 
@@ -31,31 +34,39 @@ class Notifications:
         ]
 
     async def _unread(self, caller: Caller) -> list[Listed]:
-        """A program's key may be confined to a folder, so only devices get notices."""
-        is_device = caller.key is not None and caller.key.is_for_device
-        return [one for one in await self._notices.list(caller) if not one.is_read] if is_device else []
+        """Return the caller's unread notices. Only devices get any, because another key may be confined to a folder."""
+        if caller.key is None or not caller.key.is_for_device:
+            return []
+        notices = await self._notices.list(caller)
+        return [notice for notice in notices if not notice.is_read]
 
     async def _list(self, request: Request, caller: Caller) -> object:
         origin = ocs.origin_of(request, self._public_url)
-        return [
-            {
-                "notification_id": one.number,
-                "app": "drive",
-                "user": caller.account_id,
-                "datetime": f"{rfc3339(one.created_at)[:19]}+00:00",
-                "object_type": one.kind,
-                "object_id": str(one.number),
-                "subject": one.subject,
-                "message": f"{one.line}\n{one.advice}",
-                "link": origin + one.path,
-                "icon": f"{origin}/static/mark.svg",
-                "actions": (),
-            }
-            for one in await self._unread(caller)
-        ]
+        return [_notification(notice, caller, origin) for notice in await self._unread(caller)]
 
     async def _dismiss(self, request: Request, caller: Caller) -> object:
-        wanted = request.path_params.get("number")
-        numbers = [one.number for one in await self._unread(caller) if wanted in {None, one.number}]
+        """Mark the notice whose number the path names as read. Without a number, mark all of them."""
+        numbers = [notice.number for notice in await self._unread(caller)]
+        named = request.path_params.get("number")
+        if named is not None:
+            numbers = [number for number in numbers if number == named]
         await self._notices.mark_read(caller, numbers)
         return ()
+
+
+def _notification(notice: Listed, caller: Caller, origin: str) -> dict[str, object]:
+    """Describe a notice with the fields of Nextcloud's API, whose times have whole seconds and a numeric zone."""
+    whole_seconds, _, _ = rfc3339(notice.created_at).partition(".")
+    return {
+        "notification_id": notice.number,
+        "app": "drive",
+        "user": caller.account_id,
+        "datetime": f"{whole_seconds}+00:00",
+        "object_type": notice.kind,
+        "object_id": str(notice.number),
+        "subject": notice.subject,
+        "message": f"{notice.line}\n{notice.advice}",
+        "link": origin + notice.path,
+        "icon": f"{origin}/static/mark.svg",
+        "actions": (),
+    }

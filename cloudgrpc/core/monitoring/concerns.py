@@ -1,4 +1,8 @@
-"""List every warning for operators. Status, console, alerts and metrics all show these."""
+"""List every warning that operators can get.
+
+This is a message catalogue, as `catalogue.py` describes it. `cluster_health.warnings` decides which warnings apply. The
+status, the console, the alerts and the metrics all show these same entries.
+"""
 
 from typing import ClassVar
 
@@ -13,7 +17,7 @@ SAVE_SECRETS = "cloudgrpc secrets backup FILE"
 
 
 class Concern(Entry):
-    """A warning. `extra_hint`: advice that the short line of `admin --status` leaves out."""
+    """A warning for operators. `extra_hint` is further advice, which the short line of `admin --status` leaves out."""
 
     gravity: ClassVar[Gravity] = "warning"
     extra_hint: ClassVar[str] = ""

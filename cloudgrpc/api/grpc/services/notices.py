@@ -1,4 +1,4 @@
-"""Serve the part of HistoryService that is about notices."""
+"""Serve the RPCs of HistoryService with which customers read their notices, and choose how they receive them."""
 
 from __future__ import annotations
 
@@ -18,16 +18,22 @@ class NoticeCalls:
     _notices: NoticeLists
 
     async def ListNotices(self, request: pb.ListNoticesRequest, caller: Caller) -> pb.ListNoticesResponse:
-        found = await self._notices.list(caller, request.language)
-        listed = (pb.NoticeEntry(**asdict(one) | {"created_at": rfc3339(one.created_at)}) for one in found)
-        return pb.ListNoticesResponse(
+        notices = await self._notices.list(caller, request.language)
+        choices = await self._notices.choices(caller)
+        unread = [notice for notice in notices if not notice.is_read]
+        announcements = [notice.line for notice in unread if notice.kind == Announced.code]
+        response = pb.ListNoticesResponse(
             success=True,
-            notices=() if request.count_only else listed,
-            unread=sum(not one.is_read for one in found),
-            announcement=next((one.line for one in found if one.kind == Announced.code and not one.is_read), ""),
+            unread=len(unread),
+            announcement=announcements[0] if announcements else "",
             mail_token=self._notices.mail_token(caller.email),
-            **asdict(await self._notices.choices(caller)),
+            **asdict(choices),
         )
+        if not request.count_only:
+            for notice in notices:
+                fields = asdict(notice) | {"created_at": rfc3339(notice.created_at)}
+                response.notices.append(pb.NoticeEntry(**fields))
+        return response
 
     async def ReadNotices(self, request: pb.ReadNoticesRequest, caller: Caller) -> pb.ReadNoticesResponse:
         await self._notices.mark_read(caller, list(request.numbers))
