@@ -30,7 +30,8 @@ class OvercommitPolicy:
     new_account_bytes: int
     copies: int
     overcommit: float
-    sells: bool = False  # then people may enroll without free storage when none is left
+    # If the drive sells storage, people may still enroll when no free storage is left, and then get none.
+    sells: bool = False
 
 
 @prepared.exists

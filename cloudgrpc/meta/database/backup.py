@@ -42,7 +42,9 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
     from typing import BinaryIO
 
-BATCH = 2_000  # how many rows are in memory at once
+# So many rows are in memory at once.
+BATCH = 2_000
+
 # These tables are not backed up. A restore must not bring back sessions, sign-in codes, join codes, leases and rate
 # limits. Strays are unknown files on nodes. The next inventory of each node finds them again. Browsers make
 # thumbnails again, which would be most of a backup. What is known about the clock and other backups would be outdated.
@@ -100,8 +102,10 @@ MOVED: list[type[Table]] = [Session, DeletingKey, MissingFile, Countdown, Notice
 @dataclass(frozen=True)
 class Made:
     made_at: int
-    rows: dict[str, int]  # number of rows by table
-    size_bytes: int  # of the file
+    # This counts the rows of each table.
+    rows: dict[str, int]
+    # This is the size of the file.
+    size_bytes: int
 
 
 def write(file: BinaryIO, program: str, *, with_keys: bool = False, is_last: bool = False) -> Made:
@@ -119,7 +123,8 @@ def write(file: BinaryIO, program: str, *, with_keys: bool = False, is_last: boo
 def write_rows(file: BinaryIO, program: str, queries: dict[type[Table], Any], steps: list[str]) -> Made:
     """Do as `write`, with the rows that these queries select. A reader must know the migrations in `steps`."""
     lift_timeouts()
-    file.seek(0)  # after a lost connection, this function is called again with the same file
+    # After a lost connection, this function is called again with the same file.
+    file.seek(0)
     file.truncate()
     packer = Packer()
     counts = dict[str, int]()

@@ -31,7 +31,8 @@ class Series:
     """The state of the series. Times are 0 if there is no such backup."""
 
     read_at: int
-    created_at: int = 0  # of the drive
+    # The drive was created at this time.
+    created_at: int = 0
     attempted_at: int = 0
     made_at: int = 0  # of the newest finished one
     failure: str = ""  # of the last attempt that has ended

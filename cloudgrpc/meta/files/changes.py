@@ -31,7 +31,8 @@ if TYPE_CHECKING:
 class Move:
     """The target of a move, and the new name ("" keeps the name)."""
 
-    folder_id: str | None  # None keeps the present folder, "" is the root folder
+    # None keeps the present folder, and "" is the root folder.
+    folder_id: str | None
     name: str = ""
     expected_version: int | None = None
 
@@ -40,9 +41,12 @@ class Move:
 class Removal:
     """The conditions under which an entry may be deleted."""
 
-    expected_version: int | None = None  # the number that a file's newest version must have; None allows any
-    is_of_folder: bool = False  # the entry must be a folder
-    only_empty: bool = False  # a folder must be empty
+    # A file's newest version must have this number. None allows any.
+    expected_version: int | None = None
+    # The entry must be a folder.
+    is_of_folder: bool = False
+    # A folder must be empty.
+    only_empty: bool = False
 
     @property
     def what(self) -> str:
@@ -267,7 +271,8 @@ def record(
 def _check_fits(moved: Reached, target: Reached, name: str, limits: Limits) -> None:
     """Check that a moved entry and its contents are not too deep in the target folder. Raises: TooDeep, PathTooLong."""
     if target.depth < moved.depth and target.path_bytes + tree.path_bytes(name) <= moved.path_bytes:
-        return  # no path gets deeper or longer, so the folder's contents need no check
+        # No path gets deeper or longer, so the folder's contents need no check.
+        return
     height, longest = tree.extent_below(moved.entry_id) if moved.is_folder else (0, 0)
     tree.check_place(target, name, limits, height, longest)
 

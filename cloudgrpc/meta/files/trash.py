@@ -50,13 +50,18 @@ class Trashed:
     entry_id: str
     name: str
     is_folder: bool
-    path: str  # its path before it was deleted
+    # The entry had this path before it was deleted.
+    path: str
     trashed_at: int
-    size_bytes: int  # of a file's newest version; 0 for a folder
-    number: int  # see `Entry.entry_number`
+    # This is the size of a file's newest version, or 0 for a folder.
+    size_bytes: int
+    # This is `Entry.entry_number`.
+    number: int
     mime_type: str
-    total_bytes: int  # of the files below a folder
-    owner_email: str = ""  # set if it lies in somebody else's trash; `path` is then as `Reached.seen_path`
+    # This is the size of the files below a folder.
+    total_bytes: int
+    # This is set if the entry lies in somebody else's trash. `path` is then as in `Reached.seen_path`.
+    owner_email: str = ""
 
 
 @dataclass(frozen=True)
@@ -78,9 +83,12 @@ class _Row:
 class RestoreTarget:
     """The folder into which an entry is restored, and its name there."""
 
-    folder_id: str | None  # None is the folder that it was deleted from, "" is the root folder
-    name: str = ""  # "" keeps the name
-    resolves_conflicts: bool = False  # use the root folder if the folder is gone, and add a number to a taken name
+    # None is the folder from which the entry was deleted, and "" is the root folder.
+    folder_id: str | None
+    # With "", the entry keeps its name.
+    name: str = ""
+    # If the folder is gone, the root folder is used. If the name is taken, a number is added to it.
+    resolves_conflicts: bool = False
 
 
 @dataclass(frozen=True)
@@ -92,8 +100,10 @@ class Emptied:
 @dataclass(frozen=True)
 class Restored:
     entries: int = 0
-    displaced: int = 0  # restored under another name, or to the root folder
-    failed: int = 0  # left in the trash
+    # So many entries were restored under another name, or into the root folder.
+    displaced: int = 0
+    # So many entries were left in the trash.
+    failed: int = 0
 
     def __add__(self, other: Restored) -> Restored:
         return Restored(self.entries + other.entries, self.displaced + other.displaced, self.failed + other.failed)
@@ -118,7 +128,8 @@ def page(
     if folder_id:
         if (top_id := tree.trashed_top(person, folder_id)) is None:
             if _origin(person, folder_id):
-                return [], None  # a member restores a folder only as a whole
+                # The member of a share can restore a folder only as a whole, and so is not shown its contents.
+                return [], None
             raise NotInTrash(name=folder_id)
         place = Value(tree.visible_path(folder_id))
         at = Value(Entry.get_by_id(top_id).trashed_at).cast("BIGINT")
@@ -166,7 +177,8 @@ def restore(person: Person, entry_id: str, place: RestoreTarget, limits: Limits)
     check_unconfined(person)
     elsewhere = _origin(person, entry_id)
     tree.lock([elsewhere.nearest.owner_id if elsewhere else person.account_id])
-    origin = elsewhere and _origin(person, entry_id)  # the share may have ended before the lock
+    # The origin is looked up again, because the share may have ended before the lock was taken.
+    origin = elsewhere and _origin(person, entry_id)
     if not origin and tree.trashed_top(person, entry_id) is None:
         raise NotInTrash(name=entry_id)
     entry = Entry.get_by_id(entry_id)
@@ -211,7 +223,8 @@ def restore_since(
     restored = 0
     displaced_count = 0
     for one in recent:
-        with suppress(TooDeep, PathTooLong):  # both are raised before any change
+        # Both errors are raised before any change, so the transaction can continue.
+        with suppress(TooDeep, PathTooLong):
             place = Entry.get_by_id(one.entry_id).trashed_from_id, one.name
             restore(person, one.entry_id, RestoreTarget(None, resolves_conflicts=True), limits)
             entry = Entry.get_by_id(one.entry_id)

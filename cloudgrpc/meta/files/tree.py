@@ -39,7 +39,9 @@ if TYPE_CHECKING:
     from cloudgrpc.core.files.folder_history import Way
 
 IDS_PER_STATEMENT = 500
-MAX_STEPS = 1000  # more than any max_depth; ends the recursion if damaged rows form a cycle
+
+# This is more than any `max_depth`. It ends the recursion if damaged rows form a cycle.
+MAX_STEPS = 1000
 
 
 class Person(Protocol):
@@ -89,7 +91,8 @@ class Limits:
 
     max_depth: int
     max_path_bytes: int
-    keep_versions: int = 10  # of each file
+    # Each file keeps so many versions.
+    keep_versions: int = 10
 
 
 @dataclass(frozen=True)
@@ -105,14 +108,21 @@ class Reached:
     version_id: str | None
     created_at: int
     modified_at: int
-    permission: str  # "own", "write" or "read"
-    share_id: str  # the share that gives the permission; "" for the person's own entries
-    is_top: bool  # the root folder or the shared entry itself, which the person cannot move
-    owner_names: tuple[str, ...]  # names on the path from the owner's root folder
-    hidden: int  # how many of these names are above the shared entry, so that the person may not see them
+    # The permission is "own", "write" or "read".
+    permission: str
+    # This share gives the permission. It is "" for the person's own entries.
+    share_id: str
+    # The entry is the root folder or the shared entry itself, which the person cannot move.
+    is_top: bool
+    # These are the names on the path from the owner's root folder.
+    owner_names: tuple[str, ...]
+    # So many of those names lie above the shared entry, and the person may not see them.
+    hidden: int
     is_key_read_only: bool = False
-    share_name: str = ""  # of that share, in the person's paths
-    owner_ids: tuple[str, ...] = ()  # of the entries with `owner_names`
+    # That share has this name in the person's paths.
+    share_name: str = ""
+    # These are the IDs of the entries in `owner_names`.
+    owner_ids: tuple[str, ...] = ()
 
     @property
     def way(self) -> Way:
@@ -210,7 +220,8 @@ class _Step:
     account_id: str
     email: str
     root_id: str
-    blocked_at: int | None  # when the account was closed or disabled
+    # The account was closed or disabled at this time.
+    blocked_at: int | None
     share_id: str | None
     permission: str | None
     share_name: str
@@ -304,7 +315,8 @@ def reach(person: Person, entry_id: str, what: str = "File") -> Reached:
     permission, share, top = _best_permission(person, entry.account_id, chain)
     if not is_live or not permission or (entry.account_id != person.account_id and entry.blocked_at is not None):
         raise Missing(what=f"{what} {entry_id}")
-    names = [row.name for row in chain[:-1]]  # the root folder has none
+    # The root folder is left out, because it has no name.
+    names = [row.name for row in chain[:-1]]
     return Reached(
         entry_id=entry.entry_id,
         kind=entry.kind,
@@ -428,7 +440,8 @@ def check_place(folder: Reached, name: str, limits: Limits, height: int = 0, lon
 
     Raises: TooDeep, PathTooLong.
     """
-    depth = folder.depth + height  # folders above the deepest entry
+    # So many folders lie above the deepest entry.
+    depth = folder.depth + height
     if depth > limits.max_depth:
         raise TooDeep(name=name, depth=depth, most=limits.max_depth)
     length = folder.path_bytes + path_bytes(name) + longest
@@ -549,7 +562,8 @@ def _best_permission(person: Person, owner_id: str, chain: Sequence[_Step]) -> t
     if owner_id == person.account_id:
         # A link's visitor and a key for one folder have that entry as their root, and reach nothing outside it.
         tops = [step for step, row in enumerate(chain) if row.entry_id == person.root_id]
-        if not tops and not person.email:  # a visitor's root may be an album, whose members they reach
+        # A visitor's root may be an album, whose members the visitor reaches.
+        if not tops and not person.email:
             is_member = (AlbumMember.album == person.root_id) & AlbumMember.entry.in_([row.entry_id for row in chain])
             members = rows(AlbumMember.select(AlbumMember.entry).where(is_member))
             tops = [step for step, row in enumerate(chain) if (row.entry_id,) in members]

@@ -45,7 +45,8 @@ class Content:
     mime_type: str
     digest: str
     created_at: int
-    made_by: str  # e-mail address; "" if it is not known, see `authors.shown`
+    # This is an e-mail address, or "" if it is not known. `authors.shown` decides what appears here.
+    made_by: str
     is_newest: bool
     attributes: Attributes = NO_ATTRIBUTES
     is_extra: bool = False
@@ -217,7 +218,8 @@ def add(owner_id: str, file_id: str, like_id: str, made_by: str, wrapped_key: st
     moment = now()
     twin = Twin(file_id, like_id, version_id, wrapped_key)
     add_copies([twin], owner_id, made_by, moment, number=number, is_foreign=is_foreign)
-    media.review(version_id)  # the original's name may not have been that of a picture
+    # The version may be a picture now, although the original's name was not that of one.
+    media.review(version_id)
     Entry.update(version_id=version_id, modified_at=moment).where(Entry.entry_id == file_id).execute()
     return number
 
@@ -235,7 +237,8 @@ def prune(owner_id: str, file_id: str, path: str, newest: int, keep: int) -> int
     The caller must have locked the drive. `newest` is the number of the newest version, and `path` is the file's path
     in the owner's drive.
     """
-    if newest <= keep:  # numbers start at 1, so there are at most `keep` versions
+    # Numbers start at 1, so the file has at most `keep` versions.
+    if newest <= keep:
         return 0
     extra, old = retention.thin(_newest_first(owner_id, file_id), keep, holds.held_moments(owner_id))
     if extra:
@@ -302,7 +305,8 @@ def short_of_storage() -> Any:
     """Return the accounts whose extra versions do not fit into the free part of their quota."""
     return (
         Version.select(Account.account_id)
-        .join(Entry, JOIN.CROSS)  # makes SQLite begin with the index of extra versions
+        # CROSS JOIN makes SQLite begin with the index of extra versions.
+        .join(Entry, JOIN.CROSS)
         .join(Account, JOIN.CROSS)
         .where(Version.is_extra, Version.entry == Entry.entry_id, Entry.account == Account.account_id)
         .group_by(Account.account_id)
@@ -333,7 +337,8 @@ def drop_extra(owner_id: str, limit: int, min_bytes: int = 0) -> int:
         if excess <= 0 or dropped == limit:
             break
         excess -= size
-        if not tree.is_kept(file_id):  # its rows belong to the sweep
+        # The rows of a permanently deleted file belong to the sweep.
+        if not tree.is_kept(file_id):
             continue
         discard(owner_id, [version_id])
         dropped += 1

@@ -32,8 +32,12 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.files.tree import Person
 
 NUMBER_DIGITS = 9
-MAX_MEMBERS = 10_000  # of one album, whose link adds them all up for its page
-HAS_TILE = Media.kind.in_(("picture", "video")) & Media.state.in_(("waiting", "ready"))  # as `MediaInfo.has_tile`
+
+# One album may have so many members. The page of its link adds them all up.
+MAX_MEMBERS = 10_000
+
+# This condition matches `MediaInfo.has_tile`.
+HAS_TILE = Media.kind.in_(("picture", "video")) & Media.state.in_(("waiting", "ready"))
 
 
 @dataclass
@@ -180,7 +184,8 @@ def _add(person: Person, album_id: str, entry_ids: Sequence[str]) -> None:
         found += rows(query.where(Entry.entry_id.in_(batch), Entry.account == person.account_id))
     folders = _live_folders(own(person, album_id), [parent_id for *_, parent_id in found])
     for entry_id in set(new_ids) - {entry_id for *_, entry_id, parent_id in found if parent_id in folders}:
-        tree.reach(person, entry_id).check_own()  # raises the exact reason
+        # This raises the exact reason why the entry cannot be added.
+        tree.reach(person, entry_id).check_own()
         raise InvalidField(field="file_ids", reason="has the root folder; choose the files and folders in it")
     numbered = enumerate(sorted(found), max(numbers.values(), default=0) + 1)
     moment = now()

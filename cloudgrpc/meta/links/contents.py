@@ -17,7 +17,8 @@ if TYPE_CHECKING:
 
     from cloudgrpc.meta.links.visits import Guest
 
-LOOK_AHEAD = 8  # members, of which some may be in the trash
+# Several members are read ahead, because some may be in the trash.
+LOOK_AHEAD = 8
 
 
 @dataclass(frozen=True)

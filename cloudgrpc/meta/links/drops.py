@@ -24,8 +24,11 @@ if TYPE_CHECKING:
     from cloudgrpc.core.files.folder_history import Change
     from cloudgrpc.meta.links.visits import Guest
 
-MAX_FILES = 10_000  # through one link, so that empty files cannot use up the owner's entries
-FOLDER_LETTERS = 60  # of an album's name, which fit into a file name in any script
+# One link accepts so many files, so that empty files cannot use up the owner's limit on entries.
+MAX_FILES = 10_000
+
+# So many characters of an album's name fit into a file name, in any script.
+FOLDER_LETTERS = 60
 
 
 def album_sender(guest: Guest, limits: tree.Limits) -> Guest:

@@ -43,13 +43,15 @@ def find(person: Person, digest: str) -> Invitation:
     """Return the invitation of the link with this token's digest. Raises: LinkEnded, ContentTakenDown."""
     found = _invitation(person, _working(digest))
     is_new = found.owner_email != person.email and contacts.consent(person.email, found.owner_email) != ACCEPTED
-    return replace(found, is_member=found.is_member and not is_new)  # joining also accepts a waiting share
+    # A person whose share still waits is no member yet, because joining also accepts that share.
+    return replace(found, is_member=found.is_member and not is_new)
 
 
 def join(person: Person, digest: str) -> Invitation:
     """Give the person the link's permission, unless they have as much. Raises: as `find`, TooManyShares."""
     tree.lock([_working(digest).account_id])
-    link = _working(digest)  # it may have ended before the lock
+    # The link is read again, because it may have ended before the lock was taken.
+    link = _working(digest)
     invitation = _invitation(person, link)
     if invitation.owner_email != person.email:
         contacts.set_consent(person.email, invitation.owner_email, ACCEPTED)

@@ -36,7 +36,8 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.files.tree import Person
     from cloudgrpc.meta.sharing.sharing import Place
 
-    Chosen = Mapping[str, Any]  # some fields of LinkTerms
+    # These are some of the fields of `LinkTerms`.
+    Chosen = Mapping[str, Any]
 
 
 @dataclass(frozen=True)
@@ -52,7 +53,8 @@ class ListedLink:
     sealed_token: str
     entry_id: str
     name: str
-    path: str  # "" while the entry is in the trash
+    # The path is "" while the entry is in the trash.
+    path: str
     is_folder: bool
     owner_email: str
     terms: LinkTerms

@@ -24,9 +24,11 @@ class Album(Table):
     album_id = TextField(primary_key=True)
     account = ForeignKeyField(Account, on_delete="CASCADE", index=False)
     name = TextField()
-    is_selection = BooleanField()  # it was made for a link, and only its owner sees its name
+    # The album was made for a link, and only its owner sees its name.
+    is_selection = BooleanField()
     created_at = BigIntegerField()
-    folder_id = TextField(default="")  # takes the files that visitors add; "" before the first, and it may be gone
+    # This folder receives the files that visitors add. It is "" before the first one, and the folder may be gone.
+    folder_id = TextField(default="")
 
     class Meta:
         indexes = ((("account", "created_at", "album_id"), False),)
@@ -39,7 +41,8 @@ class AlbumMember(Table):
     member_id = TextField(primary_key=True)
     album = ForeignKeyField(Album, on_delete="CASCADE", index=False)
     entry = ForeignKeyField(Entry, on_delete="CASCADE", index=False)
-    number = IntegerField()  # 1, 2, 3 … with gaps; the order, and what visitors call it
+    # Members are numbered from 1, with gaps. The number gives their order, and visitors name a member by it.
+    number = IntegerField()
     # The album's links have shown the entry only since then, see `files.audiences`.
     added_at = BigIntegerField(default=0)
 
@@ -56,31 +59,45 @@ class Link(Table):
     account_id: str
     entry_id: str
     album_id: str | None
-    link_id = TextField(primary_key=True)  # identifies the link in lists and events, but gives no access
+    # This ID identifies the link in lists and events, but gives no access.
+    link_id = TextField(primary_key=True)
     entry = ForeignKeyField(Entry, on_delete="CASCADE")
-    account = ForeignKeyField(Account, on_delete="CASCADE")  # owner of the entry
-    digest = TextField(unique=True)  # of the token
-    sealed_token = TextField()  # lets the owner copy the link again; its key is not in the database
+    # This account owns the entry.
+    account = ForeignKeyField(Account, on_delete="CASCADE")
+    # This is the digest of the token.
+    digest = TextField(unique=True)
+    # The encrypted token lets the owner copy the link again. Its key is not in the database.
+    sealed_token = TextField()
     access = TextField(constraints=[Check("access IN ('read', 'upload', 'drop', 'join_read', 'join_write')")])
-    label = TextField()  # never shown to visitors
-    password_hash = TextField()  # "" without a password
-    max_downloads = IntegerField()  # 0 for no limit
+    # The label is never shown to visitors.
+    label = TextField()
+    # This is "" if the link has no password.
+    password_hash = TextField()
+    # With 0, there is no limit.
+    max_downloads = IntegerField()
     max_upload_bytes = BigIntegerField()
-    notify = BooleanField()  # whether the owner gets mail about files that arrive
+    # The owner gets mail about the files that arrive.
+    notify = BooleanField()
     created_at = BigIntegerField()
-    until_at = BigIntegerField(null=True)  # null if the link does not expire
+    # This is null if the link does not expire.
+    until_at = BigIntegerField(null=True)
     last_used_at = BigIntegerField(null=True)
     visits = BigIntegerField(default=0)
     downloads = BigIntegerField(default=0)
     uploads = BigIntegerField(default=0)
-    uploaded_bytes = BigIntegerField(default=0)  # deleting the files does not lower it
-    is_suspended = BooleanField(default=False)  # by an operator, after a restore; it gives no access meanwhile
+    # Deleting the files does not lower this count.
+    uploaded_bytes = BigIntegerField(default=0)
+    # An operator suspends links after a restore. The link gives no access meanwhile.
+    is_suspended = BooleanField(default=False)
     # If this is set, the link opens the album's members and nothing else. `entry` is then the owner's root folder.
     album = ForeignKeyField(Album, null=True, on_delete="CASCADE")
-    hide_position = BooleanField(default=False)  # visitors get pictures and videos without where they were taken
-    key_id = TextField(default="")  # the access key that created it, which may have ended; "" for a session
+    # Visitors get pictures and videos without the place where they were taken.
+    hide_position = BooleanField(default=False)
+    # This access key created the link, and may have ended since. It is "" if a session created the link.
+    key_id = TextField(default="")
     sent_bytes = BigIntegerField(default=0)
-    is_taken_down = BooleanField(default=False)  # by an operator; only an operator undoes it
+    # An operator has taken the link down, and only an operator can undo that.
+    is_taken_down = BooleanField(default=False)
     # When it last began to show its entry again, after it had expired or was for uploads only. See `files.audiences`.
     reopened_at = BigIntegerField(default=0)
 
@@ -92,11 +109,15 @@ class LinkDownload(Table):
     """A counted download, by which its visitor is recognized when they resume it."""
 
     link = ForeignKeyField(Link, on_delete="CASCADE")
-    visitor = TextField()  # keyed digest of a browser's cookie, or of the content with a cookie or an address
+    # This is a keyed digest of a browser's cookie, or of the content together with a cookie or an address.
+    visitor = TextField()
     began_at = BigIntegerField(index=True)
-    content = TextField(default="")  # ID of the version, or of the folder of an archive; "" in the row of a browser
-    downloads = BigIntegerField(default=1)  # people without cookies share the row of their address
-    sent_bytes = BigIntegerField(default=0)  # counted only while the link has a limit
+    # This is the ID of the version, or of the folder of an archive. It is "" in the row of a browser.
+    content = TextField(default="")
+    # There can be several, because people without cookies share the row of their address.
+    downloads = BigIntegerField(default=1)
+    # The bytes are counted only while the link has a limit.
+    sent_bytes = BigIntegerField(default=0)
 
     class Meta:
         primary_key = CompositeKey("link", "visitor")
@@ -108,9 +129,12 @@ class Report(Table):
     account_id: str
     link_id = TextField(primary_key=True)
     account = ForeignKeyField(Account, on_delete="CASCADE")
-    name = TextField()  # the path or album of the link
-    notes = TextField(default="")  # the latest ones, a line each
-    count = BigIntegerField(default=0)  # 0 if only an operator has acted
+    # This is the path or the album of the link.
+    name = TextField()
+    # These are the latest notes, one on each line.
+    notes = TextField(default="")
+    # The count is 0 if only an operator has acted.
+    count = BigIntegerField(default=0)
     reported_at = BigIntegerField()
     is_open = BooleanField(default=False)
     is_taken_down = BooleanField(default=False)
@@ -135,8 +159,10 @@ class TakenDown(Table):
 
     account = ForeignKeyField(Account, on_delete="CASCADE", index=False)
     size_bytes = BigIntegerField()
-    digest = TextField()  # not encrypted; "" if it was only claimed
-    link_id = TextField()  # of the report
+    # The digest is not encrypted. It is "" if it was only claimed.
+    digest = TextField()
+    # This is the link that was reported.
+    link_id = TextField()
 
     class Meta:
         primary_key = CompositeKey("account", "size_bytes", "digest", "link_id")

@@ -30,9 +30,13 @@ from cloudgrpc.meta.links.traffic import Payer
 if TYPE_CHECKING:
     from cloudgrpc.core.files.link_downloads import Portion
 
-SAME_US = DAY_US  # for this long, all files that a browser fetches are one download
+# For this long, all files that a browser fetches count as one download.
+SAME_US = DAY_US
+
 RESUME_US = 7 * DAY_US
-COUNTED_PER_HOUR = 1000  # visits or unlimited downloads of one address, so that nobody can fill the database
+
+# One address has only so many visits or unlimited downloads counted, so that nobody can fill the database.
+COUNTED_PER_HOUR = 1000
 
 
 @dataclass(frozen=True)
@@ -45,12 +49,15 @@ class Guest:
     account_id: str
     root_id: str
     link_id: str = ""
-    password_hash: str = field(default="", repr=False)  # of the link when the visitor was let in
+    # The link had this hash when the visitor was let in.
+    password_hash: str = field(default="", repr=False)
     email: str = ""
     key: None = None
     is_of_album: bool = False
-    hide_position: bool = False  # as `password_hash`
-    is_operator: bool = False  # who reviews a reported link, whatever its state
+    # The link had this setting when the visitor was let in.
+    hide_position: bool = False
+    # An operator may review a reported link, whatever its state is.
+    is_operator: bool = False
 
 
 @dataclass(frozen=True)
@@ -67,7 +74,8 @@ class OpenLink:
     upload_left_bytes: int
     asked_at: int
     payer: Payer
-    is_selection: bool = False  # it opens several entries, and has no name
+    # The link opens several entries, and has no name.
+    is_selection: bool = False
 
 
 @dataclass(frozen=True)
