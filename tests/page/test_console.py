@@ -184,6 +184,8 @@ def test_a_report_without_script_leads_to_a_takedown_that_the_owner_understands(
         visit(owner, "/shared?by=me", "phone", "fr").sees("stopped by an operator")
         expect(visit(owner, "/notices", "phone", "fr").page.get_by_text("/gagnez.txt : Hameçonnage")).to_be_visible()
 
+        tab.press("Change the blocked files")
+        tab.answer("Change the blocked files", {reason: "Tout", "Block only these files": "/"})
         tab.press("Suspend all links")
         tab.answer("Suspend all links", {reason: "Récidive"})
         for undo in ("Resume the links", "Undo the takedown"):

@@ -50,7 +50,7 @@ export function decisions(link: string | undefined, lines: (string | undefined)[
     const fields = isLoss && (
       <>
         <ReasonField required />
-        {action === "take_down" && <BlockedFiles />}
+        {action === "take_down" && <BlockedFiles isChange={words === "Change the blocked files"} />}
       </>
     );
     const asked = { title: t(words), lines, fields, isLoss };
@@ -58,13 +58,16 @@ export function decisions(link: string | undefined, lines: (string | undefined)[
   };
 }
 
-function BlockedFiles(): JSX.Element {
+/** `isChange`: the link is taken down already, so the list replaces what was blocked. */
+function BlockedFiles({ isChange }: { isChange: boolean }): JSX.Element {
+  const label = isChange ? t("Block only these files") : t("Block only these files (optional)");
+  const help = isChange
+    ? t("Write one path on each line, or / for all files.")
+    : t("Write one path on each line. Otherwise the reported files are blocked, or all if none was named.");
   return (
     <>
-      <Lines label={t("Block only these files (optional)")} name="files" rows={2} placeholder="/kit/login.html" />
-      <p class="small">
-        {t("Write one path on each line. Otherwise the reported files are blocked, or all if none was named.")}
-      </p>
+      <Lines label={label} name="files" rows={2} placeholder="/kit/login.html" required={isChange} />
+      <p class="small">{help}</p>
     </>
   );
 }

@@ -20,6 +20,8 @@ export const t = translator(outer, {
   "Reported: {paths}": "Signalé : {paths}",
   "the whole link": "tout le lien",
   "Change the blocked files": "Modifier les fichiers bloqués",
+  "Block only these files": "Ne bloquer que ces fichiers",
+  "Write one path on each line, or / for all files.": "Écrivez un chemin par ligne, ou / pour tous les fichiers.",
   "Block only these files (optional)": "Ne bloquer que ces fichiers (facultatif)",
   "Write one path on each line. Otherwise the reported files are blocked, or all if none was named.":
     "Écrivez un chemin par ligne. Sinon, les fichiers signalés sont bloqués, ou tous si aucun n’a été désigné.",
