@@ -20,7 +20,9 @@ if TYPE_CHECKING:
 
     from cloudgrpc import config
 
-OURS = [*(name_of(table) for table in TABLES), "schema_step", schema.COPYING]
+# A migration has dropped or renamed these. The snapshot or reset of a database with an earlier schema must find them.
+FORMER_TABLES = ["money_change", "wanted_copy"]
+OURS = [*(name_of(table) for table in TABLES), *FORMER_TABLES, "schema_step", schema.COPYING]
 
 
 @dataclass(frozen=True)
