@@ -172,6 +172,22 @@ def drive_limits() -> str:
     return _table(("what", "without a quota", "with 1 GB", "with 10 GB"), rows)
 
 
+def mail_ranks() -> str:
+    from cloudgrpc.core.accounts.mail_order import RULES, MailBudget
+
+    budget = MailBudget(per_day=300, reserve_percent=50)
+    rows = []
+    for rank, rule in RULES.items():
+        total_limit, *caps = budget.limits(rank)
+        own_limit = ""
+        for cap in caps:
+            own_limit = f"{cap.max_mails}" if cap.lowest is rank else f"{cap.max_mails}, with all rows below"
+        rows.append((rule.mails, f"{rule.leaves_percent} %", f"{total_limit.max_mails}", own_limit))
+    return _table(
+        ("mails", "share of the reserve that they leave", "stop after so many of all mails", "or of their own"), rows
+    )
+
+
 def exit_codes() -> str:
     from cloudgrpc.cli import EXIT_CODES
 
@@ -302,6 +318,7 @@ def messages(table: str) -> str:
 TABLES: dict[str, tuple[Path, Callable[[str], str]]] = {
     "settings": (DOCS / "running" / "configuration.md", lambda _: settings()),
     "metrics": (DOCS / "running" / "monitoring.md", lambda _: metrics()),
+    "mail ranks": (DOCS / "running" / "mail.md", lambda _: mail_ranks()),
     "limits": (DOCS / "limits.md", lambda _: drive_limits()),
     "exit codes": (DOCS / "programming" / "reference.md", lambda _: exit_codes()),
     "commands": (DOCS / "programming" / "commands.md", lambda _: commands()),

@@ -60,17 +60,21 @@ class JobKind:
         return self.max_faults is not None and faults >= self.max_faults
 
 
-# Each attempt of these two downloads the original again over somebody's home line. Their delays are 5 minutes,
+# Each attempt of the next three downloads the original again over somebody's home line. Their delays are 5 minutes,
 # 40 minutes, 5 hours and then a day, so no 24 hours have more than four attempts.
 PREVIEW = JobKind("preview", first_delay_us=5 * MINUTE_US, growth=8, max_faults=4)
 VIDEO_COPY = JobKind("video_copy", first_delay_us=5 * MINUTE_US, growth=8, max_faults=3)
+# This verifies a digest that a client has claimed. It is never given up, because a false claim must not stay.
+DIGEST = JobKind("digest", first_delay_us=5 * MINUTE_US, growth=8)
+
+SIDE_FILE = JobKind("side_file", first_delay_us=5 * MINUTE_US, max_faults=3)
 
 # Mails and SMS are given up by their age instead, because a late one is of no use.
 MAIL = JobKind("mail", first_delay_us=MINUTE_US, lease_us=MINUTE_US)
 # An attempt without an answer may still cost money.
 SMS = JobKind("sms", first_delay_us=2 * HOUR_US, lease_us=MINUTE_US)
 
-KINDS = {kind.name: kind for kind in (PREVIEW, VIDEO_COPY, MAIL, SMS)}
+KINDS = {kind.name: kind for kind in (PREVIEW, VIDEO_COPY, DIGEST, SIDE_FILE, MAIL, SMS)}
 
 
 def postponement_us(age_us: int) -> int:

@@ -1,4 +1,4 @@
-"""Send an SMS by the operator's template for an HTTP request."""
+"""Send an SMS through any provider with an HTTP API, by filling in the operator's template for its request."""
 
 from __future__ import annotations
 
@@ -8,25 +8,36 @@ from typing import TYPE_CHECKING
 from urllib.parse import quote
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
-
     from cloudgrpc.config.settings import Sms
 
 
 async def send_sms(settings: Sms, phone: str, text: str) -> None:
-    """`phone`: digits with the country's code. Raises: AlertNotSent."""
-    from cloudgrpc.integrations import alert_hooks  # importing requests takes 0.1 s
+    """Send one SMS. `phone` is the digits of a number with its country code. Raises: AlertNotSent."""
+    # This import takes 0.1 s because of requests, which most gateways never need.
+    from cloudgrpc.integrations import alert_hooks
 
-    def filled(template: str, escape: Callable[[str], str] = lambda words: quote(words, safe="")) -> str:
-        return template.replace("{phone}", phone).replace("{text}", escape(text))
-
-    is_json = settings.body.startswith(("{", "["))
-    body = filled(settings.body, lambda words: json.dumps(words)[1:-1]) if is_json else filled(settings.body)
-    content_type = "application/json" if is_json else "application/x-www-form-urlencoded"
-    headers = {"Content-Type": content_type} if body else {}
+    text_for_url = quote(text, safe="")
+    url = _fill(settings.url, phone, text_for_url)
+    headers = {}
+    if not settings.body:
+        method = "GET"
+        body = ""
+    elif settings.body.startswith(("{", "[")):
+        method = "POST"
+        # The template already has the quotation marks around the text.
+        text_for_json = json.dumps(text)[1:-1]
+        body = _fill(settings.body, phone, text_for_json)
+        headers["Content-Type"] = "application/json"
+    else:
+        method = "POST"
+        body = _fill(settings.body, phone, text_for_url)
+        headers["Content-Type"] = "application/x-www-form-urlencoded"
     if settings.header:
         name, _, value = settings.header.partition(":")
         headers[name] = value.strip()
-    method = "POST" if body else "GET"
-    url = filled(settings.url)
     await asyncio.to_thread(alert_hooks.call, method, url, "[sms] url", data=body.encode(), headers=headers)
+
+
+def _fill(template: str, phone: str, escaped_text: str) -> str:
+    # The text comes last, so that a "{phone}" within it stays as it is.
+    return template.replace("{phone}", phone).replace("{text}", escaped_text)

@@ -13,6 +13,7 @@ from peewee import Case
 from cloudgrpc.actions.accounts.accounts import Accounts
 from cloudgrpc.actions.accounts.notice_lists import NoticeLists
 from cloudgrpc.actions.accounts.notices import Notices
+from cloudgrpc.actions.jobs import Jobs
 from cloudgrpc.config import Config
 from cloudgrpc.core.accounts.mail_order import MailBudget
 from cloudgrpc.core.accounts.notices import PlanEnded, PlanEnding, Receipt
@@ -50,7 +51,7 @@ class Drive:
         config, budget, db = Config(), MailBudget(300, 50), database.database
         self.accounts = Accounts(db, "key", self.deliver, PLENTY, config.limits, site=DEFAULTS, budget=budget)
         lists = NoticeLists(db, config, "key", "https://drive.example.org")
-        self.notices = Notices(db, config, lists, notify=self.notify, text=None, budget=budget)
+        self.notices = Notices(db, config, lists, Jobs(db), notify=self.notify, text=None, budget=budget)
 
     async def deliver(self, email, code, _link, _language):
         self.sent[self.hour] += 1

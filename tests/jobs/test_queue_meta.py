@@ -141,7 +141,9 @@ def test_a_lease_from_a_clock_that_was_ahead_lasts_no_longer_than_any_other(data
 
 
 @pytest.mark.parametrize("database", ["sqlite"], indirect=True)
-def test_finding_the_next_job_takes_no_longer_in_a_long_queue(database):
+def test_finding_the_next_job_and_a_round_of_upkeep_take_no_longer_in_a_long_queue(database):
+    moments = Moments(Spans(*[DAY_US] * 8))
+
     def count_steps():
         steps = []
         connection = database.database.engine.connection()
@@ -151,6 +153,7 @@ def test_finding_the_next_job_takes_no_longer_in_a_long_queue(database):
         queue.next_due(MAIL)
         queue.has_outdated()
         queue.given_up()
+        moments.limit(now(), is_confirmed=True)
         connection.set_progress_handler(None, 0)
         return len(steps)
 

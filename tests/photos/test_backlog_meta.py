@@ -249,9 +249,12 @@ def test_side_files_of_an_earlier_release_are_read_too(database, alice):
     side = photo(database, alice, "a.jpg.json")
     database.put(alice, "package.json", 100)
     database.sql("DELETE FROM side_file")
+    database.sql("DELETE FROM job")
     for _ in range(2):
         database.run(schema.fill_derived)
-    assert database.read(dating.unread_side_files, "") == [(side.version_id, "a.jpg.json", alice.account_id)]
+    assert database.rows("SELECT kind, subject, account_id FROM job") == [
+        ("side_file", side.version_id, alice.account_id)
+    ]
 
 
 def wanted_video(database, person, name, duration_ms=1000):

@@ -1,4 +1,4 @@
-"""What a video costs the nodes' lines while one of its chunks cannot be read, on a moved clock."""
+"""What a video costs the nodes' lines while one of its chunks cannot be read, and after a crash."""
 
 from __future__ import annotations
 
@@ -8,6 +8,7 @@ import sys
 import psutil
 import pytest
 
+from cloudgrpc.core.jobs import VIDEO_COPY
 from cloudgrpc.errors import Exit
 from support.clients.admin_cli import admin
 from support.clients.cookie_client import Browser
@@ -102,3 +103,29 @@ def test_a_video_whose_node_is_away_for_a_week_costs_nothing_and_then_gets_its_c
     cluster.advance(HOUR_S)
     cluster.wait(lambda: not cluster.rows("SELECT 1 FROM job WHERE kind = 'video_copy'"), 6 * PATIENCE_S)
     assert Browser(cluster.login(user.email)).get(f"/videos/{file_id}").ok
+
+
+def test_a_copy_whose_gateway_is_killed_is_made_after_its_lease(cluster, film):
+    user = someone(cluster)
+    file_id, node_id, _ = upload(user, film)
+    # The download stalls at the frozen node, so the job is still running when the gateway dies.
+    cluster.pause(node_id)
+    user.link(file_id)
+    cluster.wait(lambda: cluster.rows("SELECT 1 FROM job WHERE lease_id IS NOT NULL"), what="the attempt")
+    cluster.kill_gateway()
+    cluster.resume(node_id)
+    cluster.start_gateway()
+    cluster.advance(VIDEO_COPY.lease_us / 1_000_000)
+    cluster.wait(lambda: not cluster.rows("SELECT 1 FROM job WHERE kind = 'video_copy'"), 6 * PATIENCE_S)
+    assert Browser(user).get(f"/videos/{file_id}").ok
+
+
+def test_a_claimed_digest_of_a_file_with_a_lost_chunk_costs_less_than_five_times_its_size_in_a_day(cluster, film):
+    _, _, chunk_file = upload(someone(cluster), film)
+    chunk_file.unlink()
+    cluster.change("UPDATE version SET claimed_by = 'a member', checksums = ''")
+    read_before = read_bytes(cluster)
+    for _ in range(24):
+        cluster.run_round("checksums")
+        pass_time(cluster, HOUR_S - 60)
+    assert len(film) // 2 < read_bytes(cluster) - read_before < 5 * len(film)

@@ -162,7 +162,7 @@ class Accounts:
     def _unused_mails(self, address: str, visitor: Visitor) -> parties.UnusedMails:
         if self._budget is None:
             return parties.NO_LIMITS
-        return parties.unused_mails(address, visitor, self._budget.for_anybody)
+        return parties.unused_mails(address, visitor, self._budget.open_part)
 
     async def wait_with_valid_code(self, email: str) -> int:
         """Return the seconds until another code can be sent if the last one is still valid, otherwise 0."""

@@ -1,4 +1,7 @@
-"""Show people their notices, and let them choose how they are told."""
+"""Show people their notices, and let them choose the language and the ways in which they get them.
+
+A mail about a share has a link that stops such mails. Its token is signed (HMAC), so it works without an account.
+"""
 
 from __future__ import annotations
 
@@ -13,7 +16,7 @@ from cloudgrpc.core.accounts.notices import NOTICES, stored
 from cloudgrpc.core.encryption.sealing import open_text
 from cloudgrpc.errors import InvalidField, LinkEnded
 from cloudgrpc.meta.accounts import locales, notice_lists, notices, sms
-from cloudgrpc.meta.accounts.models import Account
+from cloudgrpc.meta.accounts.models import Account, ListedNotice
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -22,8 +25,13 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.accounts.accounts import Caller
     from cloudgrpc.meta.db import Database
 
-ZONE = re.compile(r"(?!/)[\w+/-]{0,64}", re.ASCII)
+# This has the form of a name in the IANA database of time zones, and cannot lead out of that database's folder.
+ZONE_NAME = re.compile(r"(?!/)[\w+/-]{0,64}", re.ASCII)
+
+# No list has more notices than this.
 MAX_NUMBERS = len(NOTICES) * notice_lists.KEPT_OF_KIND
+
+SIGNATURE_BYTES = 12
 
 
 @dataclass(frozen=True)
@@ -42,7 +50,7 @@ class Listed:
 
 @dataclass(frozen=True)
 class Choices:
-    """`sms_phone`: "" if no SMS can be sent."""
+    """How an account gets its notices. `sms_phone` is "" if no SMS can be sent to it."""
 
     language: str
     time_zone: str
@@ -52,7 +60,7 @@ class Choices:
 
 
 class NoticeLists:
-    """`page`: the address of the drive's page, "" if there is none."""
+    """`page` is the address of the drive's page, or "" if there is none."""
 
     def __init__(self, database: Database, config: Config, digest_key: str, page: str) -> None:
         self.key = digest_key.encode()
@@ -61,47 +69,25 @@ class NoticeLists:
         self._config = config
 
     async def list(self, caller: Caller, language: str = "") -> Sequence[Listed]:
-        """Return the notices, the newest first. `language`: instead of the account's."""
-        own = locales.of(await self._db.read(notice_lists.reader, caller.email), self._config.web.zone)
-        locale = Locale(language or own.language, own.zone)
-        found = [
-            (row, stored(row.kind, row.facts))
-            for row in await self._db.read(notice_lists.of, caller.account_id)
-            if row.kind in NOTICES  # a newer gateway may know more
-        ]
-        return [
-            Listed(
-                row.number,
-                row.kind,
-                row.created_at,
-                bool(row.is_read),
-                locale.choose(*notice.subject),
-                notice.line(locale),
-                locale.choose(*notice.closing),
-                notice.page,
-            )
-            for row, notice in found
-        ]
+        """Return the caller's notices, the newest first. They are in `language`, or else in the account's."""
+        account = await self._db.read(notice_lists.reader, caller.email)
+        own_locale = locales.of(account, self._config.web.zone)
+        locale = Locale(language or own_locale.language, own_locale.zone)
+        rows = await self._db.read(notice_lists.of, caller.account_id)
+        # A newer gateway on the same database may have stored kinds that this one does not know.
+        return [_worded(row, locale) for row in rows if row.kind in NOTICES]
 
     async def mark_read(self, caller: Caller, numbers: Sequence[int]) -> None:
         await self._db.run(notice_lists.mark_read, caller.account_id, numbers[:MAX_NUMBERS])
 
     async def choices(self, caller: Caller) -> Choices:
-        def read() -> Choices:
-            account = notice_lists.reader(caller.email) or Account()
-            sealed = sms.paid_phone(caller.account_id) if self._config.sms.url else ""
-            phone = open_text(self.key, caller.account_id, sealed)
-            is_muted = notices.is_muted(digest)
-            return Choices(account.language, account.time_zone, bool(account.wants_sms), phone, not is_muted)
-
-        digest = mailbox_digest(caller.email)
-        return await self._db.read(read)
+        return await self._db.read(self._read_choices, caller)
 
     async def choose(self, caller: Caller, language: str, time_zone: str, *, wants_sms: bool | None) -> None:
         """Store the choices that are not "" or None. Raises: InvalidField."""
         if language not in {"", *LANGUAGES}:
             raise InvalidField(field="language", reason=f"must be {' or '.join(LANGUAGES)}")
-        if not ZONE.fullmatch(time_zone):
+        if not ZONE_NAME.fullmatch(time_zone):
             raise InvalidField(field="time_zone", reason="must be a name such as Africa/Douala")
         choices = notice_lists.Choices()
         if language:
@@ -114,15 +100,43 @@ class NoticeLists:
             await self._db.run(notice_lists.choose, caller.account_id, choices)
 
     def mail_token(self, email: str) -> str:
-        """Return what lets the reader of a mailbox stop its mails about shares, with or without an account."""
-        return self._signed(mailbox_digest(email))
+        """Return the token with which the reader of a mailbox can stop its mails about shares."""
+        return self._token_for(mailbox_digest(email))
 
     async def set_share_mails(self, token: str, *, is_wanted: bool) -> None:
-        """Raises: LinkEnded."""
-        digest = token.partition(".")[0]
-        if not hmac.compare_digest(token.encode(), self._signed(digest).encode()):
+        """Stop or allow the mails about shares to the mailbox of a token. Raises: LinkEnded if it is not genuine."""
+        digest, _, _ = token.partition(".")
+        if not hmac.compare_digest(token.encode(), self._token_for(digest).encode()):
             raise LinkEnded
         await self._db.run(notices.set_muted, digest, is_on=not is_wanted)
 
-    def _signed(self, digest: str) -> str:
-        return f"{digest}.{hmac.digest(self.key, f'share mails:{digest}'.encode(), 'sha256')[:12].hex()}"
+    def _token_for(self, digest: str) -> str:
+        """Return the digest of a mailbox, followed by a dot and its signature."""
+        signature = hmac.digest(self.key, f"share mails:{digest}".encode(), "sha256")
+        return f"{digest}.{signature[:SIGNATURE_BYTES].hex()}"
+
+    def _read_choices(self, caller: Caller) -> Choices:
+        # If the account has just changed its address, a blank one gives the defaults.
+        account = notice_lists.reader(caller.email) or Account()
+        sealed_phone = sms.paid_phone(caller.account_id) if self._config.sms.url else ""
+        return Choices(
+            language=account.language,
+            time_zone=account.time_zone,
+            wants_sms=bool(account.wants_sms),
+            sms_phone=open_text(self.key, caller.account_id, sealed_phone),
+            wants_share_mails=not notices.is_muted(mailbox_digest(caller.email)),
+        )
+
+
+def _worded(row: ListedNotice, locale: Locale) -> Listed:
+    notice = stored(row.kind, row.facts)
+    return Listed(
+        number=row.number,
+        kind=row.kind,
+        created_at=row.created_at,
+        is_read=bool(row.is_read),
+        subject=locale.choose(*notice.subject),
+        line=notice.line(locale),
+        advice=locale.choose(*notice.closing),
+        path=notice.page,
+    )

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.jobs import Jobs
 from cloudgrpc.core.accounts import notices as words
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.encryption.sealing import open_text
@@ -17,6 +16,7 @@ if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
 
     from cloudgrpc.actions.accounts.notice_lists import NoticeLists
+    from cloudgrpc.actions.jobs import Jobs
     from cloudgrpc.config import Config
     from cloudgrpc.core.accounts.mail_order import MailBudget
     from cloudgrpc.meta.db import Database
@@ -34,13 +34,14 @@ class Notices:
         database: Database,
         config: Config,
         lists: NoticeLists,
+        jobs: Jobs,
         *,
         notify: Notify,
         text: Callable[[str, str], Awaitable[None]],
         budget: MailBudget | None,
     ) -> None:
         self._db = database
-        self._jobs = Jobs(database)
+        self._jobs = jobs
         self._config = config
         self._lists = lists
         self._notify = notify

@@ -1,4 +1,7 @@
-"""Convert HEIC photos to JPEG for a download. A result waits on the gateway's disk while visitors want it."""
+"""Convert HEIC photos to JPEG for visitors whose browsers cannot show HEIC.
+
+The results form a small cache on the gateway's disk, so that further visitors and resumed downloads get the same bytes.
+"""
 
 from __future__ import annotations
 
@@ -27,15 +30,17 @@ if TYPE_CHECKING:
     from cloudgrpc.decoder.process import Decoder
     from cloudgrpc.meta.files.descriptions import File
 
-ENDINGS = (".heic", ".heif", ".hif")
-MAX_SOURCE_BYTES = 64 << 20
-MAX_BYTES = 16 << 20
-KEPT_S = 600.0  # for other visitors, and for a download that is resumed
-KEPT = 100  # at most
+HEIC_ENDINGS = (".heic", ".heif", ".hif")
+MAX_HEIC_BYTES = 64 << 20
+MAX_JPEG_BYTES = 16 << 20
+
+# A JPEG leaves the cache after this time, or when so many newer ones have been made.
+CACHED_S = 600.0
+MAX_CACHED = 100
 
 
 class Jpeg:
-    """Its file ends with the last reference to it."""
+    """A converted photo in an encrypted temporary file, which is deleted with the last reference to this object."""
 
     def __init__(self, folder: Path) -> None:
         stack = contextlib.ExitStack()
@@ -43,7 +48,8 @@ class Jpeg:
         self.digest = hashlib.sha256()
         weakref.finalize(self, stack.close)
 
-    async def add(self, piece: bytes) -> None:
+    async def append(self, piece: bytes) -> None:
+        """Add the next bytes from the decoder. Raises: DecoderUnavailable."""
         self.digest.update(piece)
         try:
             await self.spool.write(piece)
@@ -56,38 +62,56 @@ class Jpegs:
         self._downloads = downloads
         self._scheduler = scheduler
         self._folder = folder
-        self._kept: dict[str, Jpeg] = {}  # by version
+        # The keys are the IDs of versions, the oldest first.
+        self._cache: dict[str, Jpeg] = {}
 
     def is_offered(self, file: File) -> bool:
-        is_heic = file.name.lower().endswith(ENDINGS) and file.size_bytes <= MAX_SOURCE_BYTES
-        is_readable = file.media is not None and file.media.state in {"waiting", "ready"}
-        return is_heic and is_readable and self._scheduler.is_enabled
+        """Return whether a file is a HEIC photo that can probably be converted."""
+        is_heic = file.name.lower().endswith(HEIC_ENDINGS) and file.size_bytes <= MAX_HEIC_BYTES
+        is_decodable = file.media is not None and file.media.state in {"waiting", "ready"}
+        return is_heic and is_decodable and self._scheduler.is_enabled
 
     async def of(self, file: File) -> Jpeg:
-        """Return a photo whose access the caller has checked. Raises: Missing, and why it cannot be read now."""
-        make = partial(self._scheduler.with_decoder, ACCOUNT.get(), partial(self._make, file))
-        if self.is_offered(file):
-            jpeg = self._kept.get(file.version_id) or await make()
-            if jpeg:
-                return jpeg
-        raise Missing(what=f"A JPEG of {file.name}")
+        """Return the JPEG of a photo whose access the caller has checked.
 
-    async def _make(self, file: File, decoder: Decoder) -> Jpeg | None:
-        if jpeg := self._kept.get(file.version_id):  # made while this request waited
-            return jpeg
-        jpeg = Jpeg(self._folder)
-        async with contextlib.aclosing(self._content(file)) as content:
-            if not await decoder.convert(Conversion(file.size_bytes, "jpeg", MAX_BYTES), content, jpeg.add):
-                return None
-        jpeg.spool.read_at(0, 0)  # a short one gets its file now, and not in several threads at once
-        self._kept = dict([*self._kept.items(), (file.version_id, jpeg)][-KEPT:])
-        asyncio.get_running_loop().call_later(KEPT_S, lambda: self._kept.pop(file.version_id, None))
+        Raises: Missing if it has none, and the errors of nodes and decoder.
+        """
+        jpeg = None
+        if self.is_offered(file):
+            jpeg = self._cache.get(file.version_id)
+            if jpeg is None:
+                jpeg = await self._scheduler.with_decoder(ACCOUNT.get(), partial(self._convert, file))
+        if jpeg is None:
+            raise Missing(what=f"A JPEG of {file.name}")
         return jpeg
+
+    async def _convert(self, file: File, decoder: Decoder) -> Jpeg | None:
+        """Convert a photo and cache the result. Return None if it cannot be decoded."""
+        # Another request may have converted it while this one waited for a decoder.
+        if file.version_id in self._cache:
+            return self._cache[file.version_id]
+        jpeg = Jpeg(self._folder)
+        request = Conversion(file.size_bytes, "jpeg", MAX_JPEG_BYTES)
+        async with contextlib.aclosing(self._content(file)) as content:
+            is_converted = await decoder.convert(request, content, jpeg.append)
+        if not is_converted:
+            return None
+        # A short spool creates its file at the first read. That must happen here, and not in several threads at once.
+        jpeg.spool.read_at(0, 0)
+        self._add_to_cache(file.version_id, jpeg)
+        return jpeg
+
+    def _add_to_cache(self, version_id: str, jpeg: Jpeg) -> None:
+        self._cache[version_id] = jpeg
+        if len(self._cache) > MAX_CACHED:
+            oldest_id = next(iter(self._cache))
+            del self._cache[oldest_id]
+        asyncio.get_running_loop().call_later(CACHED_S, lambda: self._cache.pop(version_id, None))
 
     async def _content(self, file: File) -> AsyncGenerator[memoryview]:
         page = partial(chunk_lists.pieces, file.version_id, seal=file.seal)
-        chunks = Chunks(file.name, chunk_count(file.size_bytes), page, lambda _: Priority.CONTENT)
-        async with contextlib.aclosing(self._downloads.read(chunks, 0)) as read:
+        chunks = Chunks(file.name, chunk_count(file.size_bytes), page, priority=lambda _: Priority.CONTENT)
+        async with contextlib.aclosing(self._downloads.read(chunks, position=0)) as read:
             async for _, chunk in read:
                 for piece in chunk:
                     yield piece

@@ -9,13 +9,14 @@ import secrets
 from typing import TYPE_CHECKING
 
 from cloudgrpc.actions.transfers.downloads import Chunks
+from cloudgrpc.actions.transfers.readability import check_readable
 from cloudgrpc.chunks.cache import Priority
 from cloudgrpc.chunks.sealed import closed
 from cloudgrpc.core.photos import media
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, chunk_count
 from cloudgrpc.decoder import programs
 from cloudgrpc.decoder.messages import Request
-from cloudgrpc.errors import CopiesUnreachable, DataLost, PreviewPending
+from cloudgrpc.errors import PreviewPending
 from cloudgrpc.meta.encryption.plain_data import Sealed
 from cloudgrpc.meta.files import checksums, chunk_lists
 from cloudgrpc.meta.photos import backlog
@@ -40,6 +41,7 @@ PRIORITIES: dict[media.Size, Priority] = {"thumbnail": Priority.THUMBNAIL, "prev
 
 class Making:
     def __init__(self, parts: Parts, downloads: Downloads, jobs: Jobs, grace_s: float) -> None:
+        self._parts = parts
         self._jobs = jobs
         self._db = parts.db
         self._nodes = parts.nodes
@@ -65,18 +67,12 @@ class Making:
         return sum(length for _, length in parts)
 
     async def check_nodes(self, claimed: Claimed, parts: list[tuple[int, int]], result_bytes: int) -> None:
-        """Check from the metadata alone that nodes can deliver these parts of a version, and can take the result.
+        """Check that nodes can deliver these parts of a version, and can take the result.
 
-        Without this, each attempt would download the chunks before an unreadable one in vain.
         Raises: CopiesUnreachable, DataLost, NodesTooFew, PoolFull.
         """
-        nodes = await self._nodes.view()
-        online_ids = {node_id for node_id, node in nodes.items() if node.is_online}
         for offset, length in parts:
-            first = offset // CHUNK_BYTES
-            count = chunk_count(offset + length) - first
-            for piece in await self._db.read(chunk_lists.pieces, claimed.version_id, first - 1, count):
-                _check_holders(claimed.name, piece, online_ids)
+            await check_readable(self._parts, claimed.name, claimed.version_id, offset=offset, length=length)
         await self._nodes.place(result_bytes)
 
     async def _make(self, claimed: Claimed, request: Request, decoder: Decoder) -> None:
@@ -133,16 +129,6 @@ class Making:
         pictures = await self.store(seal, made, {at: PRIORITIES[size] for size, at in media.POSITIONS.items()})
         if not await self._db.run(backlog.finish, claimed, _facts(result), pictures, self.grace_us):
             raise PreviewPending(name=claimed.name)
-
-
-def _check_holders(name: str, piece: Piece, online_ids: set[str]) -> None:
-    """Check that an online node has a good copy of a chunk of the file `name`. Raises: CopiesUnreachable, DataLost."""
-    if any(holder.is_good and holder.node_id in online_ids for holder in piece.holders):
-        return
-    # Even a copy that counts as bad may turn out to be readable when its node is back.
-    if any(holder.node_id not in online_ids for holder in piece.holders):
-        raise CopiesUnreachable(name=name)
-    raise DataLost(name=name)
 
 
 def _facts(result: Result) -> Facts:

@@ -125,7 +125,9 @@ class Scheduler:
     async def _work(self, decoder: Decoder) -> None:
         while True:
             try:
-                if await self._side_files.read_some() | await self._take_turn(decoder):
+                has_read = await self._side_files.read_some()
+                has_made = await self._take_turn(decoder)
+                if has_read or has_made:
                     continue
             except CloudError as error:
                 if error.code != self._last_failure:  # the same for each of thousands of files
@@ -143,7 +145,8 @@ class Scheduler:
             return False
         account_id = due.account_id
         self._account_id = account_id
-        self._owed_s[account_id] -= TURN_S
+        # A turn that ends early with an error earns no credit, or a night without nodes would earn hours.
+        self._owed_s[account_id] = max(self._owed_s[account_id], 0) - TURN_S
         while self._owed_s[account_id] < 0:
             due = await self._db.read(queue.next_due_of, PREVIEW, account_id)
             if due is None:

@@ -1,37 +1,65 @@
-"""Read the side files of Google Takeout in the background, for the dates of their photos."""
+"""Read the side files of Google Takeout as background jobs, because they say when their photos were taken."""
 
 from __future__ import annotations
 
-import contextlib
+import logging
+from functools import partial
 from typing import TYPE_CHECKING
 
+from cloudgrpc.actions.transfers.readability import check_readable
+from cloudgrpc.core.jobs import SIDE_FILE
 from cloudgrpc.core.photos import takeout
 from cloudgrpc.errors import CloudError
 from cloudgrpc.meta.files import chunk_lists
+from cloudgrpc.meta.jobs import queue
 from cloudgrpc.meta.photos import dating
 
 if TYPE_CHECKING:
     from cloudgrpc.actions.database.restore_mode import RestoreMode
+    from cloudgrpc.actions.jobs import Jobs
     from cloudgrpc.actions.transfers.downloads import Downloads
-    from cloudgrpc.meta.db import Database
+    from cloudgrpc.actions.transfers.intake import Parts
+
+log = logging.getLogger(__name__)
+
+# The same worker makes previews, and gets back to them after this many side files.
+FILES_AT_ONCE = 50
 
 
 class SideFiles:
-    def __init__(self, database: Database, downloads: Downloads, restore_mode: RestoreMode) -> None:
-        self._db = database
+    def __init__(self, parts: Parts, downloads: Downloads, jobs: Jobs, restore_mode: RestoreMode) -> None:
+        self._parts = parts
+        self._db = parts.db
         self._downloads = downloads
+        self._jobs = jobs
         self._restore_mode = restore_mode
-        self._after = ""  # so that files which cannot be read now hold up no others
+        self._last_account_id = ""
 
     async def read_some(self) -> bool:
-        """Read the next side files. Return whether any was read."""
-        unread = await self._db.read(dating.unread_side_files, self._after)
+        """Read some side files that are due, one account after another. Return whether any was read."""
         has_read = False
-        self._after = unread[-1][0] if len(unread) == dating.PAGE else ""
-        for version_id, name, owner_id in unread if unread and not await self._restore_mode.is_paused() else ():
-            with contextlib.suppress(CloudError):
-                pieces = await self._db.read(chunk_lists.pieces, version_id, -1, 1)
-                content = b"".join([await self._downloads.piece(name, piece) for piece in pieces])
-                await self._db.run(dating.note_side_file, version_id, owner_id, takeout.taken_at(content))
+        for _ in range(FILES_AT_ONCE):
+            due = await self._db.read(queue.next_due, SIDE_FILE, self._last_account_id)
+            if due is None or await self._restore_mode.is_paused():
+                break
+            self._last_account_id = due.account_id
+            try:
+                await self._read(due)
+            except CloudError as error:
+                log.debug("side file %s was not read: %s", due.subject, error.code)
+            else:
                 has_read = True
         return has_read
+
+    async def _read(self, due: queue.Due) -> None:
+        version_id = due.subject
+        attempt = await self._db.run(queue.take, SIDE_FILE, version_id)
+        if attempt is None:
+            return
+        name = f"Side file {version_id}"
+        check = partial(check_readable, self._parts, name, version_id, length=takeout.MAX_BYTES)
+        async with self._jobs.running(attempt, check=check):
+            # A side file has a single chunk, or none if it has just been purged.
+            pieces = await self._db.read(chunk_lists.pieces, version_id, after=-1, limit=1)
+            content = await self._downloads.piece(name, pieces[0]) if pieces else b""
+            await self._db.run(dating.note_side_file, version_id, due.account_id, takeout.taken_at(content))

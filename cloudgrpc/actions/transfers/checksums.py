@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING
 from weakref import WeakValueDictionary
 
 from cloudgrpc.actions.transfers.downloads import Chunks
+from cloudgrpc.actions.transfers.readability import check_readable
 from cloudgrpc.chunks.sealed import INLINE_BYTES
 from cloudgrpc.core.transfers.checksums import Checksums, of_unreadable
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, chunk_count
@@ -27,16 +28,16 @@ from cloudgrpc.system.shielding import shielded
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
+    from cloudgrpc.actions.jobs import Jobs
     from cloudgrpc.actions.replication.chunk_copier import Throttle
     from cloudgrpc.actions.transfers.downloads import Downloads
-    from cloudgrpc.meta.db import Database
+    from cloudgrpc.actions.transfers.intake import Parts
 
 log = logging.getLogger(__name__)
 
 READS_OF_ONE = 4  # contents that are read at once for one account
 CHUNKS_PER_STEP = 8  # the background pauses between steps, when it holds nothing of the memory budget
 ROUND_S = 30.0  # after this time the background looks for newer uploads again
-RETRY_S = 300.0  # for a content that could not be read
 LOOK_SHARE = 0.01  # of the time, at most, goes into looking for claims among many private ones
 
 
@@ -51,13 +52,14 @@ class _Read:
 class ContentChecksums:
     """`throttle`: paces the reading that no client waits for."""
 
-    def __init__(self, database: Database, downloads: Downloads, throttle: Throttle) -> None:
-        self._db = database
+    def __init__(self, parts: Parts, downloads: Downloads, jobs: Jobs, throttle: Throttle) -> None:
+        self._parts = parts
+        self._db = parts.db
+        self._jobs = jobs
         self._downloads = downloads
         self._throttle = throttle
         self._reads: dict[str, _Read] = {}  # by version
         self._per_account: WeakValueDictionary[str, asyncio.Semaphore] = WeakValueDictionary()
-        self._retry_at: dict[str, float] = {}  # by version, monotonic
         self._look_at = 0.0
 
     async def of(self, account_id: str, version_ids: Sequence[str]) -> dict[str, str]:
@@ -82,12 +84,10 @@ class ContentChecksums:
             return
         claims = await self._db.read(checksums.claims_to_verify)
         self._look_at = began + min(ROUND_S, (clock.monotonic() - began) / LOOK_SHARE)
-        self._retry_at = {version_id: at for version_id, at in self._retry_at.items() if at > began}
         for version_id in claims:
             if clock.monotonic() > began + ROUND_S:
                 return
-            if version_id not in self._retry_at and not await shielded(self._read(version_id, is_awaited=False)):
-                self._retry_at[version_id] = clock.monotonic() + RETRY_S
+            await shielded(self._read(version_id, is_awaited=False))
 
     async def close(self) -> None:
         tasks = [read.task for read in self._reads.values()]
@@ -109,11 +109,26 @@ class ContentChecksums:
     async def _try(self, version_id: str, read: _Read) -> str | None:
         try:
             done = await self._db.read(checksums.known, [version_id])  # by another request or gateway meanwhile
-            return done.get(version_id) or await self._compute(version_id, read)
+            if version_id in done:
+                return done[version_id]
+            if read.is_awaited:
+                return await self._compute(version_id, read)
+            return await self._compute_as_job(version_id, read)
         except CloudError as error:
             if not isinstance(error, Missing):
                 log.warning("the checksums of version %s could not be computed: %s", version_id, error.code)
             return None
+
+    async def _compute_as_job(self, version_id: str, read: _Read) -> str | None:
+        """Do as `_compute`, and let the job queue hold back the next attempt if this one fails."""
+        stored = await self._db.read(checksums.content, version_id)
+        attempt = await self._db.run(checksums.take_job, version_id)
+        if attempt is None:
+            # A client may have joined this read meanwhile, and does not wait for the job.
+            return await self._compute(version_id, read) if read.is_awaited else None
+        check = functools.partial(check_readable, self._parts, stored.name, version_id, length=stored.size_bytes)
+        async with self._jobs.running(attempt, check=check):
+            return await self._compute(version_id, read)
 
     async def _compute(self, version_id: str, read: _Read) -> str:
         stored = await self._db.read(checksums.content, version_id)

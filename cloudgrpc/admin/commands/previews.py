@@ -1,4 +1,4 @@
-"""`admin retry-previews`: try again to make the previews that have failed."""
+"""`admin retry-previews`: queue the previews and the small copies of videos again that have failed."""
 
 from __future__ import annotations
 
@@ -14,10 +14,12 @@ if TYPE_CHECKING:
 
 def parser_of(subcommand: str) -> Parser:
     prog = f"cloudgrpc admin {subcommand}"
-    parser = Parser(prog, "Try again to make the previews that have failed. An upgrade does this, too.", prog)
+    description = "Try again to make the previews and the copies of videos that have failed. An upgrade does this, too."
+    parser = Parser(prog, description, prog)
     parser.set_defaults(handler=_retry)
     return parser
 
 
 def _retry(client: AdminClient, _: argparse.Namespace) -> None:
-    print(f"Files that are tried again in the background: {client.retry_previews()}")
+    count = client.retry_previews()
+    print(f"Files that are tried again in the background: {count}")

@@ -1,13 +1,15 @@
-"""Decide which mail may leave while the day's budget runs short.
+"""Decide which mail may leave while the day's budget runs short: admission control by priority.
 
-Each rank leaves a part of the reserve to those above it. The last 24 hours forecast what they will need, so a lower
-rank gets only what the higher ones do not use. The ranks that anybody can reach also have a limit of their own.
+A mail service allows only so many mails a day, and anybody can request sign-in codes. So the budget has an open part
+for anybody, and a reserve for existing accounts. Every mail has a rank. `RULES` says for each rank when its mails stop,
+and `route_of` says how a request for a code is answered.
 """
 
 from __future__ import annotations
 
 from dataclasses import dataclass
-from enum import IntEnum
+from enum import Enum, IntEnum, auto
+from fractions import Fraction
 from typing import TYPE_CHECKING
 
 from cloudgrpc.core.clock import DAY_US
@@ -15,34 +17,70 @@ from cloudgrpc.core.clock import DAY_US
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
+    # The mails of the last 24 hours, counted by rank.
+    Sent = Mapping[int, int]
+
 OLD_US = 30 * DAY_US
 
 
 class Rank(IntEnum):
-    """The order of mail. The numbers are stored."""
+    """The importance of a mail, the highest first. `RULES` describes each rank. The numbers are stored."""
 
-    OWN_DEVICE = 1  # codes of paying accounts, on a device that was used before
-    PAYING = 2  # their other codes
-    OLD = 3  # codes of old accounts
-    MONEY = 4  # receipts, reminders and warnings of paying accounts
-    WARNING = 5  # warnings of old accounts, and their codes beyond the limit of OLD
-    FIRST = 6  # a network's first codes for anybody, once NEWCOMER gets no more
-    WASTEFUL = 7  # codes of any account for a network that leaves them unused; counted by the account's rank
-    YOUNG = 8  # codes and warnings of the other accounts
-    NEWCOMER = 9  # codes for anybody
-    NEWS = 10  # shares, files that arrived, invitations
-    STRANGER = 11  # shares of young accounts
+    OWN_DEVICE = 1
+    PAYING = 2
+    MONEY = 4
+    OLD = 5
+    FIRST = 6
+    YOUNG = 8
+    NEWCOMER = 9
+    NEWS = 10
+    STRANGER = 11
 
 
-# Of the reserve. The gap above YOUNG is wide because an abuser fills each quiet day, and the next may be a busy one.
-_LEFT_PERCENT = dict(zip(Rank, (0, 5, 9, 12, 24, 24, 48, 48, 50, 52, 60), strict=True))
+@dataclass(frozen=True)
+class Cap:
+    """A limit on a rank that anybody can reach, as shares of the budget's open part and of its reserve.
+
+    It counts the mails of its rank, and unless `counts_lower_ranks` is False also those of all lower ranks.
+    """
+
+    of_open_part: Fraction
+    of_reserve: Fraction = Fraction(0)
+    counts_lower_ranks: bool = True
+
+
+@dataclass(frozen=True)
+class Rule:
+    """The mails of a rank stop when only `leaves_percent` of the reserve is left, or when they reach their cap."""
+
+    mails: str
+    leaves_percent: int
+    cap: Cap | None = None
+
+
+# YOUNG leaves far more than the ranks above it, because an abuser fills each quiet day, and the next one may be busy.
+RULES = {
+    Rank.OWN_DEVICE: Rule("codes of paying accounts, on a device that they have used before", 0),
+    Rank.PAYING: Rule("other codes of paying accounts", 5),
+    Rank.MONEY: Rule("receipts, reminders and warnings of paying accounts", 12),
+    Rank.OLD: Rule("codes and warnings of accounts older than 30 days", 24),
+    Rank.FIRST: Rule(
+        "two codes a day for each network, once newcomers get no others",
+        24,
+        Cap(Fraction(1, 12), Fraction(1, 12), counts_lower_ranks=False),
+    ),
+    Rank.YOUNG: Rule("codes and warnings of younger accounts", 48, Cap(Fraction(1), Fraction(1, 4))),
+    Rank.NEWCOMER: Rule("codes for anybody", 50, Cap(Fraction(1))),
+    Rank.NEWS: Rule("shares, arrived files, invitations and announcements", 52, Cap(Fraction(1, 2))),
+    Rank.STRANGER: Rule("shares from younger accounts", 60, Cap(Fraction(1, 8))),
+}
 
 
 @dataclass(frozen=True)
 class Seniority:
-    """What an account has earned by its payments or its age. `share_mails`: the most in a day."""
+    """What an account has earned by its payments or its age: the ranks of its mails, and its daily share mails."""
 
-    codes: tuple[Rank, ...]
+    codes: Rank
     notices: Rank
     share_mails: int
 
@@ -51,10 +89,10 @@ class Seniority:
         return self.notices < Rank.YOUNG
 
 
-PAYING = Seniority((Rank.PAYING,), Rank.MONEY, 50)
-OLD = Seniority((Rank.OLD, Rank.WARNING), Rank.WARNING, 20)
-YOUNG = Seniority((Rank.YOUNG,), Rank.YOUNG, 5)
-WITHOUT_STORAGE = Seniority((Rank.YOUNG,), Rank.YOUNG, 0)
+PAYING = Seniority(codes=Rank.PAYING, notices=Rank.MONEY, share_mails=50)
+OLD = Seniority(codes=Rank.OLD, notices=Rank.OLD, share_mails=20)
+YOUNG = Seniority(codes=Rank.YOUNG, notices=Rank.YOUNG, share_mails=5)
+WITHOUT_STORAGE = Seniority(codes=Rank.YOUNG, notices=Rank.YOUNG, share_mails=0)
 
 
 def seniority(*, has_paid: bool, age_us: int, quota_bytes: int) -> Seniority:
@@ -66,34 +104,127 @@ def seniority(*, has_paid: bool, age_us: int, quota_bytes: int) -> Seniority:
 
 
 @dataclass(frozen=True)
+class Limit:
+    """At most `max_mails` mails with the ranks from `highest` to `lowest` may leave within 24 hours."""
+
+    highest: Rank
+    lowest: Rank
+    max_mails: int
+
+    def is_reached(self, sent: Sent, percent: int = 100) -> bool:
+        """Return whether the limit is used up to this percentage."""
+        count = sum(mails for rank, mails in sent.items() if self.highest <= rank <= self.lowest)
+        return 100 * count >= percent * self.max_mails
+
+
+@dataclass(frozen=True)
 class MailBudget:
     per_day: int
     reserve_percent: int
 
     @property
-    def for_anybody(self) -> int:
-        return self.per_day - self.per_day * self.reserve_percent // 100
+    def reserve(self) -> int:
+        return self.per_day * self.reserve_percent // 100
 
-    def limits(self, rank: Rank) -> list[tuple[range, int]]:
-        """Return the limits on a mail of this rank: the ranks that each one counts, and their most in 24 hours."""
-        reserve = self.per_day - self.for_anybody
-        end = max(Rank) + 1
-        limits = [(range(min(Rank), end), self.per_day - reserve * _LEFT_PERCENT[rank] // 100)]
-        own = {
-            Rank.OLD: self.per_day // 4,  # or accounts that a stranger has let age would hold up receipts
-            Rank.FIRST: self.per_day // 12,
-            Rank.YOUNG: self.per_day - reserve * 3 // 4,
-            Rank.NEWCOMER: self.for_anybody,
-            Rank.NEWS: self.for_anybody // 2,
-            Rank.STRANGER: self.for_anybody // 8,
-        }
-        stop = rank + 1 if rank < Rank.YOUNG else end
-        return [*limits, (range(rank, stop), own[rank])] if rank in own else limits
+    @property
+    def open_part(self) -> int:
+        return self.per_day - self.reserve
 
-    def reached(self, rank: Rank, sent: Mapping[int, int], percent: int = 100) -> list[tuple[range, int]]:
-        """Return the limits of a rank that are used to this percentage. `sent`: the last day's mails by rank."""
-        return [
-            (ranks, limit)
-            for ranks, limit in self.limits(rank)
-            if 100 * sum(sent.get(one, 0) for one in ranks) >= percent * limit
-        ]
+    def total_limit(self, rank: Rank) -> Limit:
+        """Return the limit on all mails together at which those of this rank stop."""
+        left_to_higher_ranks = self.reserve * RULES[rank].leaves_percent // 100
+        return Limit(min(Rank), max(Rank), self.per_day - left_to_higher_ranks)
+
+    def limits(self, rank: Rank) -> list[Limit]:
+        """Return all limits on a mail of this rank."""
+        cap = RULES[rank].cap
+        if cap is None:
+            return [self.total_limit(rank)]
+        max_mails = int(cap.of_open_part * self.open_part + cap.of_reserve * self.reserve)
+        lowest = max(Rank) if cap.counts_lower_ranks else rank
+        return [self.total_limit(rank), Limit(rank, lowest, max_mails)]
+
+    def allows(self, rank: Rank, sent: Sent) -> bool:
+        return not any(limit.is_reached(sent) for limit in self.limits(rank))
+
+
+class Route(Enum):
+    """How a request for a sign-in code is answered."""
+
+    # The code is mailed, whoever has the address.
+    OPEN = auto()
+    # The same, as one of the first codes of the caller's network.
+    FIRST = auto()
+    # The code is mailed because the address has an account.
+    RESERVE = auto()
+    # Nothing is mailed, but the caller gets the answer of RESERVE, and so does not learn who has an account.
+    NO_MAIL = auto()
+    REFUSED = auto()
+
+
+@dataclass(frozen=True)
+class CodeRequest:
+    """What is known about a request for a sign-in code."""
+
+    # That of the address's account, or None if it has none.
+    seniority: Seniority | None
+    # The caller's device has verified this address before.
+    is_known_device: bool
+    # The caller's IP address has not used up its share of the open part.
+    may_use_open_part: bool = True
+    # The caller's network has not had its first codes of the day.
+    may_be_first: bool = True
+    # Neither the caller nor the mailbox has used up its share of the reserve.
+    may_use_reserve: bool = True
+    # The caller's network has left several codes from the reserve unused.
+    is_wasteful: bool = False
+
+    @property
+    def own_rank(self) -> Rank | None:
+        """The rank that the address's account gives to the code."""
+        if self.seniority is None:
+            return None
+        if self.seniority is PAYING and self.is_known_device:
+            return Rank.OWN_DEVICE
+        return self.seniority.codes
+
+
+def route_of(request: CodeRequest, budget: MailBudget, sent: Sent) -> Route:
+    """Decide a request for a code. The first case that applies wins."""
+    is_own_rank_open = request.own_rank is not None and budget.allows(request.own_rank, sent)
+    if budget.allows(Rank.NEWCOMER, sent):
+        if request.may_use_open_part:
+            return Route.OPEN
+    elif request.may_be_first and budget.allows(Rank.FIRST, sent):
+        # A known device that gets its code from the reserve leaves its network's first codes to newcomers.
+        needs_first_code = not (request.is_known_device and is_own_rank_open)
+        if needs_first_code:
+            return Route.FIRST
+    is_reserve_closed = any(limit.is_reached(sent) for limit in reserve_limits(request, budget))
+    if is_reserve_closed or not request.may_use_reserve:
+        return Route.REFUSED
+    return Route.RESERVE if is_own_rank_open else Route.NO_MAIL
+
+
+def reserve_limits(request: CodeRequest, budget: MailBudget) -> list[Limit]:
+    """Return the limits at which a caller is told that the reserve is closed.
+
+    For an unknown device they must not depend on the account, or a refusal would show a stranger who has one.
+    """
+    if request.is_known_device:
+        return budget.limits(request.own_rank or Rank.NEWCOMER)
+    # Somebody who knows many customers' addresses could otherwise hold up receipts, and the codes of all others.
+    if request.is_wasteful:
+        return [budget.total_limit(Rank.YOUNG)]
+    return budget.limits(Rank.PAYING)
+
+
+def counted_rank(request: CodeRequest, route: Route, budget: MailBudget, sent: Sent) -> Rank:
+    """Return the rank under which a mailed code counts."""
+    own_rank = request.own_rank
+    if own_rank is not None and route is Route.RESERVE:
+        return own_rank
+    # The sign-ins of established accounts do not count against the caps, which are there for newcomers.
+    if own_rank is not None and own_rank < Rank.YOUNG and budget.allows(own_rank, sent):
+        return own_rank
+    return Rank.FIRST if route is Route.FIRST else Rank.NEWCOMER

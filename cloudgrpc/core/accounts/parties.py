@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.core.accounts.mailboxes import mailbox
 from cloudgrpc.core.accounts.rate_limit import RateLimit, per_day, per_hour
+from cloudgrpc.core.clock import DAY_US
 
 if TYPE_CHECKING:
     from cloudgrpc.core.nodes.peers import Visitor
@@ -25,6 +26,11 @@ MIN_MAILS_PER_DAY = 100  # for an address, however small the mail budget is
 FIRST_MAILS = 2
 UNUSED_BEFORE_RECEIPTS = 3
 MIN_DIVIDED = 10  # half of a lower limit would stop honest people
+
+# A mailbox gets a burst of codes from the reserve and then one every two hours. One party gets fewer, in a day.
+RESERVE_AT_ONCE = 8
+RESERVE_EVERY_US = DAY_US // 12
+RESERVE_OF_PARTY = 5
 
 
 def wrong_guesses(what: str, visitor: Visitor, count: int) -> list[RateLimit]:
@@ -108,6 +114,17 @@ def unused_mails(email: str, visitor: Visitor, budget: int) -> UnusedMails:
 def first_mails(visitor: Visitor) -> RateLimit:
     """Return the limit on the codes for anybody that a network still gets after others have used up the rest."""
     return per_day(f"first mails at {_network(visitor)}", FIRST_MAILS)
+
+
+def reserve_requests(email: str, visitor: Visitor) -> list[RateLimit]:
+    """Return the limits on one mailbox's codes from the reserve, or anybody who knows an address could use it up."""
+    name = f"reserve {mailbox(email)}"
+    if visitor.has_verified(email):
+        name += " on known devices"
+    return [
+        RateLimit(name, RESERVE_EVERY_US, RESERVE_AT_ONCE),
+        per_day(f"{name} by {visitor.party or visitor.host}", RESERVE_OF_PARTY),
+    ]
 
 
 def _network(visitor: Visitor) -> str:

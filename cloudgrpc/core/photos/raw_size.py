@@ -1,4 +1,7 @@
-"""Find the width and height of a raw photo in the format DNG, which no decoder here reads."""
+"""Find the width and height of a raw photo in the format DNG, which none of our decoders reads.
+
+A DNG is a TIFF file. Each picture in it has a directory (IFD), which is a count followed by entries of 12 bytes.
+"""
 
 from __future__ import annotations
 
@@ -7,37 +10,58 @@ from contextlib import suppress
 
 from cloudgrpc.core.photos.position import MAX_TAGS
 
+# The numbers of TIFF's tags.
 WIDTH = 0x100
 HEIGHT = 0x101
 ORIENTATION = 0x112
 SUBDIRECTORIES = 0x14A
 
+# The header has the offset of the first directory at this place.
+FIRST_DIRECTORY_POINTER = 4
+COUNT_BYTES = 2
+ENTRY_BYTES = 12
+# An entry has its tag, its type and the number of its values, and at this offset its value.
+VALUE_OFFSET = 8
+TYPE_SHORT = 3
+
+UPRIGHT = 1
+QUARTER_TURNS = {6, 8}
+
 
 def raw_size(head: bytes) -> tuple[int, int]:
-    """Return the size as Android reads it from a file's beginning, or zeros.
+    """Return width and height as Android reads them from the beginning of a file, or zeros.
 
-    It takes the larger of the first picture and the first one below that, and turns it only for orientation 6 and 8.
+    Android takes the larger of the first picture and the first one below it. It swaps the sides for a quarter turn,
+    but not for one that also mirrors.
     """
-    order = "<" if head.startswith(b"II") else ">"
+    byte_order = "<" if head.startswith(b"II") else ">"
     sizes = [(0, 0)]
-    orientation = 1
-
-    def directory(at: int) -> dict[int, int]:
-        """Return the first number of each tag. Where there are several, the entry has their offset."""
-        (count,) = struct.unpack_from(f"{order}H", head, at)
-        found = {}
-        for entry in range(at + 2, at + 2 + 12 * min(count, MAX_TAGS), 12):
-            tag, kind, many, offset = struct.unpack_from(f"{order}HHII", head, entry)
-            if tag in {WIDTH, HEIGHT, ORIENTATION, SUBDIRECTORIES}:
-                number = order + ("H" if kind == 3 else "I")
-                (found[tag],) = struct.unpack_from(number, head, entry + 8 if many == 1 else offset)
-        return found
-
-    with suppress(struct.error, KeyError):  # what was read until then is kept
-        first = directory(*struct.unpack_from(f"{order}I", head, 4))
-        orientation = first.get(ORIENTATION, 1)
+    orientation = UPRIGHT
+    # If the file is damaged or cut off, the sizes that were read until then are used.
+    with suppress(struct.error, KeyError):
+        (first_offset,) = struct.unpack_from(f"{byte_order}I", head, FIRST_DIRECTORY_POINTER)
+        first = _read_directory(head, byte_order, first_offset)
+        orientation = first.get(ORIENTATION, UPRIGHT)
         sizes.append((first[WIDTH], first[HEIGHT]))
-        below = directory(first[SUBDIRECTORIES])
+        below = _read_directory(head, byte_order, first[SUBDIRECTORIES])
         sizes.append((below[WIDTH], below[HEIGHT]))
     width, height = max(sizes)
-    return (height, width) if orientation in {6, 8} else (width, height)
+    if orientation in QUARTER_TURNS:
+        return height, width
+    return width, height
+
+
+def _read_directory(head: bytes, byte_order: str, offset: int) -> dict[int, int]:
+    """Return the first value of each tag that `raw_size` needs. Raises: struct.error."""
+    (entry_count,) = struct.unpack_from(f"{byte_order}H", head, offset)
+    values = {}
+    for index in range(min(entry_count, MAX_TAGS)):
+        entry_offset = offset + COUNT_BYTES + index * ENTRY_BYTES
+        tag, value_type, value_count, pointer = struct.unpack_from(f"{byte_order}HHII", head, entry_offset)
+        if tag not in {WIDTH, HEIGHT, ORIENTATION, SUBDIRECTORIES}:
+            continue
+        # A single value lies in the entry itself. For several values, the entry points to them.
+        value_offset = entry_offset + VALUE_OFFSET if value_count == 1 else pointer
+        value_format = "H" if value_type == TYPE_SHORT else "I"
+        (values[tag],) = struct.unpack_from(byte_order + value_format, head, value_offset)
+    return values

@@ -1,7 +1,11 @@
-"""Recognize the side files of Google Takeout, which say when a photo was taken.
+"""Match the side files (sidecars) of Google Takeout with their photos, and read when a photo was taken.
 
-`a.jpg` has `a.jpg.supplemental-metadata.json` or `a.jpg.json`. Google cuts such names to 51 characters. The side file
-of `a(1).jpg` ends in `(1).json`. Edited copies and the videos of Live Photos have none of their own.
+Google names them by these rules:
+
+- `a.jpg` has `a.jpg.supplemental-metadata.json`, or in older exports `a.jpg.json`.
+- A name is cut to 51 characters, keeping ".json".
+- The number of a duplicate moves to the end: `a(1).jpg` has `a.jpg(1).json`.
+- An edited copy such as `a-edited.jpg`, and the video of a Live Photo, share the side file of their picture.
 """
 
 from __future__ import annotations
@@ -12,42 +16,62 @@ import re
 from cloudgrpc.core.photos.media import kind_of
 
 MAX_BYTES = 64 << 10
-CUT_BYTES = 45  # a name that was cut has at least so many before ".json"
-_SIDE = re.compile(r"(.+?)(\(\d+\))?\.json", re.DOTALL)
-_PHOTO = re.compile(r"(.*?)(\(\d+\))?(\.[^.]*)?", re.DOTALL)
-_LAST_WORD = re.compile(r"-(\w+)(?=(\(\d+\))?\.\w+$)")
-_EDITED = ("edited", "modifié", "bearbeitet", "editado")
+
+# A name that was cut has at least this many bytes before ".json".
+CUT_BYTES = 45
+# No name is cut within this many bytes, so a photo and its side file have them in common.
+COMMON_BYTES = 30
+# Larger timestamps lie centuries away, and would overflow the database's column.
+MAX_TIMESTAMP_S = 1 << 33
+
 _SUFFIX = ".supplemental-metadata"
+_WORDS_FOR_EDITED = ("edited", "modifié", "bearbeitet", "editado")
+_ENDINGS_OF_STILLS = (".HEIC", ".heic", ".JPG", ".jpg")
+
+_SIDE_NAME = re.compile(r"(?P<stem>.+?)(?P<number>\(\d+\))?\.json", re.DOTALL)
+_PHOTO_NAME = re.compile(r"(?P<stem>.*?)(?P<number>\(\d+\))?(?P<ending>\.[^.]*)?", re.DOTALL)
+# This matches "-edited" in "a-edited.jpg" and in "a-edited(1).jpg".
+_LAST_WORD = re.compile(r"-(?P<word>\w+)(?=(\(\d+\))?\.\w+$)")
+# This matches all in which the two names may differ: numbers, a word such as "-edited", and the endings.
+_VARYING_END = re.compile(r"(\(\d+\))?(-[^-.\d]+)?(\(\d+\))?\.3?[a-zA-Z].*", re.DOTALL)
 
 
 def is_side_file(name: str, size_bytes: int) -> bool:
-    side = _SIDE.fullmatch(name) if name.endswith(".json") and 0 < size_bytes <= MAX_BYTES else None
-    if not side:
+    """Return whether a file may be a side file, judging by its name and size."""
+    if not name.endswith(".json") or not 0 < size_bytes <= MAX_BYTES:
         return False
-    whole, _, last = side[1].rpartition(".")
-    photo = whole if _SUFFIX.startswith(f".{last}") else side[1]
-    return len(side[1].encode()) >= CUT_BYTES or kind_of(photo, "") in {"picture", "video"}
+    side = _SIDE_NAME.fullmatch(name)
+    if side is None:
+        return False
+    stem = side["stem"]
+    # A name that was cut may have lost the photo's ending.
+    if _may_be_cut(stem):
+        return True
+    before_last_part, _, last_part = stem.rpartition(".")
+    has_suffix = _SUFFIX.startswith(f".{last_part}")
+    photo_name = before_last_part if has_suffix else stem
+    return kind_of(photo_name, "") in {"picture", "video"}
 
 
 def start_of(name: str) -> str:
-    """Return how the names of a photo and of its side file both begin, given either."""
-    start = re.sub(r"(\(\d+\))?(-[^-.\d]+)?(\(\d+\))?\.3?[a-zA-Z].*", "", name, count=1, flags=re.DOTALL) or name[:1]
-    return start.encode()[:30].decode(errors="ignore")
+    """Return the prefix that the names of a photo and of its side file have in common, given either name."""
+    start = _VARYING_END.sub("", name, count=1) or name[:1]
+    return start.encode()[:COMMON_BYTES].decode(errors="ignore")
 
 
 def fit(side_name: str, name: str, *, is_motion: bool = False) -> int:
-    """Return how well a side file's name fits a photo's: 0 is not at all, and more is better."""
-    side = _SIDE.fullmatch(side_name)
-    photo = _PHOTO.fullmatch(_unedited(name))
-    if not side or not photo:
+    """Return how well a side file's name fits a photo's name. 0 is not at all, and a higher number is better."""
+    side = _SIDE_NAME.fullmatch(side_name)
+    if side is None:
         return 0
-    stem, number, ending = photo.groups("")
-    endings = (ending, ".HEIC", ".heic", ".JPG", ".jpg") if is_motion else (ending,)
-    originals = [(name, ""), *((stem + one, number) for one in endings)]
-    for place, (original, wanted) in enumerate(originals):
-        is_long = len(side[1]) >= len(original) or len(side[1].encode()) >= CUT_BYTES
-        if is_long and (original + _SUFFIX).startswith(side[1]) and (side[2] or "") == wanted:
-            return len(originals) - place
+    side_stem = side["stem"]
+    side_number = side["number"] or ""
+    candidates = _originals(name, is_motion=is_motion)
+    for place, (original, number) in enumerate(candidates):
+        is_prefix = (original + _SUFFIX).startswith(side_stem)
+        is_long_enough = len(side_stem) >= len(original) or _may_be_cut(side_stem)
+        if is_prefix and is_long_enough and side_number == number:
+            return len(candidates) - place
     return 0
 
 
@@ -57,13 +81,37 @@ def taken_at(content: bytes) -> int | None:
         seconds = int(json.loads(content)["photoTakenTime"]["timestamp"])
     except (ValueError, LookupError, TypeError, OverflowError, RecursionError):
         return None
-    return seconds * 1_000_000 if abs(seconds) < 1 << 33 else None
+    if abs(seconds) >= MAX_TIMESTAMP_S:
+        return None
+    return seconds * 1_000_000
 
 
-def _unedited(name: str) -> str:
-    """Return a name without the word for an edited copy, which is cut in long names."""
-    word = _LAST_WORD.search(name)
-    is_cut = len(name.encode()) > CUT_BYTES
-    if word and any(one.startswith(word[1]) if is_cut else one == word[1] for one in _EDITED):
-        return name[: word.start()] + name[word.end() :]
-    return name
+def _originals(name: str, *, is_motion: bool) -> list[tuple[str, str]]:
+    """Return the names after which a photo's side file may be named, each with its number, the likeliest first."""
+    photo = _PHOTO_NAME.fullmatch(_without_edited(name))
+    if photo is None:
+        return []
+    stem, number, ending = photo.groups("")
+    originals = [(name, ""), (stem + ending, number)]
+    if is_motion:
+        originals += [(stem + still_ending, number) for still_ending in _ENDINGS_OF_STILLS]
+    return originals
+
+
+def _may_be_cut(stem: str) -> bool:
+    return len(stem.encode()) >= CUT_BYTES
+
+
+def _without_edited(name: str) -> str:
+    """Return a name without the word that marks an edited copy."""
+    last = _LAST_WORD.search(name)
+    if last is None:
+        return name
+    # In a long name, Google cuts this word too.
+    if len(name.encode()) > CUT_BYTES:
+        is_edited = any(word.startswith(last["word"]) for word in _WORDS_FOR_EDITED)
+    else:
+        is_edited = last["word"] in _WORDS_FOR_EDITED
+    if not is_edited:
+        return name
+    return name[: last.start()] + name[last.end() :]

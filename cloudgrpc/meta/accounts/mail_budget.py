@@ -1,11 +1,12 @@
-"""Limit the mails that leave within any 24 hours, by the order of `core.accounts.mail_order`.
+"""Count the mails of the last 24 hours, and apply the decisions of `core.accounts.mail_order` to new ones.
 
-Each mail has a row, because a rate limit with bursts would let twice the budget pass on the first day.
+Each mail has a row (a sliding window log), because a token bucket would let twice the budget pass on the first day.
 """
 
 from __future__ import annotations
 
 import math
+from dataclasses import dataclass
 from enum import Enum
 from typing import TYPE_CHECKING, Any
 
@@ -13,9 +14,8 @@ from peewee import SQL, fn
 
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.accounts import mail_order, parties
-from cloudgrpc.core.accounts.mail_order import MailBudget, Rank, Seniority
-from cloudgrpc.core.accounts.mailboxes import mailbox
-from cloudgrpc.core.accounts.rate_limit import RateLimit, in_seconds, per_day, per_hour
+from cloudgrpc.core.accounts.mail_order import CodeRequest, Rank, Route
+from cloudgrpc.core.accounts.rate_limit import in_seconds, per_hour
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.monitoring import concerns as warnings
 from cloudgrpc.errors import MailBudgetSpent
@@ -28,16 +28,17 @@ from cloudgrpc.meta.events import events
 from cloudgrpc.meta.payments.models import Payment
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Sequence
 
+    from cloudgrpc.core.accounts.mail_order import Limit, MailBudget, Seniority, Sent
+    from cloudgrpc.core.accounts.rate_limit import RateLimit
     from cloudgrpc.core.nodes.peers import Visitor
 
-# Without these limits, anybody who knows one address could use up the reserve.
-RESERVE_OF_PARTY = 5  # a day, for one mailbox
-RESERVE_AT_ONCE = 8  # for one mailbox
-RESERVE_EVERY_US = DAY_US // 12
-NEAR_PERCENT = 75  # of a limit on newcomers, at which the operator is warned
-_WHEN_CLOSED = {
+# The operator is warned once this much of a limit on newcomers is used.
+NEAR_PERCENT = 75
+
+# The warning for each rank whose codes have stopped, the gravest first.
+_WARNING_WHEN_CLOSED = {
     Rank.OWN_DEVICE: warnings.MailBudgetEmpty,
     Rank.PAYING: warnings.MailBudgetReserve,
     Rank.YOUNG: warnings.MailBudgetEstablished,
@@ -46,152 +47,202 @@ _WHEN_CLOSED = {
 
 
 class Grant(Enum):
-    """What the budget allows for a code."""
+    """What the budget allows for a code. `mail_order.Route` explains the last two."""
 
     MAIL = "mail"
-    RESERVE = "reserve"  # a mail, because of the address's account
-    NO_MAIL = "no mail"  # only the reserve is left, and the address has no account that may use it
+    RESERVE = "reserve"
+    NO_MAIL = "no mail"
+
+
+@dataclass(frozen=True)
+class _CallerLimits:
+    """The rate limits that keep one caller from using up the budget."""
+
+    unused: parties.UnusedMails
+    first_mails: list[RateLimit]
+    reserve_requests: list[RateLimit]
+
+    def open_part_wait_us(self) -> int:
+        return rate_limits.wait(self.unused.of_address)
+
+    def reserve_wait_us(self) -> int:
+        return rate_limits.wait([*self.unused.from_reserve, *self.reserve_requests])
+
+    def used_by(self, route: Route) -> list[RateLimit]:
+        """Return the limits against which a request with this answer counts."""
+        return {
+            Route.OPEN: self.unused.of_address,
+            Route.FIRST: self.first_mails,
+            Route.RESERVE: [*self.reserve_requests, *self.unused.from_reserve],
+            Route.NO_MAIL: self.reserve_requests,
+        }[route]
 
 
 def seniority(email: str) -> Seniority | None:
-    """Return what the account of an address has earned, or None if there is none."""
-    if (found := _account(email)) is None:
+    """Return what the account of an address has earned, or None if there is no such account."""
+    found = _account(email)
+    if found is None:
         return None
     created_at, quota_bytes, has_paid = found
     return mail_order.seniority(has_paid=bool(has_paid), age_us=now() - created_at, quota_bytes=quota_bytes)
 
 
 def take(budget: MailBudget, mail_id: str, email: str, visitor: Visitor) -> Grant:
-    """Count the mail with a code. Raises: MailBudgetSpent, which tells no stranger who has an account."""
-    sent = _lock()
-    earned = seniority(email)
-    is_known = visitor.has_verified(email)
-    earned_ranks = earned.codes if earned else ()
-    ranks = (Rank.OWN_DEVICE,) if is_known and earned is mail_order.PAYING else earned_ranks
-    ranks_left = [one for one in ranks if not budget.reached(one, sent)]
-    unused = parties.unused_mails(email, visitor, budget.for_anybody)
-    closed_us = _wait_us(budget, Rank.NEWCOMER, sent)
-    may_be_first = closed_us and not (is_known and ranks_left) and not budget.reached(Rank.FIRST, sent)
-    is_first = may_be_first and not rate_limits.take([parties.first_mails(visitor)])
-    wait_us = 0 if is_first else closed_us or _take_of_address(unused, visitor, sent)
-    if not wait_us:
-        rank = Rank.FIRST if is_first else Rank.NEWCOMER
-        _count(budget, mail_id, next((one for one in ranks_left if one < Rank.YOUNG), rank), sent)
+    """Decide a request for a sign-in code, and count its mail. Raises: MailBudgetSpent."""
+    sent = _lock_and_count()
+    caller = _CallerLimits(
+        unused=parties.unused_mails(email, visitor, budget.open_part),
+        first_mails=[parties.first_mails(visitor)],
+        reserve_requests=parties.reserve_requests(email, visitor),
+    )
+    request = CodeRequest(
+        seniority=seniority(email),
+        is_known_device=visitor.has_verified(email),
+        may_use_open_part=not caller.open_part_wait_us(),
+        may_be_first=not rate_limits.wait(caller.first_mails),
+        may_use_reserve=not caller.reserve_wait_us(),
+        is_wasteful=bool(rate_limits.wait(caller.unused.before_receipts)),
+    )
+    route = mail_order.route_of(request, budget, sent)
+    if route is Route.REFUSED:
+        raise _refusal(request, caller, budget, sent)
+
+    rate_limits.take(caller.used_by(route))
+    if route is not Route.NO_MAIL:
+        _record(budget, mail_id, mail_order.counted_rank(request, route, budget, sent), sent)
+    if route in {Route.OPEN, Route.FIRST}:
         return Grant.MAIL
-    # Or somebody who knows many customers' addresses could hold up receipts, and the codes of all others.
-    best = Rank.WASTEFUL if rate_limits.take(unused.before_receipts) else Rank.PAYING
-    told = (ranks or [Rank.NEWCOMER]) if is_known else [best]
-    closed_us = min(_wait_us(budget, one, sent) for one in told)
-    if reserve_us := closed_us or rate_limits.wait(unused.from_reserve) or _take_reserve(email, visitor):
-        seconds = in_seconds(min(wait_us, reserve_us))
-        raise MailBudgetSpent(seconds=seconds, hours=math.ceil(seconds / 3600))
-    if not ranks_left:
-        return Grant.NO_MAIL
-    rate_limits.take(unused.from_reserve)
-    _count(budget, mail_id, ranks_left[0], sent)
-    return Grant.RESERVE
+
+    # A code that is used is refunded, so this limit counts the codes that the network has wasted.
+    rate_limits.take(caller.unused.before_receipts)
+    if not request.may_use_open_part and budget.allows(Rank.NEWCOMER, sent):
+        _report_limited_host(visitor.host, sent)
+    return Grant.RESERVE if route is Route.RESERVE else Grant.NO_MAIL
 
 
 def code_used(email: str, visitor: Visitor, rules: Sequence[RateLimit]) -> None:
-    """Take a code back from these limits. An established account also leaves its network's first mails to newcomers."""
+    """Refund a code to these limits, because it was used.
+
+    An established account on a new device also gives back its network's first code, which is meant for newcomers.
+    """
+    refunded = list(rules)
     earned = None if visitor.has_verified(email) else seniority(email)
-    is_established = earned and earned.is_established
-    rate_limits.refund([*rules, parties.first_mails(visitor)] if is_established else rules)
+    if earned and earned.is_established:
+        refunded.append(parties.first_mails(visitor))
+    rate_limits.refund(refunded)
 
 
 def take_for_notice(budget: MailBudget, mail_id: str, rank: Rank) -> int:
-    """Count a mail that can wait and return 0, or return the microseconds to wait."""
-    sent = _lock()
-    if not (wait_us := _wait_us(budget, rank, sent)):
-        _count(budget, mail_id, rank, sent)
+    """Count a mail that can wait and return 0, or return the microseconds that it must wait."""
+    sent = _lock_and_count()
+    wait_us = _wait_us(budget.limits(rank), sent)
+    if not wait_us:
+        _record(budget, mail_id, rank, sent)
     return wait_us
 
 
 def give_back(mail_id: str, rules: Sequence[RateLimit] = ()) -> None:
-    """Take back a mail that could not be sent, also from these limits of its caller."""
+    """Refund a mail that could not be sent, to the budget and to these limits of its caller."""
     rate_limits.refund(rules)
     MailedCode.delete().where(MailedCode.mail_id == mail_id).execute()
 
 
 def sent_by_rank() -> dict[int, int]:
     """Count the mails of the last 24 hours."""
-    return dict(_sent(now() - DAY_US))
+    return dict(_count_by_rank(now() - DAY_US))
 
 
 def concerns(budget: MailBudget) -> list[warnings.Concern]:
     """Warn operators before somebody gets no code, and while that lasts."""
     sent = sent_by_rank()
-    if not sent or not budget.reached(Rank.NEWCOMER, sent, NEAR_PERCENT):
+    is_near = any(limit.is_reached(sent, NEAR_PERCENT) for limit in budget.limits(Rank.NEWCOMER))
+    if not sent or not is_near:
         return []
-    return [warnings.MailBudgetNear(sent=sum(sent.values()), per_day=budget.per_day), *_closed(budget, sent)]
+    found: list[warnings.Concern] = [warnings.MailBudgetNear(sent=sum(sent.values()), per_day=budget.per_day)]
+    if closed := _closed_warning(budget, sent):
+        found.append(closed)
+    return found
 
 
-def _closed(budget: MailBudget, sent: Mapping[int, int]) -> list[warnings.Concern]:
-    """Return the warning about the highest rank that gets no code, if there is one."""
-    closed = [kind for rank, kind in _WHEN_CLOSED.items() if budget.reached(rank, sent)]
-    return [kind(sent=sum(sent.values()), per_day=budget.per_day) for kind in closed[:1]]
-
-
-def _lock() -> dict[int, int]:
+def _lock_and_count() -> dict[int, int]:
+    """Lock the budget until the transaction ends, and count the mails of the last 24 hours."""
     named_locks.lock("mail budget")
-    _forget(earliest_now() - DAY_US)
+    _delete_until(earliest_now() - DAY_US)
     return sent_by_rank()
 
 
-def _count(budget: MailBudget, mail_id: str, rank: Rank, sent: Mapping[int, int]) -> None:
+def _record(budget: MailBudget, mail_id: str, rank: Rank, sent: Sent) -> None:
+    """Count a mail. If that stops the codes of another rank, record an event, but at most one of a kind an hour."""
     prepared.insert_row(MailedCode, mail_id=mail_id, sent_at=now(), rank=int(rank))
-    before = [one.code for one in _closed(budget, sent)]
-    for one in _closed(budget, {**sent, rank: sent.get(rank, 0) + 1}):
-        if one.code not in before and not rate_limits.take([per_hour(f"mail warning {one.code}", 1)]):
-            events.record(kinds.MailLimited(warning=one, sent=sum(sent.values()) + 1))
+    sent_now = {**sent, rank: sent.get(rank, 0) + 1}
+    before = _closed_warning(budget, sent)
+    after = _closed_warning(budget, sent_now)
+    if after is None or (before and before.code == after.code):
+        return
+    if _is_first_in_hour(f"mail warning {after.code}"):
+        events.record(kinds.MailLimited(warning=after, sent=sum(sent_now.values())))
 
 
-def _take_of_address(unused: parties.UnusedMails, visitor: Visitor, sent: Mapping[int, int]) -> int:
-    """Count a mail against the caller's IP address and return 0, or warn and return the microseconds to wait."""
-    wait_us = rate_limits.take(unused.of_address)
-    if wait_us and not rate_limits.take([per_hour(f"mail warning {visitor.host}", 1)]):
-        events.record(kinds.HostLimited(host=visitor.host, sent=sum(sent.values())))
-    return wait_us
+def _report_limited_host(host: str, sent: Sent) -> None:
+    if _is_first_in_hour(f"mail warning {host}"):
+        events.record(kinds.HostLimited(host=host, sent=sum(sent.values())))
 
 
-def _take_reserve(email: str, visitor: Visitor) -> int:
-    """Count a request for a code from the reserve and return 0, or return the microseconds to wait."""
-    name = f"reserve {mailbox(email)}{' on known devices' if visitor.has_verified(email) else ''}"
-    of_party = per_day(f"{name} by {visitor.party or visitor.host}", RESERVE_OF_PARTY)
-    return rate_limits.take([RateLimit(name, RESERVE_EVERY_US, RESERVE_AT_ONCE), of_party])
+def _is_first_in_hour(name: str) -> bool:
+    return not rate_limits.take([per_hour(name, 1)])
 
 
-def _wait_us(budget: MailBudget, rank: Rank, sent: Mapping[int, int]) -> int:
-    return max((_until_below(ranks, limit) or 1 for ranks, limit in budget.reached(rank, sent)), default=0)
+def _closed_warning(budget: MailBudget, sent: Sent) -> warnings.Concern | None:
+    """Return the warning about the highest rank that gets no code, if there is one."""
+    for rank, warning in _WARNING_WHEN_CLOSED.items():
+        if not budget.allows(rank, sent):
+            return warning(sent=sum(sent.values()), per_day=budget.per_day)
+    return None
 
 
-def _until_below(ranks: range, limit: int) -> int:
-    """Return how long it takes until fewer than `limit` mails of these ranks are younger than a day."""
-    if not limit:
+def _refusal(request: CodeRequest, caller: _CallerLimits, budget: MailBudget, sent: Sent) -> MailBudgetSpent:
+    """Return the error that says when the open part or the reserve will have a code for this caller."""
+    open_part_us = max(_wait_us(budget.limits(Rank.NEWCOMER), sent), caller.open_part_wait_us())
+    reserve_us = max(_wait_us(mail_order.reserve_limits(request, budget), sent), caller.reserve_wait_us())
+    seconds = max(1, in_seconds(min(open_part_us, reserve_us)))
+    return MailBudgetSpent(seconds=seconds, hours=math.ceil(seconds / 3600))
+
+
+def _wait_us(limits: Sequence[Limit], sent: Sent) -> int:
+    """Return how long it takes until none of the limits is reached. That is 0 only if none is reached now."""
+    waits_us = [max(1, _until_below_us(limit)) for limit in limits if limit.is_reached(sent)]
+    return max(waits_us, default=0)
+
+
+def _until_below_us(limit: Limit) -> int:
+    """Return how long it takes until so many mails are a day old that the limit allows another one."""
+    if not limit.max_mails:
         return DAY_US
-    sent_at = _sent_at(ranks[0], ranks[-1], limit - 1)
-    return 0 if sent_at is None else max(0, min(DAY_US, sent_at + DAY_US - now()))
+    blocking_at = _sent_at(int(limit.highest), int(limit.lowest), newer_mails=limit.max_mails - 1)
+    if blocking_at is None:
+        return 0
+    return min(DAY_US, blocking_at + DAY_US - now())
 
 
 @prepared.row(tuple[int, int, int])
 def _account(email: str) -> Any:
-    paid = Payment.select(SQL("1")).where(Payment.account_id == Account.account_id, Payment.completed_at.is_null(False))
-    has_paid = fn.EXISTS(paid.where(Payment.refunded_at.is_null()))
-    return Account.select(Account.created_at, Account.quota_bytes, has_paid).where(Account.email == email)
+    is_paid = Payment.completed_at.is_null(False) & Payment.refunded_at.is_null()
+    payments = Payment.select(SQL("1")).where(Payment.account_id == Account.account_id, is_paid)
+    return Account.select(Account.created_at, Account.quota_bytes, fn.EXISTS(payments)).where(Account.email == email)
 
 
 @prepared.rows(tuple[int, int])
-def _sent(since_at: int) -> Any:
+def _count_by_rank(since_at: int) -> Any:
     query = MailedCode.select(MailedCode.rank, fn.COUNT(SQL("*"))).group_by(MailedCode.rank)
     return query.where(MailedCode.sent_at > since_at)
 
 
 @prepared.row(int)
-def _sent_at(first: int, last: int, newer: int) -> Any:
-    query = MailedCode.select(MailedCode.sent_at).where(MailedCode.rank.between(first, last))
-    return query.order_by(MailedCode.sent_at.desc()).limit(1).offset(newer)
+def _sent_at(highest_rank: int, lowest_rank: int, newer_mails: int) -> Any:
+    query = MailedCode.select(MailedCode.sent_at).where(MailedCode.rank.between(highest_rank, lowest_rank))
+    return query.order_by(MailedCode.sent_at.desc()).limit(1).offset(newer_mails)
 
 
 @prepared.change
-def _forget(until_at: int) -> Any:
+def _delete_until(until_at: int) -> Any:
     return MailedCode.delete().where(MailedCode.sent_at <= until_at)

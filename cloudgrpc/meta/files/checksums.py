@@ -8,12 +8,16 @@ from typing import TYPE_CHECKING, Any
 from peewee import SQL, fn
 
 from cloudgrpc.core import event_kinds as kinds
+from cloudgrpc.core.jobs import DIGEST
 from cloudgrpc.errors import Missing
 from cloudgrpc.meta import prepared
+from cloudgrpc.meta.db import now
 from cloudgrpc.meta.encryption import sealing
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files import tree
 from cloudgrpc.meta.files.models import Entry, Version
+from cloudgrpc.meta.jobs import queue
+from cloudgrpc.meta.jobs.models import Job
 from cloudgrpc.meta.sharing.models import Share
 
 if TYPE_CHECKING:
@@ -59,20 +63,23 @@ def content(version_id: str) -> StoredContent:
     return StoredContent(row.name, row.size_bytes, sealing.seal_of(row.owners_key, row.wrapped_key))
 
 
-@prepared.rows(str)
-def claims_to_verify() -> Any:
+def claims_to_verify() -> list[str]:
     """Return the versions whose claimed digests others than the sender may need, the newest first.
 
     An owner's own uploads wait until the owner shares something. Until then, their bytes never pass the gateway.
+    Versions whose job is running, or waits after a failure, are left out.
     """
-    is_claimed = Version.claimed_by != SQL("''")  # as in the index, which SQLite does not match with a parameter
-    is_sharing = fn.EXISTS(Share.select(Share.share_id).where(Share.account == Entry.account))
-    return (
-        Version.select(Version.version_id)
-        .join(Entry)
-        .where(is_claimed, Entry.purged_at.is_null(), (Version.claimed_by != Entry.account) | is_sharing)
-        .order_by(Version.created_at.desc())
-    )
+    return _claims_to_verify(now())
+
+
+def take_job(version_id: str) -> queue.Attempt | None:
+    """Begin an attempt to verify a claim. Return None if another one is running, or has failed too recently.
+
+    Sharing a folder can make thousands of claims worth verifying, so a claim gets its job only at the first attempt.
+    Raises: Missing.
+    """
+    queue.add(DIGEST, version_id, account_id=_row(version_id).owner_id, version_id=version_id)
+    return queue.take(DIGEST, version_id)
 
 
 def settle(version_id: str, digest: str, checksums: str) -> None:
@@ -89,6 +96,7 @@ def settle(version_id: str, digest: str, checksums: str) -> None:
         checksums=stored_checksums, claimed_by="", digest=stored_digest if row.claimed_by else row.digest
     )
     is_changed = settled.where((Version.version_id == version_id) & is_as_read).execute()
+    queue.remove(DIGEST, version_id)
     if is_changed and row.claimed_by and stored_digest != row.digest and tree.is_kept(row.file_id):
         corrected = kinds.VersionCorrected(path=tree.visible_path(row.file_id), file_id=row.file_id, version=row.number)
         events.record(corrected, account_id=row.owner_id, by="")
@@ -99,6 +107,21 @@ def _row(version_id: str) -> _Row:
     if not found:
         raise Missing(what="The version")
     return found[0]
+
+
+@prepared.rows(str)
+def _claims_to_verify(moment: int) -> Any:
+    # This is written as in the partial index, which SQLite does not match with a parameter.
+    is_claimed = Version.claimed_by != SQL("''")
+    is_sharing = fn.EXISTS(Share.select(Share.share_id).where(Share.account == Entry.account))
+    is_its_job = (Job.kind == DIGEST.name) & (Job.subject == Version.version_id)
+    is_held_back = fn.EXISTS(Job.select(Job.kind).where(is_its_job, Job.due_at > moment))
+    return (
+        Version.select(Version.version_id)
+        .join(Entry)
+        .where(is_claimed, Entry.purged_at.is_null(), (Version.claimed_by != Entry.account) | is_sharing, ~is_held_back)
+        .order_by(Version.created_at.desc())
+    )
 
 
 @prepared.rows(_Row)

@@ -85,7 +85,7 @@ JOB_STATEMENTS: list[str] = [
     "CREATE INDEX job_turn ON job (kind, account_id, priority, created_at)",
     "CREATE INDEX job_version ON job (version_id)",
     "CREATE INDEX job_running ON job (due_at) WHERE lease_id IS NOT NULL",
-    # Move the waiting work into the queue. The jobs of previews follow from `media.state`, in `schema.fill_derived`.
+    # Move the waiting work into the queue. `schema.fill_derived` adds the jobs of previews and side files.
     """INSERT INTO job (kind, subject, account_id, version_id, priority, created_at, due_at)
         SELECT 'video_copy', version_id, account_id, version_id, CASE WHEN is_played THEN 0 ELSE 1 END,
             created_at, due_at
@@ -99,6 +99,7 @@ JOB_STATEMENTS: list[str] = [
         FROM listed_notice WHERE sms_due_at IS NOT NULL""",
     "DROP TABLE wanted_copy",
     "DROP INDEX media_waiting",
+    "DROP INDEX side_file_unread",
     "DROP INDEX notice_due",
     "DROP INDEX listednotice_sms_due_at",
     # An SMS was a mail of rank 0.
@@ -106,6 +107,8 @@ JOB_STATEMENTS: list[str] = [
     "CREATE INDEX sent_sms_sent ON sent_sms (sent_at)",
     "INSERT INTO sent_sms SELECT mail_id, sent_at FROM mailed_code WHERE rank = 0",
     "DELETE FROM mailed_code WHERE rank = 0",
+    # The codes of old accounts now have the rank of their warnings.
+    "UPDATE mailed_code SET rank = 5 WHERE rank = 3",
 ]
 JOB_DROPPED_COLUMNS = {
     "media": ["attempts", "due_at"],

@@ -114,9 +114,10 @@ def finish_undecoded(claimed: Claimed, facts: Facts, needs: str) -> None:
 
 
 def retry() -> int:
-    """Queue the previews that have failed and the copies of videos that were given up. Return their number."""
+    """Queue the failed previews, copies of videos and side files again. Return the number of previews and copies."""
     count = int(Media.update(state="waiting").where(Media.state == "failed").execute())
     media.queue_waiting()
+    media.queue_unread_side_files()
     return count + queue.restart_given_up(VIDEO_COPY)
 
 

@@ -1,11 +1,17 @@
-"""Keep the date of each picture and video at the best that is known: its owner's, its side file's, or its own."""
+"""Keep the date of each picture and video at the best that is known.
+
+The sources rank in this order: the owner's correction, a side file of Google Takeout, the date in the content, and a
+guess from the name or the time of change. They arrive in any order, so each arrival decides the date again.
+"""
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.core import faults
 from cloudgrpc.core.files.paths import name_key
+from cloudgrpc.core.jobs import SIDE_FILE
 from cloudgrpc.core.photos import dates, takeout
 from cloudgrpc.errors import InvalidField
 from cloudgrpc.meta import prepared
@@ -13,43 +19,56 @@ from cloudgrpc.meta.db import now
 from cloudgrpc.meta.files import tree
 from cloudgrpc.meta.files.changes import reach_to_change
 from cloudgrpc.meta.files.models import Entry, EntryChange, Version
+from cloudgrpc.meta.jobs import queue
 from cloudgrpc.meta.photos import live_photos, media
 from cloudgrpc.meta.photos.models import Media, SideFile
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
+    from datetime import tzinfo
 
     from cloudgrpc.meta.files.tree import Person
 
-PAGE = 50
-LAST = "\U0010ffff"  # no name has it
+# No name has this last character of Unicode. So all names with a prefix sort before the prefix followed by it.
+LAST_CHARACTER = "\U0010ffff"
+
+
+@dataclass(frozen=True)
+class _Photo:
+    """A version's present date, and what is needed to decide it. `Media` explains the first four fields."""
+
+    taken_at: int
+    is_dated: bool
+    dated_by: str
+    is_motion: bool
+    owner_id: str
+    entry_id: str
+    parent_id: str | None
+    name: str
+    modified_ns: int | None
+    stored_at: int
+
+
+@dataclass(frozen=True)
+class _Date:
+    taken_at: int
+    dated_by: str = ""
+    is_guessed: bool = False
 
 
 def redate(version_id: str, written: Sequence[str] = ()) -> bool:
     """Decide a version's date again, and return whether it changed. The caller must have locked the drive.
 
-    `written`: the dates in its content, if that has just been read.
+    `written` has the dates in the version's content, if that has just been read.
     """
-    if (row := _dated(version_id)) is None:
+    photo = _photo(version_id)
+    if photo is None:
         return False
-    before, is_dated, dated_by, is_motion, entry_id, parent_id, name, modified_ns, stored_at, owner_id = row
-    zone = media.zone_of(owner_id)
-    own = dates.by_content(written, name, stored_at, zone)
-    own = before if own is None and is_dated and not dated_by else own
-    side = dates.local(_side_time(parent_id or "", name_key(name), is_motion=is_motion), stored_at, zone)
-    side = before if side is None and dated_by == "side" else side
-    if (corrected := _corrected(entry_id)) is not None:
-        taken_at = corrected
-        dated_by = "owner"
-    elif side is not None and (own is None or abs(side - own) > dates.ZONES_US):  # else the camera knew the local time
-        taken_at = side
-        dated_by = "side"
-    else:
-        taken_at = dates.by_name(name, modified_ns, stored_at, zone) if own is None else own
-        dated_by = ""
-    is_dated = bool(dated_by) or own is not None
-    prepared.update_row(Media.version, version_id, taken_at=taken_at, is_dated=is_dated, dated_by=dated_by)
-    return taken_at != before
+    best = _best_date(photo, written)
+    prepared.update_row(
+        Media.version, version_id, taken_at=best.taken_at, is_dated=not best.is_guessed, dated_by=best.dated_by
+    )
+    return best.taken_at != photo.taken_at
 
 
 def correct(person: Person, file_id: str, taken_at: int | None) -> None:
@@ -58,43 +77,83 @@ def correct(person: Person, file_id: str, taken_at: int | None) -> None:
     Raises: Missing, ReadOnlyShare, InvalidField.
     """
     file = reach_to_change(person, file_id).check_writable()
-    if (row := _dated(file.version_id or "")) is None:
+    photo = _photo(file.version_id or "")
+    if photo is None:
         raise InvalidField(field="file_id", reason="must be a picture or a video")
     if taken_at is not None and not dates.EARLIEST_US <= taken_at <= now() + dates.AHEAD_US:
         raise InvalidField(field="taken_at", reason=faults.NoPhotoDate())
-    motions = [one[1] for one in live_photos.motions([file.entry_id])] if file.is_own else []
-    of_file = Media.version.in_(Version.select(Version.version_id).where(Version.entry.in_([file.entry_id, *motions])))
+
+    entry_ids = [file.entry_id]
+    # A member may have been given only the picture, and must not change the video beside it.
+    if file.is_own:
+        entry_ids += [video_id for _, video_id in live_photos.motions([file.entry_id])]
+    is_chosen = Media.version.in_(Version.select(Version.version_id).where(Version.entry.in_(entry_ids)))
     if taken_at is None:
-        Media.update(is_dated=False, dated_by="", state="waiting", needs="").where(
-            of_file, Media.dated_by == "owner"
-        ).execute()
-        media.queue_waiting(of_file)
+        forgetting = Media.update(is_dated=False, dated_by="", state="waiting", needs="")
+        forgetting.where(is_chosen, Media.dated_by == "owner").execute()
+        media.queue_waiting(is_chosen)
     else:
-        Media.update(taken_at=taken_at, is_dated=True, dated_by="owner").where(of_file).execute()
-    _note_change(row[5])
-
-
-def unread_side_files(after: str) -> list[tuple[str, str, str]]:
-    """Return the next side files that have not been read, as version, name and owner."""
-    return _unread(after)
+        Media.update(taken_at=taken_at, is_dated=True, dated_by="owner").where(is_chosen).execute()
+    _note_change(photo.parent_id)
 
 
 def note_side_file(version_id: str, owner_id: str, taken_at: int | None) -> None:
-    """Record what a side file says, and date the photos that have come before it."""
+    """Record what a side file says, finish its job, and date the photos that were uploaded before it."""
     tree.lock([owner_id])
     prepared.update_row(SideFile.version, version_id, is_read=True, taken_at=taken_at)
-    for parent_id, side_name in _place(version_id) if taken_at is not None else ():
-        start = takeout.start_of(side_name)
-        for photo_id, name, is_motion in _photos_named(parent_id, start, start + LAST):
-            if takeout.fit(side_name, name, is_motion=is_motion) and redate(photo_id):
-                _note_change(parent_id)
+    queue.remove(SIDE_FILE, version_id)
+    place = _folder_and_name(version_id)
+    if taken_at is None or place is None:
+        return
+    parent_id, side_name = place
+    prefix = takeout.start_of(side_name)
+    for photo_id, name, is_motion in _photos_between(parent_id, prefix, prefix + LAST_CHARACTER):
+        if not takeout.fit(side_name, name, is_motion=is_motion):
+            continue
+        has_changed = redate(photo_id)
+        if has_changed:
+            _note_change(parent_id)
 
 
-def _side_time(parent_id: str, name: str, *, is_motion: bool) -> int | None:
-    start = takeout.start_of(name)
-    sides = _sides_named(parent_id, start, start + LAST)
-    fit, taken_at = max(((takeout.fit(one, name, is_motion=is_motion), at) for one, at in sides), default=(0, 0))
-    return taken_at if fit else None
+def _best_date(photo: _Photo, written: Sequence[str]) -> _Date:
+    corrected_at = _corrected_at(photo.entry_id)
+    if corrected_at is not None:
+        return _Date(corrected_at, dated_by="owner")
+
+    zone = media.zone_of(photo.owner_id)
+    content_at = _date_in_content(photo, written, zone)
+    side_at = _date_in_side_file(photo, zone)
+    # If the two differ by no more than a time zone, the content wins, because the camera knew the local time.
+    if side_at is not None and (content_at is None or abs(side_at - content_at) > dates.ZONES_US):
+        return _Date(side_at, dated_by="side")
+    if content_at is not None:
+        return _Date(content_at)
+    return _Date(dates.by_name(photo.name, photo.modified_ns, photo.stored_at, zone), is_guessed=True)
+
+
+def _date_in_content(photo: _Photo, written: Sequence[str], zone: tzinfo) -> int | None:
+    """Return the date that has just been read from the content, or else one that an earlier reading has stored."""
+    read_at = dates.by_content(written, photo.name, photo.stored_at, zone)
+    if read_at is None and photo.is_dated and not photo.dated_by:
+        return photo.taken_at
+    return read_at
+
+
+def _date_in_side_file(photo: _Photo, zone: tzinfo) -> int | None:
+    """Return the local time by the side file that fits best, or else by one that has been deleted since."""
+    name = name_key(photo.name)
+    prefix = takeout.start_of(name)
+    fitting = []
+    for side_name, utc_at in _side_files_between(photo.parent_id or "", prefix, prefix + LAST_CHARACTER):
+        if fit := takeout.fit(side_name, name, is_motion=photo.is_motion):
+            fitting.append((fit, utc_at))
+    local_at = None
+    if fitting:
+        _, best_utc_at = max(fitting)
+        local_at = dates.local(best_utc_at, photo.stored_at, zone)
+    if local_at is None and photo.dated_by == "side":
+        return photo.taken_at
+    return local_at
 
 
 def _note_change(folder_id: str | None) -> None:
@@ -102,43 +161,48 @@ def _note_change(folder_id: str | None) -> None:
     prepared.insert_row(EntryChange, entry_id=folder_id, added_bytes=0)
 
 
-def _named_between(query: Any, parent_id: str, first: str, last: str) -> Any:
-    is_named = (Entry.name_key >= first) & (Entry.name_key < last)
-    return query.where(Entry.parent == parent_id, Entry.trashed_at.is_null(), is_named)
+def _is_named_between(parent_id: str, first: str, last: str) -> Any:
+    is_in_folder = (Entry.parent == parent_id) & Entry.trashed_at.is_null()
+    return is_in_folder & (Entry.name_key >= first) & (Entry.name_key < last)
 
 
-@prepared.row(tuple[int, bool, str, bool, str, str | None, str, int | None, int, str])
-def _dated(version_id: str) -> Any:
-    query = Media.select(Media.taken_at, Media.is_dated, Media.dated_by, Media.is_motion, Entry.entry_id, Entry.parent)
-    query = query.select_extend(Entry.name, Version.modified_ns, Version.created_at, Media.account_id)
+@prepared.row(_Photo)
+def _photo(version_id: str) -> Any:
+    query = Media.select(
+        Media.taken_at,
+        Media.is_dated,
+        Media.dated_by,
+        Media.is_motion,
+        Media.account_id.alias("owner_id"),
+        Entry.entry_id,
+        Entry.parent.alias("parent_id"),
+        Entry.name,
+        Version.modified_ns,
+        Version.created_at.alias("stored_at"),
+    )
     return query.join(Version).join(Entry).where(Media.version == version_id)
 
 
 @prepared.row(int)
-def _corrected(entry_id: str) -> Any:
+def _corrected_at(entry_id: str) -> Any:
+    """Return the date that the owner has given to any version of a file, or None."""
     query = Version.select(Media.taken_at).join(Media).where(Version.entry == entry_id, Media.dated_by == "owner")
     return query.order_by(Version.number.desc()).limit(1)
 
 
-@prepared.rows(tuple[str, str, str])
-def _unread(after: str) -> Any:
-    query = SideFile.select(SideFile.version, Entry.name, Entry.account).join(Version).join(Entry)
-    return query.where(~SideFile.is_read, SideFile.version > after).order_by(SideFile.version).limit(PAGE)
-
-
-@prepared.rows(tuple[str, str])
-def _place(version_id: str) -> Any:
+@prepared.row(tuple[str, str])
+def _folder_and_name(version_id: str) -> Any:
     query = Version.select(Entry.parent, Entry.name_key).join(Entry)
     return query.where(Version.version_id == version_id, Entry.parent.is_null(False))
 
 
 @prepared.rows(tuple[str, str, bool])
-def _photos_named(parent_id: str, first: str, last: str) -> Any:
+def _photos_between(parent_id: str, first: str, last: str) -> Any:
     query = Entry.select(Media.version, Entry.name_key, Media.is_motion)
-    return _named_between(query.join(Media, on=(Media.version == Entry.version_id)), parent_id, first, last)
+    return query.join(Media, on=(Media.version == Entry.version_id)).where(_is_named_between(parent_id, first, last))
 
 
 @prepared.rows(tuple[str, int])
-def _sides_named(parent_id: str, first: str, last: str) -> Any:
+def _side_files_between(parent_id: str, first: str, last: str) -> Any:
     query = Entry.select(Entry.name_key, SideFile.taken_at).join(SideFile, on=(SideFile.version == Entry.version_id))
-    return _named_between(query.where(SideFile.taken_at.is_null(False)), parent_id, first, last)
+    return query.where(SideFile.taken_at.is_null(False), _is_named_between(parent_id, first, last))

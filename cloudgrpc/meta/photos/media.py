@@ -6,9 +6,9 @@ from dataclasses import dataclass
 from datetime import timedelta, timezone, tzinfo
 from typing import TYPE_CHECKING, Any, Protocol, TypedDict
 
-from peewee import JOIN, fn
+from peewee import JOIN, Value, fn
 
-from cloudgrpc.core.jobs import PREVIEW
+from cloudgrpc.core.jobs import PREVIEW, SIDE_FILE, JobKind
 from cloudgrpc.core.photos import dates, takeout
 from cloudgrpc.core.photos.media import MediaInfo, kind_of
 from cloudgrpc.meta import prepared
@@ -83,19 +83,15 @@ def info(row: Columns) -> MediaInfo | None:
 
 
 def add(file: Described, version_id: str, stored_at: int, modified_at: int | None = None) -> None:
-    """Add the row of a new version and the job for its previews, if it needs them.
+    """Add the row of a new version and the job that reads it, if it needs them.
 
     `modified_at` is the time of change of its file, unless that is `stored_at`.
     """
-    taken_at = _add_row(file, version_id, stored_at, modified_at or stored_at)
-    if taken_at is not None:
+    added = _add_row(file, version_id, stored_at, modified_at or stored_at)
+    if added:
+        kind, priority = added
         queue.insert(
-            PREVIEW.name,
-            version_id,
-            account_id=file.owner_id,
-            version_id=version_id,
-            priority=_priority(taken_at),
-            moment=stored_at,
+            kind.name, version_id, account_id=file.owner_id, version_id=version_id, priority=priority, moment=stored_at
         )
 
 
@@ -149,19 +145,39 @@ def add_missing() -> None:
                 _add_row(version, version.version_id, version.created_at, version.modified_at)
         after = found[-1].version_id
     queue_waiting()
+    queue_unread_side_files()
 
 
-def _add_row(file: Described, version_id: str, stored_at: int, modified_at: int) -> int | None:
-    """Add a version's row in `Media` and return its date. Any other version gets None, and a side file its own row."""
+def queue_unread_side_files() -> None:
+    """Give each unread side file a job, also if its last one was given up."""
+    unread = SideFile.select(SideFile.version).join(Version).join(Entry).where(~SideFile.is_read)
+    queue.forget_given_up(SIDE_FILE, unread)
+    queue.insertion_for_rows(
+        SIDE_FILE,
+        unread,
+        now(),
+        subject=SideFile.version,
+        priority=Value(0),
+        account_id=Entry.account,
+        version_id=SideFile.version,
+    ).execute()
+
+
+def _add_row(file: Described, version_id: str, stored_at: int, modified_at: int) -> tuple[JobKind, int] | None:
+    """Add a version's row in `Media` or `SideFile`, and return the kind and the priority of the job that it needs.
+
+    Return None for all other versions, which get no row.
+    """
     kind = kind_of(file.name, file.mime_type) if file.size_bytes and not file.link_target else ""
     if not kind:
-        if takeout.is_side_file(file.name, file.size_bytes):
-            insert_side_file(version_id)
-        return None
+        if not takeout.is_side_file(file.name, file.size_bytes):
+            return None
+        insert_side_file(version_id)
+        return SIDE_FILE, 0
     taken_at = dates.by_name(file.name, file.modified_ns, stored_at, zone_of(file.owner_id))
     changed_at = modified_at if file.modified_ns is None else file.modified_ns // 1000
     insert(version_id, account_id=file.owner_id, kind=kind, taken_at=taken_at, changed_at=changed_at)
-    return taken_at
+    return PREVIEW, _priority(taken_at)
 
 
 def _priority(taken_at: Any) -> Any:

@@ -283,6 +283,7 @@ class AccountComponents:
             database,
             config,
             self.notice_lists,
+            built.jobs,
             notify=base.external.notify,
             text=partial(send_sms, config.sms),
             budget=mails,
@@ -355,7 +356,9 @@ class TransferComponents:
         self.downloads = Downloads(parts)
         self.small_downloads = SmallDownloads(parts)
         self.archiving = Archiving(database, round(config.web.utc_offset_h * 3600))
-        self.checksums = ContentChecksums(database, self.downloads, Throttle(config.upkeep.scrub_mib_s, built.busy))
+        self.checksums = ContentChecksums(
+            parts, self.downloads, built.jobs, Throttle(config.upkeep.scrub_mib_s, built.busy)
+        )
         self.uploads = Uploads(parts, drive)
         self.small_uploads = SmallUploads(parts, drive, partial(built.audit.refused, UPLOAD_FILES))
         self.sessions = UploadSessions(parts, self.downloads, drive)
@@ -391,7 +394,7 @@ class PhotoComponents:
         downloads = built.transfers.downloads
         making = Making(built.transfers.parts, downloads, built.jobs, config.upkeep.grace_s)
         pace = Throttle(config.previews.background_mib_s, built.busy)
-        side_files = SideFiles(base.database, downloads, built.restore_mode)
+        side_files = SideFiles(built.transfers.parts, downloads, built.jobs, built.restore_mode)
         self.scheduler = Scheduler(
             base.database, making, side_files, restore_mode=built.restore_mode, throttle=pace, settings=config.previews
         )
