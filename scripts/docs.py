@@ -37,7 +37,10 @@ if TYPE_CHECKING:
 
 DOCS = ROOT / "docs"
 CONFIG_TOML = ROOT / "config.toml"
-ADVANCED = "### Advanced"  # in a section of config.toml, the line above the settings that are rarely changed
+
+# In a section of config.toml, this line stands above the settings that are rarely changed.
+ADVANCED = "### Advanced"
+
 PROTO = ROOT / "proto" / "cloudgrpc" / "pb" / "cloud_storage.proto"
 BEGIN = "<!-- {name}: made by scripts/docs.py -->"
 END = "<!-- end of {name} -->"
@@ -367,5 +370,6 @@ if __name__ == "__main__":
     if os.path.realpath(sys.prefix) != os.path.realpath(environment.VENV):
         environment.ensure("run")
         os.execv(environment.PYTHON, [str(environment.PYTHON), *sys.argv])
-    sys.path.insert(0, str(ROOT))  # import cloudgrpc from this checkout
+    # cloudgrpc must be imported from this checkout.
+    sys.path.insert(0, str(ROOT))
     sys.exit(main(sys.argv[1:]))

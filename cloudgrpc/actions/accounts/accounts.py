@@ -54,13 +54,21 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-TOUCH_S = 60.0  # shortest time between two records of a session's last use
+# Two records of a session's last use are at least this far apart.
+TOUCH_S = 60.0
+
 MAX_TOUCHED = 100_000
 DAY_US = 24 * 3600 * 1_000_000
 SESSION_US = DAY_US
-LASTING_SESSION_US = 30 * DAY_US  # from its last use
+
+# A lasting session ends this long after its last use.
+LASTING_SESSION_US = 30 * DAY_US
+
 TOKEN_BYTES = 32
-LINK_TOKEN_DIGITS = 32  # hexadecimal
+
+# The digits are hexadecimal.
+LINK_TOKEN_DIGITS = 32
+
 CODE = re.compile(r"[0-9]{6}\Z")
 NAME_LETTERS = 200
 
@@ -97,7 +105,8 @@ class Accounts:
         self._site = site
         self._page = page
         self._rate_limiter = RateLimiter(limits.calls_per_second)
-        self._touched: dict[str, float] = {}  # session, or key and address -> when its last use was recorded
+        # For each session, or each pair of a key and an address, this holds when its last use was recorded.
+        self._touched: dict[str, float] = {}
         self._touching: set[asyncio.Task[None]] = set()
         self._mailing: set[asyncio.Task[None]] = set()
 
@@ -155,7 +164,8 @@ class Accounts:
         try:
             account = None if language else await self._db.look(notice_lists.reader, address)
             await self._deliver(address, code, link, account.language if account else language)
-        except CloudError:  # if the caller left instead, the mail may have been sent
+        except CloudError:
+            # A cancellation is not caught, because the mail may have been sent if the caller has only left.
             await self._db.run(mail_budget.give_back, mail_id, self._unused_mails(address, VISITOR.get()).all)
             raise
 
@@ -209,7 +219,8 @@ class Accounts:
         visitor = VISITOR.get()
         token = secrets.token_urlsafe(TOKEN_BYTES)
         digests = self._digest("link", link_token), self._digest("proof", token)
-        if await self._db.run(accounts.use_link, address, *digests, visitor) == address:  # known devices paid nothing
+        # The code of a known device counted against no limit, so there is nothing to give back for it.
+        if await self._db.run(accounts.use_link, address, *digests, visitor) == address:
             await self._db.run(mail_budget.code_used, address, visitor, self._until_used(address, visitor))
         return token, self.devices.token_with(visitor, address, secrets.token_hex(16))
 
@@ -244,7 +255,8 @@ class Accounts:
         address = check_email(email, "new_email")
         if not token or not new_token:
             raise ProofMissing(email=address if token else caller.email)
-        if address != caller.email:  # equal in the retry of a call whose reply was lost
+        # The addresses are equal in the retry of a call whose reply was lost.
+        if address != caller.email:
             proofs = self.proof_digest(token), self.proof_digest(new_token)
             await self._db.run(addresses.change_own, caller, address, proofs, self._site, VISITOR.get())
         return address

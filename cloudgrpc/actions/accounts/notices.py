@@ -21,7 +21,8 @@ if TYPE_CHECKING:
     from cloudgrpc.core.accounts.mail_order import MailBudget
     from cloudgrpc.meta.db import Database
 
-    Notify = Callable[[str, str, str], Awaitable[None]]  # takes address, subject and text
+    # The arguments are the address, the subject and the text.
+    Notify = Callable[[str, str, str], Awaitable[None]]
 
 HOUR_US = DAY_US // 24
 

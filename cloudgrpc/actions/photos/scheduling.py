@@ -34,11 +34,20 @@ if TYPE_CHECKING:
 log = logging.getLogger(__name__)
 T = TypeVar("T")
 
-LOOK_S = 2.0  # between two looks at an empty backlog
-PROGRAMS_S = 30.0  # between two looks for newly installed programs
-TURN_S = 1.0  # an account that takes longer skips turns, so slow files earn it no larger share
-ASKED_OF_ONE = 2  # so that fetching and decoding overlap
-ASKED_AT_ONCE = ASKED_OF_ONE + 1  # the slow files of one account leave a decoder to the others
+# Two looks at an empty backlog are this far apart.
+LOOK_S = 2.0
+
+# Two looks for newly installed programs are this far apart.
+PROGRAMS_S = 30.0
+
+# An account whose turn takes longer than this skips later turns, so that slow files earn it no larger share.
+TURN_S = 1.0
+
+# One account may ask for so many previews at once, so that fetching and decoding overlap.
+ASKED_OF_ONE = 2
+
+# With one more decoder than that, the slow files of one account leave one to the others.
+ASKED_AT_ONCE = ASKED_OF_ONE + 1
 
 
 class Scheduler:
@@ -65,8 +74,10 @@ class Scheduler:
         self._free = list(self._on_request)
         self.turns = Turns(ASKED_AT_ONCE, ASKED_OF_ONE)
         self._asked: set[asyncio.Task[Any]] = set()
-        self._account_id = ""  # whose turn it was last
-        self._owed_s: defaultdict[str, float] = defaultdict(float)  # by account: time taken beyond its turns
+        # This account had the last turn.
+        self._account_id = ""
+        # This holds the time that each account has taken beyond its turns.
+        self._owed_s: defaultdict[str, float] = defaultdict(float)
         self._last_failure = ""
         self.is_enabled = settings.enabled
 
@@ -130,7 +141,8 @@ class Scheduler:
                 if has_read or has_made:
                     continue
             except CloudError as error:
-                if error.code != self._last_failure:  # the same for each of thousands of files
+                # A failure is logged once, because it would be the same for each of thousands of files.
+                if error.code != self._last_failure:
                     log.warning("previews are postponed: %s", error.code)
                 self._last_failure = error.code
             except Exception:

@@ -35,10 +35,17 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-READS_OF_ONE = 4  # contents that are read at once for one account
-CHUNKS_PER_STEP = 8  # the background pauses between steps, when it holds nothing of the memory budget
-ROUND_S = 30.0  # after this time the background looks for newer uploads again
-LOOK_SHARE = 0.01  # of the time, at most, goes into looking for claims among many private ones
+# So many contents are read at once for one account.
+READS_OF_ONE = 4
+
+# The background work pauses after so many chunks, and holds nothing of the memory budget meanwhile.
+CHUNKS_PER_STEP = 8
+
+# After this time, the background work looks for newer uploads again.
+ROUND_S = 30.0
+
+# At most this share of the time goes into looking for claims among many private ones.
+LOOK_SHARE = 0.01
 
 
 @dataclass
@@ -58,7 +65,8 @@ class ContentChecksums:
         self._jobs = jobs
         self._downloads = downloads
         self._throttle = throttle
-        self._reads: dict[str, _Read] = {}  # by version
+        # The keys are version IDs.
+        self._reads: dict[str, _Read] = {}
         self._per_account: WeakValueDictionary[str, asyncio.Semaphore] = WeakValueDictionary()
         self._look_at = 0.0
 
@@ -108,7 +116,8 @@ class ContentChecksums:
 
     async def _try(self, version_id: str, read: _Read) -> str | None:
         try:
-            done = await self._db.read(checksums.known, [version_id])  # by another request or gateway meanwhile
+            # Another request or gateway may have computed the checksums meanwhile.
+            done = await self._db.read(checksums.known, [version_id])
             if version_id in done:
                 return done[version_id]
             if read.is_awaited:

@@ -18,14 +18,24 @@ from cloudgrpc.core.clock import DAY_US
 if TYPE_CHECKING:
     from cloudgrpc.core.nodes.peers import Visitor
 
-GUESSERS = 25  # parties that must guess at full speed to lock their address out
-REQUESTERS = 50  # the same for sign-in codes, which honest people often leave unused
-MIN_PER_HOUR = 60  # for a party, however low the limit of its address is
-MIN_MAILS_PER_DAY = 100  # for an address, however small the mail budget is
-# a day, for a network, while only the reserve is left
+# So many parties must guess at full speed to lock their address out.
+GUESSERS = 25
+
+# The same holds for requests of sign-in codes, which honest people often leave unused.
+REQUESTERS = 50
+
+# A party may always make so many calls, however low the limit of its address is.
+MIN_PER_HOUR = 60
+
+# An address may always cause so many mails, however small the mail budget is.
+MIN_MAILS_PER_DAY = 100
+
+# These are daily limits for one network, while only the reserve of the budget is left.
 FIRST_MAILS = 2
 UNUSED_BEFORE_RECEIPTS = 3
-MIN_DIVIDED = 10  # half of a lower limit would stop honest people
+
+# A lower limit than this is not halved, because that would stop honest people.
+MIN_DIVIDED = 10
 
 # A mailbox gets a burst of codes from the reserve and then one every two hours. One party gets fewer, in a day.
 RESERVE_AT_ONCE = 8
@@ -76,7 +86,8 @@ class SignInLimit:
         ]
         if party := visitor.party:
             rules.append(per_hour(f"{self.what} by {party}", max(MIN_PER_HOUR, self.per_address // REQUESTERS)))
-            if self.per_email >= MIN_DIVIDED:  # one stranger leaves half to the owner
+            # One stranger may use only half of the limit, which leaves the other half to the owner.
+            if self.per_email >= MIN_DIVIDED:
                 rules.append(per_hour(f"{to_mailbox} by {party}", self.per_email // 2))
         return rules
 
@@ -86,9 +97,11 @@ class UnusedMails:
     """The daily limits that keep a caller from wasting the budget of mails. Known devices have none."""
 
     of_party: list[RateLimit]
-    of_address: list[RateLimit]  # beyond these, its callers are served from the reserve
+    # Beyond these limits, the callers of an address are served from the reserve.
+    of_address: list[RateLimit]
     from_reserve: list[RateLimit]
-    before_receipts: list[RateLimit]  # beyond these, its codes from the reserve rank below receipts
+    # Beyond these limits, the address's codes from the reserve rank below receipts.
+    before_receipts: list[RateLimit]
 
     @property
     def all(self) -> list[RateLimit]:

@@ -34,8 +34,10 @@ class Series:
     # The drive was created at this time.
     created_at: int = 0
     attempted_at: int = 0
-    made_at: int = 0  # of the newest finished one
-    failure: str = ""  # of the last attempt that has ended
+    # The newest finished backup was made at this time.
+    made_at: int = 0
+    # This is the failure of the last attempt that has ended.
+    failure: str = ""
     is_elsewhere: bool = False
 
 

@@ -33,7 +33,9 @@ if TYPE_CHECKING:
 
     Row = Mapping[str, Any]
 
-SUSPENDED = "it is being checked after a restore from a backup"  # marks the accounts that `suspend` disabled
+# This reason marks the accounts that `suspend` has disabled.
+SUSPENDED = "it is being checked after a restore from a backup"
+
 TOO_LATE = "A later backup can be applied only after a restore, while the drive is read-only."
 # The columns that a later backup corrects, after the key.
 TERMS = {

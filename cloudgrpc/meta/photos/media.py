@@ -25,7 +25,9 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
 PAGE = 2_000
-COLUMNS = (  # for `info`
+
+# `info` reads these columns.
+COLUMNS = (
     Media.kind.alias("media_kind"),
     Media.state.alias("media_state"),
     Media.taken_at,
@@ -69,7 +71,8 @@ class _Named:
     link_target: str
     modified_ns: int | None
     created_at: int
-    modified_at: int  # of the file
+    # This is the file's time of change.
+    modified_at: int
     has_row: bool
 
 
