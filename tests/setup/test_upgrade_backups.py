@@ -13,7 +13,7 @@ DAY_S = 86_400
 
 @pytest.mark.slow
 def test_a_drive_that_is_sold_out_admits_only_the_account_of_a_trial(make_cluster):
-    cluster = make_cluster(nodes=1, capacity_gb=0.001, **CALM)
+    cluster = make_cluster(nodes=1, capacity_gb=0.0001, **CALM)
     flags = ["--no-mail", "--yes"]
     admin(cluster, "user", "add", "anna@example.org", "Anna", *flags, exit_code=PoolPromised.exit_code)
     admin(cluster, "user", "add", "check-1@upgrade.invalid", "Check", "--quota", "1MB", *flags)
