@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.core.monitoring import concerns
 from cloudgrpc.core.nodes import problems
-from cloudgrpc.core.replication.pool import DiskUse
+from cloudgrpc.core.replication.pool import DiskUse, storable_bytes
 from cloudgrpc.core.units import percent
 
 if TYPE_CHECKING:
@@ -138,8 +138,17 @@ def warnings(facts: Facts) -> Iterator[Concern]:
         yield concerns.PoolFull(share=percent(used, capacity), deleted_bytes=facts.disk.deleted_bytes)
     if facts.promised_bytes > facts.promisable_bytes * NEARLY:
         yield concerns.PoolPromised(promised_bytes=facts.promised_bytes, limit_bytes=facts.promisable_bytes)
+        yield from _of_smallest_node(facts)
     if facts.payments_attention:
         yield concerns.PaymentsWaiting(count=facts.payments_attention)
+
+
+def _of_smallest_node(facts: Facts) -> Iterator[Concern]:
+    """Name a node without which more would be for sale. That happens only while there is no node more than copies."""
+    staying = sorted((node for node in facts.nodes if not node.is_draining), key=lambda node: node.capacity_bytes)
+    capacities = [node.capacity_bytes for node in staying]
+    if storable_bytes(capacities[1:], facts.copies_promised) > storable_bytes(capacities, facts.copies_promised):
+        yield concerns.NodeTooSmall(node_id=staying[0].node_id)
 
 
 def _of_data(facts: Facts) -> Iterator[Concern]:

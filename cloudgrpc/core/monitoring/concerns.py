@@ -429,6 +429,13 @@ class PoolPromised(Concern):
     limit_bytes: int
 
 
+class NodeTooSmall(Concern):
+    code = "too_small"
+    words = "{node_id} makes the drive smaller: with so few nodes, it must hold a copy of everything."
+    hint = "Give it more capacity, or add a larger node."
+    extra_hint = "If you drain it instead, each chunk has one copy less."
+
+
 class PaymentsWaiting(Concern):
     code = "payments"
     words = "{count:wait} for an operator:"

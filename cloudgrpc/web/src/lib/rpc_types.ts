@@ -2929,6 +2929,7 @@ export interface Concerns {
   "certificate.authority": { node_id: string; name: string; ends_at: number };
   "pool_full": { node_id: string; share: string; deleted_bytes: number };
   "promised": { node_id: string; promised_bytes: number; limit_bytes: number };
+  "too_small": { node_id: string };
   "payments": { node_id: string; count: number };
   "reports": { node_id: string; count: number };
   "overloaded": { node_id: string };
