@@ -146,6 +146,8 @@ def build_executable() -> Counter[str]:
 
 def run_pytest(words: list[str], folder: Path) -> Counter[str]:
     report = folder / "report.xml"
+    # `--changed` runs pytest twice. If the second run writes no report, the first must not be counted again.
+    report.unlink(missing_ok=True)
     reporting = [f"--junitxml={report}", f"--durations={SLOWEST_TESTS}", "-rfEs"]
     command = [str(environment.PYTHON), "-m", "pytest", *reporting, *words]
     exit_code = _wait(subprocess.Popen(command, cwd=ROOT, env=environment.tool_environment()))

@@ -18,7 +18,7 @@ import pytest
 from hypothesis.internal.conjecture import providers
 
 from cloudgrpc.system import clock as program_clock
-from support import shared_clusters, tiers
+from support import tiers
 from support.clients.file_transfers import someone
 from support.cluster import CACHED, CALM, Cluster
 from support.moved_clock import MovedClock
@@ -27,6 +27,7 @@ from support.reaper import Reaper
 from support.servers.campay_sandbox import SandboxServer
 from support.servers.postgres import Postgres
 from support.servers.s3 import S3Server
+from support.shared_clusters import SharedCluster
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Generator, Iterator
@@ -38,7 +39,9 @@ pytest_plugins = ["support.metadata.fixtures"]
 
 CLUSTERS = pytest.StashKey[list[Cluster]]()
 # These are the clusters that live as long as the run, by the name of their fixture.
-SESSION_CLUSTERS = pytest.StashKey[dict[str, Cluster]]()
+SESSION_CLUSTERS = pytest.StashKey[dict[str, SharedCluster]]()
+# These are the clusters that the tests of one module share.
+MODULE_CLUSTERS = pytest.StashKey[dict[Cluster, SharedCluster]]()
 CONFIG_HOME = pytest.StashKey[Path]()
 REAPER = pytest.StashKey[Reaper]()
 
@@ -263,7 +266,7 @@ def session_cluster(request: pytest.FixtureRequest, database: Database | None) -
     folder = request.getfixturevalue("tmp_path_factory").mktemp(name)
     cluster = Cluster(folder, nodes=2, capacity_gb=200, database=database, web_port=free_port(), **CALM, **CACHED)
     with closing(cluster):
-        request.config.stash[SESSION_CLUSTERS][name] = cluster.start()
+        request.config.stash[SESSION_CLUSTERS][name] = SharedCluster(cluster.start(), is_shared_by_modules=True)
         yield cluster
 
 
@@ -285,18 +288,34 @@ def calm_on_postgres(request: pytest.FixtureRequest, postgres: Postgres) -> Iter
     postgres.drop(database)
 
 
+def shared_clusters_of(request: pytest.FixtureRequest) -> list[SharedCluster]:
+    """Return the shared clusters that a test has asked for so far."""
+    shared = [
+        cluster for name, cluster in request.config.stash[SESSION_CLUSTERS].items() if name in request.fixturenames
+    ]
+    if "make_shared_cluster" in request.fixturenames:
+        module = request.node.getparent(pytest.Module)
+        known = module.stash.setdefault(MODULE_CLUSTERS, {})
+        for cluster in module.stash[CLUSTERS]:
+            shared.append(known.setdefault(cluster, SharedCluster(cluster, is_shared_by_modules=False)))
+    return shared
+
+
 @pytest.fixture(autouse=True)
 def leaves_nothing_behind(request: pytest.FixtureRequest) -> Iterator[None]:
-    """Fail a test that leaves something on a shared cluster which the next test would meet."""
+    """Delete the jobs that a test leaves on a shared cluster. Fail it if the next test would meet anything else."""
+    for cluster in shared_clusters_of(request):
+        cluster.begin_test()
     yield
-    left: list[str] = []
-    for name, cluster in request.config.stash[SESSION_CLUSTERS].items():
-        if name in request.fixturenames:
-            left += shared_clusters.remainders(cluster, is_shared_by_modules=True)
-    if "make_shared_cluster" in request.fixturenames:
-        for cluster in request.node.getparent(pytest.Module).stash[CLUSTERS]:
-            left += shared_clusters.remainders(cluster, is_shared_by_modules=False)
+    left = [remainder for cluster in shared_clusters_of(request) for remainder in cluster.end_test()]
     assert not left, f"the test left this behind on a shared cluster: {', '.join(left)}"
+
+
+@pytest.fixture(scope="module", autouse=True)
+def module_leaves_no_jobs(pytestconfig: pytest.Config) -> Iterator[None]:
+    yield
+    for cluster in pytestconfig.stash[SESSION_CLUSTERS].values():
+        cluster.end_module()
 
 
 @pytest.fixture

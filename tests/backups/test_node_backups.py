@@ -118,7 +118,7 @@ def test_the_gateway_keeps_a_thinned_series_tries_one_and_reports_a_failure(make
 
 
 def test_a_backup_passes_its_trial_if_the_launcher_was_started_from_another_folder(make_cluster):
-    cluster = make_cluster(nodes=1, **SETTINGS)
+    cluster = make_cluster(nodes=1, as_deployed=True, **SETTINGS)
     cluster.kill_gateway()
     del cluster.gateway.environment["PYTHONPATH"], cluster.gateway.environment["PYTHONSAFEPATH"]
     cluster.gateway.launcher = ROOT / "cloudgrpc.py"

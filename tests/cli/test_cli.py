@@ -294,7 +294,10 @@ def test_a_database_of_a_newer_version_is_refused_untouched(idle: Cluster) -> No
 # Start and stop
 
 
-def test_a_gateway_prints_its_addresses_and_settings_but_no_key_at_its_start(idle: Cluster, is_soak: bool) -> None:
+def test_a_gateway_prints_its_addresses_and_settings_but_no_key_at_its_start(
+    make_cluster: Callable[..., Cluster], is_soak: bool
+) -> None:
+    idle = make_cluster(nodes=0, start=False, as_deployed=True)
     program = idle.start_gateway()
     used = psutil.Process(program.pid).cpu_times()
     assert not is_soak or used.user + used.system < READY_S

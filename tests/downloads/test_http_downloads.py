@@ -169,7 +169,7 @@ def test_a_download_that_loses_data_breaks_off(make_cluster: Callable[..., Clust
 def test_stalled_readers_block_no_other_download_take_little_memory_and_are_dropped(
     make_cluster: Callable[..., Cluster],
 ) -> None:
-    cluster = make_cluster(nodes=2, web_port=free_port(), movable=True, **CALM)
+    cluster = make_cluster(nodes=2, web_port=free_port(), movable=True, as_deployed=True, **CALM)
     user = someone(cluster)
     browser, size = Browser(user), 64 * MIB
     piece = content(MIB)

@@ -57,7 +57,7 @@ def test_what_is_asked_of_a_large_folder_grows_with_the_page(
 ) -> None:
     told = {}
     for engine, database in (("SQLite", None), ("PostgreSQL", postgres_database)):
-        cluster = make_cluster(nodes=1, database=database, upkeep_inventory_s=600)
+        cluster = make_cluster(nodes=1, database=database, as_deployed=True, upkeep_inventory_s=600)
         few, small = measure(cluster, "few", FEW)
         many, large = measure(cluster, "many", MANY)
         told[engine] = few, many, small, large

@@ -109,7 +109,7 @@ def test_a_million_chunks_are_steered_as_a_few_are(
 ) -> None:
     figures: dict[str, dict[str, float]] = {}
     for engine, database in (("SQLite", None), ("PostgreSQL", postgres_database)):
-        cluster = make_cluster(nodes=NODES, database=database, **CALM)
+        cluster = make_cluster(nodes=NODES, database=database, as_deployed=True, **CALM)
         alice = cluster.enroll("alice@example.org")
         cluster.stop_gateway()
         fill(cluster, alice)

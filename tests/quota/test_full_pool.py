@@ -79,21 +79,24 @@ def test_a_cluster_with_fewer_copies_than_promised_says_so_until_it_has_them(tin
     tiny.wait(lambda: exit_code_of(tiny, "--status") == Exit.OK)
 
 
-def test_surplus_copies_stay_until_a_node_on_another_machine_confirms_the_time(tiny: Cluster) -> None:
-    carol = tiny.enroll("carol@example.org")
-    (chunk_id,) = tiny.chunks_of(carol.upload("file", b"content").file_id)
-    tiny.stop_gateway()
-    execute(tiny, "DELETE FROM lease")
-    tiny.set_wrong_clock(AHEAD)
-    tiny.start_gateway(cluster_replication_factor=1, cluster_write_quorum=1, upkeep_round_s=0.1)
-    wait_rounds(tiny, 10)
-    assert tiny.holders(chunk_id) == ["node1", "node2"]
-    secret = ((rpc.SECRET_KEY, (tiny.data / "secrets" / "cluster.key").read_text().strip()),)
+def test_surplus_copies_stay_until_a_node_on_another_machine_confirms_the_time(
+    make_cluster: Callable[..., Cluster],
+) -> None:
+    cluster = make_cluster(nodes=2, movable=True, **PATIENT)
+    carol = cluster.enroll("carol@example.org")
+    (chunk_id,) = cluster.chunks_of(carol.upload("file", b"content").file_id)
+    cluster.stop_gateway()
+    execute(cluster, "DELETE FROM lease")
+    cluster.set_wrong_clock(AHEAD)
+    cluster.start_gateway(cluster_replication_factor=1, cluster_write_quorum=1, upkeep_round_s=0.1)
+    wait_rounds(cluster, 10)
+    assert cluster.holders(chunk_id) == ["node1", "node2"]
+    secret = ((rpc.SECRET_KEY, (cluster.data / "secrets" / "cluster.key").read_text().strip()),)
     at = int((time.time() + AHEAD.total_seconds()) * 1e6)
-    for node_id, instance_id in tiny.rows("SELECT node_id, instance_id FROM node"):
+    for node_id, instance_id in cluster.rows("SELECT node_id, instance_id FROM node"):
         request = pb.HeartbeatRequest(node_id=node_id, instance_id=instance_id, clock_id=node_id, clock_us=at)
-        NodeServiceStub(tiny.channel).Heartbeat(request, metadata=secret, wait_for_ready=True, timeout=CALL_S)
-    tiny.wait(lambda: len(tiny.holders(chunk_id)) == 1, what="the surplus copy going")
+        NodeServiceStub(cluster.channel).Heartbeat(request, metadata=secret, wait_for_ready=True, timeout=CALL_S)
+    cluster.wait(lambda: len(cluster.holders(chunk_id)) == 1, what="the surplus copy going")
 
 
 def test_extra_versions_yield_to_a_full_pool(make_cluster: Callable[..., Cluster]) -> None:

@@ -5,21 +5,53 @@ from datetime import timedelta
 
 import pytest
 
+from support.clients.admin_cli import admin
 from support.cluster import CALM
 from support.faults import backdating
 from support.processes.forked import ForkedProcess
-from support.shared_clusters import remainders
+from support.shared_clusters import SharedCluster
 
 
 def test_a_mode_a_wrong_clock_and_a_stopped_process_are_reported(make_cluster):
     cluster = make_cluster(nodes=1, movable=True, **CALM)
-    assert remainders(cluster, is_shared_by_modules=True) == []
+    of_module = SharedCluster(cluster, is_shared_by_modules=False)
+    of_session = SharedCluster(cluster, is_shared_by_modules=True)
+    assert of_session.end_test() == []
 
     backdating.execute(cluster, "UPDATE cluster SET restored_at = 1")
     cluster.set_wrong_clock(timedelta(days=1))
     cluster.kill("node1")
-    assert remainders(cluster, is_shared_by_modules=False) == ["a wrong clock", "a read-only drive"]
-    assert "a stopped node1" in remainders(cluster, is_shared_by_modules=True)
+    assert of_module.end_test() == ["a wrong clock", "a read-only drive"]
+    assert "a stopped node1" in of_session.end_test()
+
+    # The next test is not to blame.
+    assert of_session.end_test() == []
+
+
+@pytest.mark.parametrize("engine", ["sqlite", "postgres"])
+def test_the_jobs_of_a_test_end_with_it_and_those_of_a_fixture_with_the_module(make_cluster, request, engine):
+    database = request.getfixturevalue("postgres_database") if engine == "postgres" else None
+    cluster = make_cluster(nodes=1, database=database, **CALM)
+    cluster.enroll("alice@example.org")
+    shared = SharedCluster(cluster, is_shared_by_modules=True)
+
+    def announce(text):
+        admin(cluster, "site", "announce", "--en", text, "--yes")
+
+    def waiting_mails():
+        return cluster.rows("SELECT subject FROM job WHERE kind = 'mail' ORDER BY subject")
+
+    announce("by a fixture")
+    of_fixture = waiting_mails()
+    assert of_fixture
+    shared.begin_test()
+    announce("by a test")
+    shared.end_test()
+    assert waiting_mails() == of_fixture
+
+    shared.end_module()
+    assert waiting_mails() == []
+    assert cluster.rows("SELECT 1 FROM notice") == []
 
 
 def test_a_forked_process_reports_its_exit_code_or_the_signal_that_ended_it(make_cluster):

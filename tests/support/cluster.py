@@ -55,7 +55,8 @@ class Cluster:
     `nodes`: the number of nodes, which are named node1, node2, … `database`: PostgreSQL; None for SQLite. `quick`:
     False to use the program's default intervals instead of QUICK. `movable`: whether the test moves its clock.
     `production`: keep every default of the program, except for `unavoidable_changes`.
-    `as_deployed`: start each process by exec and without controls, for benchmarks and for tests of the start-up.
+    `as_deployed`: start each process by exec and without `run_round`. That is for benchmarks, and for tests of the
+    start-up or of memory, because a forked process counts the pages of its libraries only when it touches them again.
     """
 
     def __init__(

@@ -1,6 +1,7 @@
 """Make sure that a test leaves no queue, clock or mode behind on a cluster that later tests use.
 
-Such a remainder fails some later test, depending on the order of the run. This check fails the test that left it.
+Such a remainder fails some later test, depending on the order of the run. A clock or a mode fails the test that left
+it. Jobs are deleted instead, because any upload or notice adds some, and waiting for them would take seconds.
 """
 
 from __future__ import annotations
@@ -8,6 +9,8 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 import psutil
+
+from cloudgrpc.core.jobs import MAIL
 
 if TYPE_CHECKING:
     from support.cluster import Cluster
@@ -18,24 +21,80 @@ MODES = {
 }
 # The tests of one module may agree on such changes, but the tests of other modules do not know of them.
 CHANGES = {
-    "a setting of the site": "SELECT 1 FROM site_setting",
+    # The table also keeps the texts of all terms that somebody has accepted. Those change nothing for other accounts.
+    "a setting of the site": "SELECT 1 FROM site_setting WHERE name NOT LIKE 'terms %'",
     "an offline or draining node": "SELECT 1 FROM node WHERE NOT is_online OR draining_at IS NOT NULL",
 }
 
+# A job's key is its kind and its subject.
+JobKey = tuple[str, str]
 
-def remainders(cluster: Cluster, *, is_shared_by_modules: bool) -> list[str]:
-    """Name what would meet the next test on this cluster."""
-    running = [program for program in cluster.programs.values() if program.is_running]
-    found = [f"a frozen {program.name}" for program in running if _is_frozen(program.pid)]
-    if cluster.has_wrong_clock:
-        found.append("a wrong clock")
-    if is_shared_by_modules:
-        found += [f"a stopped {name}" for name, program in cluster.programs.items() if program not in running]
-    if cluster.programs.get("gateway") in running:
-        queries = {**MODES, **CHANGES} if is_shared_by_modules else MODES
-        with cluster.polling():
+
+class SharedCluster:
+    """A cluster that several tests use, one after another."""
+
+    def __init__(self, cluster: Cluster, *, is_shared_by_modules: bool) -> None:
+        self._cluster = cluster
+        self._is_shared_by_modules = is_shared_by_modules
+        self._jobs_of_fixtures: set[JobKey] = set()
+        self._reported: list[str] = []
+
+    def begin_test(self) -> None:
+        """Note the jobs that the module's fixtures have added. They are kept, because any test may wait for them."""
+        self._jobs_of_fixtures = self._jobs()
+
+    def end_test(self) -> list[str]:
+        """Delete the test's jobs, and name what else it has left. No test is blamed for what an earlier one left."""
+        with self._cluster.polling():
+            self._delete(self._jobs() - self._jobs_of_fixtures)
+            found = self._remainders()
+        new = [remainder for remainder in found if remainder not in self._reported]
+        self._reported = found
+        return new
+
+    def end_module(self) -> None:
+        self._delete(self._jobs_of_fixtures)
+        self._jobs_of_fixtures = set()
+
+    def _remainders(self) -> list[str]:
+        cluster = self._cluster
+        running = [program for program in cluster.programs.values() if program.is_running]
+        found = [f"a frozen {program.name}" for program in running if _is_frozen(program.pid)]
+        if cluster.has_wrong_clock:
+            found.append("a wrong clock")
+        if self._is_shared_by_modules:
+            found += [f"a stopped {name}" for name, program in cluster.programs.items() if program not in running]
+        if self._has_database():
+            queries = {**MODES, **CHANGES} if self._is_shared_by_modules else MODES
             found += [what for what, query in queries.items() if cluster.rows(query)]
-    return found
+        return found
+
+    def _has_database(self) -> bool:
+        """Without a running gateway, the database may not exist yet."""
+        gateway = self._cluster.programs.get("gateway")
+        return gateway is not None and gateway.is_running
+
+    def _jobs(self) -> set[JobKey]:
+        if not self._has_database():
+            return set()
+        return set(self._cluster.rows("SELECT kind, subject FROM job"))
+
+    def _delete(self, jobs: set[JobKey]) -> None:
+        """Delete jobs, and the notices that wait for them. An attempt that is running ends as usual."""
+        if not jobs or not self._has_database():
+            return
+        mark = "%s" if self._cluster.database else "?"
+        mails = [(subject,) for kind, subject in jobs if kind == MAIL.name]
+        # Each row has its own transaction, because a longer one could deadlock with the gateway on PostgreSQL.
+        with self._cluster.polling():
+            for mail in mails:
+                self._execute(f"DELETE FROM notice WHERE notice_id = {mark}", mail)
+            for job in jobs:
+                self._execute(f"DELETE FROM job WHERE kind = {mark} AND subject = {mark}", job)
+
+    def _execute(self, statement: str, values: tuple[str, ...]) -> None:
+        with self._cluster.transaction("rw") as cursor:
+            cursor.execute(statement, values)
 
 
 def _is_frozen(pid: int) -> bool:

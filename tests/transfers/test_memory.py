@@ -34,7 +34,7 @@ pytestmark = [
 @pytest.fixture
 def cluster(make_cluster: Callable[..., Cluster]) -> Cluster:
     settings = {"drive_new_account_mb": 4096, "upkeep_inventory_s": 600, "cluster_node_timeout_s": 30}
-    return make_cluster(capacity_gb=16, cluster_offline_after_s=30, **settings)
+    return make_cluster(capacity_gb=16, as_deployed=True, cluster_offline_after_s=30, **settings)
 
 
 def test_eight_uploads_at_once_take_little_memory(cluster: Cluster) -> None:
@@ -57,7 +57,7 @@ def test_a_gib_passes_both_ways_in_little_memory(cluster: Cluster) -> None:
 
 @pytest.mark.soak
 def test_readers_that_stop_reading_take_little_memory_and_are_dropped(make_cluster: Callable[..., Cluster]) -> None:
-    cluster = make_cluster(capacity_gb=16, drive_new_account_mb=4096, drive_silence_s=3)
+    cluster = make_cluster(capacity_gb=16, as_deployed=True, drive_new_account_mb=4096, drive_silence_s=3)
     alice = cluster.enroll("alice@example.com")
     file_id = alice.upload("long.bin", pieces(128), size=128 * MIB).file_id
     idle = resident_mib(cluster)

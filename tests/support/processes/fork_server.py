@@ -21,6 +21,7 @@ import signal
 import socket
 import sys
 import time
+from pathlib import Path
 from typing import Any
 
 from cloudgrpc import cli
@@ -53,6 +54,9 @@ def serve() -> dict[str, Any]:
             os._exit(0)
         if os.fork() == 0:
             requests.close()
+            # If a waiter kept the socket, a request to a server that has died would hang instead of failing.
+            with Path(os.devnull).open("rb") as nothing:
+                os.dup2(nothing.fileno(), 0)
             return fork_and_wait(files)
         for file in files:
             os.close(file)

@@ -21,6 +21,7 @@ from typing import IO, TYPE_CHECKING, Any, Self
 
 import psutil
 
+from support import reaper
 from support.processes.environment import clean_environment
 
 if TYPE_CHECKING:
@@ -36,6 +37,9 @@ READ_LATER = ("GRPC_SERVER_",)
 
 # A stream is an open file, a file descriptor, `subprocess.PIPE` or `subprocess.DEVNULL`.
 Stream = IO[Any] | int
+
+# This is taken before any test runs, because the test that starts a server may have changed the environment.
+_SERVER_ENVIRONMENT = clean_environment()
 
 _servers: dict[str, socket.socket] = {}
 _servers_lock = threading.Lock()
@@ -78,7 +82,7 @@ def _can_fork(words: Sequence[str], environment: Mapping[str, str]) -> bool:
         return False
     if words[0] in {"gateway", "node"} and _has_certificates(words):
         return False
-    return _read_at_start(environment) == _read_at_start(clean_environment())
+    return _read_at_start(environment) == _read_at_start(_SERVER_ENVIRONMENT)
 
 
 def _has_certificates(words: Sequence[str]) -> bool:
@@ -110,7 +114,7 @@ def _start_server(role: str) -> socket.socket:
         server = subprocess.Popen(
             [sys.executable, str(SERVER), role],
             cwd="/",
-            env=clean_environment(),
+            env={**_SERVER_ENVIRONMENT, **reaper.mark()},
             stdin=theirs,
             stdout=subprocess.DEVNULL,
             start_new_session=True,
@@ -169,9 +173,7 @@ class ForkedProcess:
         """Return the exit code, or the negative number of the signal that ended the process."""
         with self._waiting:
             if self.returncode is None:
-                report = select.poll()
-                report.register(self._conversation, select.POLLIN)
-                if not report.poll(None if timeout is None else timeout * 1000):
+                if not self._has_report(timeout):
                     raise subprocess.TimeoutExpired(self.args, timeout)
                 self.returncode = self._read_number()
                 self._conversation.close()
@@ -200,8 +202,21 @@ class ForkedProcess:
     def kill(self) -> None:
         self.send_signal(signal.SIGKILL)
 
+    def _has_report(self, timeout_s: float | None) -> bool:
+        """Return whether the waiter reports the exit code within this time."""
+        report = select.poll()
+        report.register(self._conversation, select.POLLIN)
+        return bool(report.poll(None if timeout_s is None else timeout_s * 1000))
+
     def _has_ended(self) -> bool:
-        """Ask the kernel, because the waiter's report comes a moment later."""
+        # After the waiter's report, the process ID may belong to another process.
+        # ValueError means that another thread has just read the report, and closed the socket.
+        try:
+            if self._has_report(timeout_s=0):
+                return True
+        except ValueError:
+            return True
+        # The report comes a moment after the end, so the kernel is asked too.
         try:
             return psutil.Process(self.pid).status() == psutil.STATUS_ZOMBIE
         except psutil.NoSuchProcess:
