@@ -74,7 +74,12 @@ MAIL = JobKind("mail", first_delay_us=MINUTE_US, lease_us=MINUTE_US)
 # An attempt without an answer may still cost money.
 SMS = JobKind("sms", first_delay_us=2 * HOUR_US, lease_us=MINUTE_US)
 
-KINDS = {kind.name: kind for kind in (PREVIEW, VIDEO_COPY, DIGEST, SIDE_FILE, MAIL, SMS)}
+# A rewind whose client has gone away.
+REWIND = JobKind("rewind", first_delay_us=MINUTE_US, max_faults=8, lease_us=MINUTE_US)
+# The count of what a device has deleted or overwritten. It is never given up, because only it ends the device's hold.
+MASS_CHANGE = JobKind("mass_change", first_delay_us=MINUTE_US, lease_us=MINUTE_US)
+
+KINDS = {kind.name: kind for kind in (PREVIEW, VIDEO_COPY, DIGEST, SIDE_FILE, MAIL, SMS, REWIND, MASS_CHANGE)}
 
 
 def postponement_us(age_us: int) -> int:

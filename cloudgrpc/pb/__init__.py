@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: 39d00d273f51b7f4c62510b9e4a8573bc443522b45c7c06490f639648fb20747
+# sha256 of the proto: c59a2e36a916ed439417b6301744bace29dafa5dddcaea3826d13aed2324a5da

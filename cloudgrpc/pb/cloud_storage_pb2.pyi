@@ -4063,6 +4063,8 @@ Global___PreviewRewindResponse: _TypeAlias = PreviewRewindResponse  # noqa: Y015
 
 @_typing.final
 class RewindAmount(_message.Message):
+    """The files of one action, and the size of their newest versions."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     FILES_FIELD_NUMBER: _builtins.int

@@ -40,8 +40,8 @@ def test_overwriting_that_a_full_drive_stops_is_reported_and_rewound(
     for name, content in GOOD.items():
         here.write(name, content.upper())
     assert not here.try_sync()
-    cluster.change("UPDATE deleting_key SET check_at = 0")
-    cluster.wait(lambda: not cluster.rows("SELECT 1 FROM deleting_key WHERE check_at = 0"), what="the count")
+    cluster.change("UPDATE job SET due_at = 0 WHERE kind = 'mass_change'")
+    cluster.run_round("rewinds")
     (report,) = user.storage().mass_deletions
     assert not here.try_sync()
     assert cluster.rows("SELECT COUNT(*) FROM version WHERE number = 1") == [(len(GOOD),)]

@@ -274,3 +274,21 @@ def test_used_challenges_and_the_warning_of_an_overload_move_to_their_own_tables
     assert empty.rows("SELECT until_at FROM overload_warning") == [(9,)]
     assert empty.rows("SELECT name FROM pace") == [("share mails of x",)]
     assert empty.rows("SELECT name FROM lease") == [("upkeep",)]
+
+
+def test_the_holds_of_a_rewind_move_to_their_own_table_and_waiting_work_into_the_queue(empty: Meta) -> None:
+    empty.run(schema.migrate, "0018_bad_days")
+    empty.sql(
+        """INSERT INTO account (account_id, email, full_name, quota_bytes, used_bytes, reserved_bytes, root_id,
+        created_at) VALUES ('a', 'a@example.org', 'A', 0, 0, 0, '', 1)"""
+    )
+    empty.sql("INSERT INTO rewind VALUES ('a', 'f', 1, 2, 5)")
+    empty.sql(
+        """INSERT INTO deleting_key (account_id, key_id, device, check_at, entry_count, size_bytes, held_at)
+        VALUES ('a', 'rewind', '', 9, 0, 0, 1), ('a', 'undo', '', 9, 0, 0, 2), ('a', 'k', '', 7, 0, 0, 3)"""
+    )
+    empty.run(schema.migrate)
+    assert sorted(empty.rows("SELECT held_at, until_at FROM rewind_hold")) == [(1, 9), (2, 9)]
+    assert empty.rows("SELECT key_id, held_at FROM deleting_key") == [("k", 3)]
+    waiting = [("mass_change", "a k", 7), ("rewind", "a", 5)]
+    assert sorted(empty.rows("SELECT kind, subject, due_at FROM job")) == waiting

@@ -75,6 +75,18 @@ def test_photos_and_private_files_are_rewound_only_if_their_boxes_are_ticked(vis
     assert (user.names(), user.names(trip)) == ([], ["passport.pdf"])
 
 
+def test_the_page_asks_before_it_restores_a_version_that_a_link_has_never_shown(visit, user):
+    file_id = save(user, "plan.txt", 1, 2)
+    user.link(file_id)
+    tab = visit(user, "/", "desktop", "en")
+    tab.menu("plan.txt", "Details and versions")
+    tab.press("Restore")
+    tab.sees("Show version {n} to others?", n=1)
+    assert versions_of(user, "plan.txt") == 2
+    tab.press("Restore and show")
+    tab.sees("Version {n} is the current one again.", n=1)
+
+
 def test_a_person_rewinds_what_a_device_has_overwritten_or_says_that_it_was_intended(visit, make_cluster):
     cluster = make_cluster(nodes=1, web_port=free_port(), **UNHURRIED)
     user = someone(cluster)
@@ -89,7 +101,7 @@ def test_a_person_rewinds_what_a_device_has_overwritten_or_says_that_it_was_inte
         for number in range(12):
             device("PUT", f"/{number}.txt", 204, "encrypted")
         device("PUT", "/READ ME.txt", 201, "pay")
-        cluster.change("UPDATE deleting_key SET check_at = 0 WHERE device <> ''")
+        cluster.change("UPDATE job SET due_at = 0 WHERE kind = 'mass_change'")
         cluster.wait(lambda: user.storage().mass_deletions, what="the report")
 
     overwrite()
@@ -115,7 +127,7 @@ def test_one_button_brings_back_what_a_device_has_deleted(visit, make_cluster):
         user.upload(f"{number}.txt", bytes(1000), folder=folder)
     discard(user, "by hand.txt", 1)
     device("DELETE", "/Photos", 204)
-    cluster.change("UPDATE deleting_key SET check_at = 0")
+    cluster.change("UPDATE job SET due_at = 0 WHERE kind = 'mass_change'")
     cluster.wait(lambda: f"{device.key_name}: 13 files and folders" in cluster.gateway.out.read_text(), what="the mail")
     tab = visit(user, "/", "phone", "fr")
     expect(tab.page.locator(".note")).to_contain_text("13 fichiers et dossiers")

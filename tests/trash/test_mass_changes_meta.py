@@ -2,18 +2,23 @@
 
 from __future__ import annotations
 
+import asyncio
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
 import pytest
 
+from cloudgrpc.core import jobs
 from cloudgrpc.core.accounts.access_keys import KeyScope
 from cloudgrpc.errors import QuotaExceeded
+from cloudgrpc.meta.db import now
 from cloudgrpc.meta.files import auto_free, changes, mass_changes, saves, trash
 from cloudgrpc.meta.files.copying import CopyTo
 from cloudgrpc.meta.files.mass_changes import PATIENCE_US, QUIET_US
+from cloudgrpc.meta.jobs import queue
 from cloudgrpc.meta.sharing import sharing
 from support.metadata.meta_database import LIMITS, Meta
+from trash.test_rewind_meta import rewinds_of
 
 if TYPE_CHECKING:
     from cloudgrpc.meta.accounts.accounts import Caller
@@ -33,17 +38,16 @@ def delete(database: Meta, person: Caller, entry_ids: list[str]) -> None:
     database.run(lambda: [changes.trash(person, entry_id) for entry_id in entry_ids])
 
 
-def mails_after_a_pause(database: Meta) -> list[tuple[str, str]]:
-    database.age("deleting_key", "check_at", QUIET_US)
-    while due := database.read(mass_changes.due):
-        database.run(mass_changes.check, *due)
+def mails_after_a_pause(database: Meta, pause_us: int = QUIET_US) -> list[tuple[str, str]]:
+    database.age("job", "due_at", pause_us, "kind = 'mass_change'")
+    asyncio.run(rewinds_of(database).round())
     return database.rows("SELECT email, line FROM notice")
 
 
 def test_one_mail_is_sent_and_only_the_deletions_of_the_device_are_undone(database: Meta, alice: Caller) -> None:
     by_hand, *file_ids = fill(database, alice, 16)
     delete(database, device(alice), file_ids[:6])
-    assert database.read(mass_changes.due) is None
+    assert not database.read(queue.is_any_due, jobs.MASS_CHANGE)
     assert mails_after_a_pause(database) == []
     delete(database, device(alice), file_ids[6:12])
     mail = [(alice.email, "Laptop: 12 files and folders (12 B)")]
@@ -69,6 +73,7 @@ def test_a_small_part_of_a_drive_and_deletions_by_hand_cause_no_mail(database: M
     delete(database, alice, file_ids[10:])
     assert mails_after_a_pause(database) == []
     assert database.rows("SELECT * FROM deleting_key") == []
+    assert database.rows("SELECT * FROM job") == []
 
 
 def test_the_owner_hears_of_a_guests_device_that_never_pauses(database: Meta, alice: Caller, bob: Caller) -> None:
@@ -77,12 +82,13 @@ def test_the_owner_hears_of_a_guests_device_that_never_pauses(database: Meta, al
     fill(database, alice, 9, 100, inner)
     fill(database, alice, 35)
     database.run(sharing.share, alice, shared, bob.email, sharing.Terms("write", None))
-    delete(database, device(bob), [inner])
+    delete(database, device(bob), [database.mkdir(alice, "first", shared)])
     database.age("deleting_key", "began_at", PATIENCE_US)
-    database.run(mass_changes.check, *database.read(mass_changes.due))
+    delete(database, device(bob), [inner])
+    mails_after_a_pause(database, pause_us=0)
     assert [(one.device, one.size_bytes) for one in database.read(mass_changes.reported, alice)] == [(bob.email, 900)]
     assert database.rows("SELECT email FROM notice") == [(alice.email,)]
-    database.run(changes.purge, alice, inner)
+    database.run(trash.empty, alice, database.run(now), 9)
     assert database.read(mass_changes.reported, alice) == []
 
 

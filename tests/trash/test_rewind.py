@@ -102,7 +102,7 @@ def test_what_a_signed_in_shell_overwrites_on_a_nearly_full_drive_is_protected_a
     # Uploads that were admitted before the protection began are still stored, so perhaps none is refused.
     sync(b"x", None)
     is_hers = f"account_id = '{ada.user_id}'"
-    calm.change(f"UPDATE deleting_key SET check_at = 0 WHERE {is_hers}")
+    calm.change(f"UPDATE job SET due_at = 0 WHERE kind = 'mass_change' AND {is_hers}")
     calm.run_round("rewinds")
     (report,) = ada.storage().mass_deletions
     assert report.device.endswith("on laptop")
@@ -138,7 +138,7 @@ def test_a_rewind_is_finished_after_the_gateway_was_killed_midway(make_cluster):
     cluster.wait(good, what="the first steps")
     cluster.kill_gateway()
     call.cancel()
-    cluster.change("UPDATE rewind SET worked_at = 1 WHERE worked_at IS NOT NULL")  # it is unfinished
+    cluster.change("UPDATE job SET due_at = 0 WHERE kind = 'rewind'")  # it is unfinished
     cluster.start_gateway()
     cluster.wait(lambda: good() == 2000, 180, "the rest")
 

@@ -6,19 +6,21 @@ import asyncio
 import random
 from contextlib import suppress
 from dataclasses import replace
-from importlib import import_module
 from typing import TYPE_CHECKING
 
 import pytest
 
 from cloudgrpc import config
 from cloudgrpc.actions.files.rewinds import STEPS_AT_ONCE, Preview, Rewinds
+from cloudgrpc.actions.jobs import Jobs
+from cloudgrpc.core import jobs
 from cloudgrpc.core.accounts.access_keys import KeyScope
 from cloudgrpc.core.files.rewind_changes import Amount, Change
 from cloudgrpc.core.files.rewinding import Options
 from cloudgrpc.errors import CloudError, InvalidField, Missing, OwnerOnly, QuotaExceeded
 from cloudgrpc.meta.db import now
-from cloudgrpc.meta.files import auto_free, changes, rewinding, trash, versions
+from cloudgrpc.meta.files import auto_free, changes, mass_changes, rewinding, trash, versions
+from cloudgrpc.meta.jobs import queue
 from cloudgrpc.meta.sharing import sharing
 from support.metadata.meta_database import HOUR, LIMITS, Meta
 
@@ -42,11 +44,15 @@ def tree_of(database: Meta, top_id: str) -> Tree:
     return found
 
 
+def rewinds_of(database: Meta) -> Rewinds:
+    return Rewinds(database.database, config.Drive(), Jobs(database.database))
+
+
 def previewed_rewind(database: Meta, person: Caller, folder_id: str, moment: int | None, **options: bool) -> Preview:
     """Carry out a rewind as clients do, and return its preview. Without a moment, undo the last one."""
 
     async def work() -> Preview:
-        rewinds = Rewinds(database.database, config.Drive())
+        rewinds = rewinds_of(database)
         chosen = Options(**options)
         preview = await rewinds.preview(person, folder_id, moment, chosen)
         assert await rewinds.rewind(person, preview.job.folder_id, preview.job.target_at, chosen) == (0, True)
@@ -207,21 +213,8 @@ def test_a_rewind_protects_what_it_has_trashed_until_its_hold_ends(database: Met
     with pytest.raises(QuotaExceeded):
         database.put(ada, "b", 100)
     database.age("rewind_hold", "until_at", 48 * HOUR)
-    asyncio.run(Rewinds(database.database, config.Drive()).round())
+    asyncio.run(rewinds_of(database).round())
     database.put(ada, "b", 100)
-
-
-def test_the_holds_that_an_earlier_release_stored_as_keys_move_to_their_own_table(
-    database: Meta, alice: Caller
-) -> None:
-    for key_id, held_at in (("rewind", 1), ("undo", 2), ("k1", 3)):
-        database.sql(
-            f"""INSERT INTO deleting_key (account_id, key_id, device, check_at, entry_count, size_bytes, held_at)
-            VALUES ('{alice.account_id}', '{key_id}', '', 9, 0, 0, {held_at})"""
-        )
-    database.run(import_module("cloudgrpc.meta.migrations.0019_seams").fill, database.database.engine)
-    assert sorted(database.rows("SELECT held_at, until_at FROM rewind_hold")) == [(1, 9), (2, 9)]
-    assert database.rows("SELECT key_id FROM deleting_key") == [("k1",)]
 
 
 def test_a_folder_of_a_full_drive_is_rewound_alone_and_losses_are_named(database: Meta) -> None:
@@ -276,13 +269,20 @@ def test_upkeep_finishes_an_interrupted_rewind_and_spares_later_work(
     changed = min(tree_of(database, alice.root_id))
     database.put(alice, changed[1:], 2)
     database.put(alice, "later", 1)
-    database.age("rewind", "worked_at", rewinding.ABANDONED_US)
+    database.age("job", "due_at", rewinding.ABANDONED_US)
     with caplog.at_level("DEBUG", logger="peewee"):
-        asyncio.run(Rewinds(database.database, config.Drive()).round())
+        asyncio.run(rewinds_of(database).round())
     assert set(tree_of(database, alice.root_id)) == {changed, "/later"}
-    transactions = caplog.text.split('UPDATE "rewind"')[1:]
-    assert [one.count('UPDATE "entry"') for one in transactions] == [25, 25, 0]
-    assert database.rows("SELECT worked_at FROM rewind") == [(None,)]
+    transactions = caplog.text.split('INSERT INTO "job"')[1:]
+    assert [one.count('UPDATE "entry"') for one in transactions] == [25, 25]
+    assert database.rows("SELECT * FROM job") == []
+
+
+def test_the_jobs_that_a_backup_has_without_their_rewind_or_device_are_dropped(database: Meta, alice: Caller) -> None:
+    database.run(queue.add, jobs.REWIND, alice.account_id)
+    database.run(queue.add, jobs.MASS_CHANGE, mass_changes.job_subject(alice.account_id, "k1"))
+    asyncio.run(rewinds_of(database).round())
+    assert database.rows("SELECT * FROM job") == []
 
 
 def test_a_guest_and_a_moment_out_of_reach_are_refused(database: Meta, alice: Caller, bob: Caller) -> None:

@@ -188,7 +188,6 @@ class DeletingKey(Table):
     key_id = TextField()
     device = TextField()  # the key's name, or the address of its holder if that is somebody else
     began_at = BigIntegerField(null=True)  # the first change that is not counted yet
-    check_at = BigIntegerField()  # when upkeep counts
     since_at = BigIntegerField(null=True)  # the first change of which the owner was told; null if of none
     entry_count = BigIntegerField(default=0)  # this and the next: what was in the trash of those at the last count
     size_bytes = BigIntegerField(default=0)

@@ -184,7 +184,7 @@ def _waits(spans: Spans) -> list[Limit]:
         Limit(Job.due_at, jobs.MAX_DELAY_US, Job.kind.in_(list(jobs.KINDS)), ends=True),  # holds a job back
         Limit(Job.due_at, jobs.MAX_LEASE_US, Job.lease_id.is_null(False)),  # keeps the lease of a dead gateway
         Limit(Job.given_up_at, rows=queue.is_given_up()),  # keeps a warning for too long
-        Limit(DeletingKey.check_at, DAY_US, ends=True),  # this and the next two hold back the mail about a deletion
+        # The next two would hold back the mail about a mass change.
         Limit(DeletingKey.began_at),
         Limit(DeletingKey.since_at),
         Limit(DeletingKey.held_at),  # keeps versions too long
@@ -192,7 +192,6 @@ def _waits(spans: Spans) -> list[Limit]:
         Limit(DeletingKey.counts_from_at, DAY_US, ends=True),  # hides a mass change
         # A hold would keep versions too long.
         Limit(RewindHold.until_at, 7 * DAY_US),
-        Limit(Rewind.worked_at),  # leaves a rewind unfinished
         Limit(LinkDownload.began_at),  # lets a visitor download for too long
         Limit(DavLock.until_at, LONGEST_S * 1_000_000),  # keeps a file locked
         Limit(OtpChallenge.expires_at, otp.VALID_US),  # this and the next three keep a code or token valid

@@ -11,6 +11,7 @@ from cloudgrpc.core import jobs
 from cloudgrpc.core.database.backup_format import Heading, TableRows
 from cloudgrpc.meta.accounts import sms
 from cloudgrpc.meta.db import now
+from cloudgrpc.meta.files import mass_changes
 from cloudgrpc.meta.photos import video_copies
 
 if TYPE_CHECKING:
@@ -24,6 +25,8 @@ RETIRED_COLUMNS = {
     "media": {"attempts", "due_at"},
     "notice": {"due_at", "has_failed"},
     "listed_notice": {"sms_due_at"},
+    "deleting_key": {"check_at"},
+    "rewind": {"worked_at"},
 }
 
 # Version 0.4.0 marked a video that it had given up by more attempts than this.
@@ -50,6 +53,10 @@ def _jobs_in(table: str, rows: list[Row]) -> list[Row]:
         return [_video_job(row) for row in rows if row["attempts"] <= MAX_ATTEMPTS_OF_WANTED_COPY]
     if table == "listed_notice":
         return [_sms_job(row) for row in rows if row["sms_due_at"] is not None]
+    if table == "deleting_key":
+        return [_mass_change_job(row) for row in rows]
+    if table == "rewind":
+        return [_rewind_job(row) for row in rows if row["worked_at"] is not None]
     return []
 
 
@@ -72,6 +79,26 @@ def _sms_job(row: Row) -> Row:
         "account_id": row["account_id"],
         "created_at": row["created_at"],
         "due_at": row["sms_due_at"],
+    }
+
+
+def _mass_change_job(row: Row) -> Row:
+    return {
+        "kind": jobs.MASS_CHANGE.name,
+        "subject": mass_changes.job_subject(row["account_id"], row["key_id"]),
+        "account_id": row["account_id"],
+        "created_at": now(),
+        "due_at": row["check_at"],
+    }
+
+
+def _rewind_job(row: Row) -> Row:
+    return {
+        "kind": jobs.REWIND.name,
+        "subject": row["account_id"],
+        "account_id": row["account_id"],
+        "created_at": row["began_at"],
+        "due_at": row["worked_at"],
     }
 
 

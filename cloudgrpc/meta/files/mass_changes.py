@@ -4,7 +4,7 @@ A sync program whose folder was emptied or unplugged deletes everything, one req
 It also uploads whatever ransomware has made of the files. A device is an access key or a signed-in shell.
 
 Detection has two steps. Each loss runs a cheap test, and a burst of losses starts a hold at once (see `holds`). When
-the device pauses (debouncing), upkeep counts its changes, and either reports them or ends the hold.
+the device pauses (debouncing), a job counts its changes, and either reports them or ends the hold.
 """
 
 from __future__ import annotations
@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Any
 
 from peewee import JOIN, SQL, Case, fn
 
+from cloudgrpc.core import jobs
 from cloudgrpc.core.accounts.notices import ManyDeleted, ManyOverwritten, Notice
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.errors import Missing
@@ -23,6 +24,7 @@ from cloudgrpc.meta.accounts.models import Account, DeletingKey, MissingFile, Se
 from cloudgrpc.meta.db import now, rows
 from cloudgrpc.meta.files import tree
 from cloudgrpc.meta.files.models import Entry, FormerState, Version
+from cloudgrpc.meta.jobs import queue
 
 if TYPE_CHECKING:
     from cloudgrpc.meta.files.tree import Person
@@ -87,10 +89,11 @@ def note(person: Person, owner_id: str, *, is_folder: bool) -> None:
         return
     moment = now()
     device = _device_name(person, owner_id)
-    _note(account_id=owner_id, key_id=key_id, device=device, moment=moment, due=moment + QUIET_US)
+    _note(account_id=owner_id, key_id=key_id, device=device, moment=moment)
+    ((began_at, held_at, counts_from_at),) = _watched(owner_id, key_id)
+    _schedule_check(owner_id, key_id, min(moment + QUIET_US, (began_at or moment) + PATIENCE_US))
 
-    counts_from_at = _unheld(owner_id, key_id)
-    if counts_from_at is None:
+    if held_at is not None:
         return
     since_at = max(counts_from_at, moment - WINDOW_US)
     burst_at = max(since_at, moment - BURST_US)
@@ -111,9 +114,15 @@ def note_refusal(person: Person, folder_id: str, name: str) -> None:
         DeletingKey.update(refused_count=DeletingKey.refused_count + 1).where(is_held).execute()
 
 
-def due() -> tuple[str, str] | None:
-    """Return a drive and a device to `check`."""
-    return _due(now(), overdue=now() - PATIENCE_US)
+def job_subject(account_id: str, key_id: str) -> str:
+    """Return the subject of the job that calls `check` for a drive and a device."""
+    return f"{account_id} {key_id}"
+
+
+def check_subject(subject: str) -> None:
+    """Do the job with this subject."""
+    account_id, _, key_id = subject.partition(" ")
+    check(account_id, key_id)
 
 
 def check(account_id: str, key_id: str) -> None:
@@ -121,6 +130,8 @@ def check(account_id: str, key_id: str) -> None:
     tree.lock([account_id])
     row = DeletingKey.get_or_none(_is(account_id, key_id))
     if row is None:
+        # A backup has the job, but not the row.
+        queue.remove(jobs.MASS_CHANGE, job_subject(account_id, key_id))
         return
     was_reported_today = row.since_at is not None and row.since_at >= now() - DAY_US
     if row.began_at is not None and not was_reported_today:
@@ -191,13 +202,13 @@ def _update_report(row: DeletingKey, since_at: int) -> None:
     is_still_held = since_at > now() - HOLD_US
     DeletingKey.update(
         began_at=None,
-        check_at=now() + DAY_US,
         since_at=since_at,
         held_at=row.held_at if is_still_held else None,
         entry_count=tally.change.entry_count,
         size_bytes=tally.change.size_bytes,
         overwritten_count=tally.change.overwritten_count,
     ).where(_is(row.account_id, row.key_id)).execute()
+    _schedule_check(row.account_id, row.key_id, now() + DAY_US)
 
 
 def _close(account_id: str, key_id: str, counts_from_at: int) -> None:
@@ -205,15 +216,21 @@ def _close(account_id: str, key_id: str, counts_from_at: int) -> None:
     needed_until_at = counts_from_at + WINDOW_US
     if needed_until_at <= now():
         DeletingKey.delete().where(_is(account_id, key_id)).execute()
+        queue.remove(jobs.MASS_CHANGE, job_subject(account_id, key_id))
         return
-    DeletingKey.update(
+    update = DeletingKey.update(
         began_at=None,
         since_at=None,
         held_at=None,
         refused_count=0,
         counts_from_at=counts_from_at,
-        check_at=needed_until_at,
-    ).where(_is(account_id, key_id)).execute()
+    )
+    if update.where(_is(account_id, key_id)).execute():
+        _schedule_check(account_id, key_id, needed_until_at)
+
+
+def _schedule_check(account_id: str, key_id: str, due_at: int) -> None:
+    queue.schedule(jobs.MASS_CHANGE, job_subject(account_id, key_id), due_at, account_id=account_id)
 
 
 def _notice(change: MassChange) -> Notice:
@@ -322,10 +339,10 @@ def _client_of(session_id: str) -> Any:
     return Session.select(Session.client).where(Session.session_id == session_id)
 
 
-@prepared.row(int)
-def _unheld(account_id: str, key_id: str) -> Any:
-    """Return from when a device's changes count, or no row if it has a hold already."""
-    return DeletingKey.select(DeletingKey.counts_from_at).where(_is(account_id, key_id), DeletingKey.held_at.is_null())
+@prepared.rows(tuple[int | None, int | None, int])
+def _watched(account_id: str, key_id: str) -> Any:
+    query = DeletingKey.select(DeletingKey.began_at, DeletingKey.held_at, DeletingKey.counts_from_at)
+    return query.where(_is(account_id, key_id))
 
 
 @prepared.rows(str)
@@ -345,15 +362,9 @@ def _hold(account_id: str, key_id: str, held_at: int | None) -> Any:
 
 
 @prepared.change
-def _note(account_id: str, key_id: str, device: str, moment: int, due: int) -> Any:
-    query = DeletingKey.insert(account=account_id, key_id=key_id, device=device, began_at=moment, check_at=due)
+def _note(account_id: str, key_id: str, device: str, moment: int) -> Any:
+    query = DeletingKey.insert(account=account_id, key_id=key_id, device=device, began_at=moment)
     return query.on_conflict(
         conflict_target=[DeletingKey.account, DeletingKey.key_id],
-        update={"began_at": fn.COALESCE(DeletingKey.began_at, moment), "check_at": due},
+        update={"began_at": fn.COALESCE(DeletingKey.began_at, moment)},
     )
-
-
-@prepared.row(tuple[str, str])
-def _due(moment: int, overdue: int) -> Any:
-    query = DeletingKey.select(DeletingKey.account, DeletingKey.key_id)
-    return query.where((DeletingKey.check_at <= moment) | (DeletingKey.began_at <= overdue)).limit(1)

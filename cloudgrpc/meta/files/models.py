@@ -266,7 +266,7 @@ class FormerState(Table):
 
 
 class Rewind(Table):
-    """The last rewind of a drive."""
+    """The last rewind of a drive. It is unfinished while it has a job in the queue."""
 
     account_id: str
     account = ForeignKeyField(Account, primary_key=True, on_delete="CASCADE")
@@ -275,9 +275,6 @@ class Rewind(Table):
     # The rewind undoes the changes of this moment and later.
     target_at = BigIntegerField()
     began_at = BigIntegerField()
-
-    # When the rewind took its last step. It is null once the rewind is finished.
-    worked_at = BigIntegerField(null=True, index=True)
 
     # The next three are as in `Request` and `Options` of `core.files.rewinding`.
     is_undo = BooleanField(default=False)

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any
 from peewee import fn
 
 from cloudgrpc.core import event_kinds as kinds
-from cloudgrpc.core import faults
+from cloudgrpc.core import faults, jobs
 from cloudgrpc.core.accounts.notices import RewoundByDevice
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.files.rewind_changes import Amount, changes_of
@@ -25,6 +25,7 @@ from cloudgrpc.meta.db import now
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files import audiences, changes, former_states, holds, mass_changes, trash, tree, versions
 from cloudgrpc.meta.files.models import Entry, Rewind, Version
+from cloudgrpc.meta.jobs import queue
 from cloudgrpc.meta.photos.models import Media
 from cloudgrpc.meta.sharing import shared_versions
 
@@ -35,7 +36,7 @@ if TYPE_CHECKING:
     from cloudgrpc.core.files.rewinding import Simulation, Step
     from cloudgrpc.meta.files.tree import Limits, Person
 
-# Upkeep continues a rewind after this time without a step.
+# The job queue continues a rewind after this time without a step.
 ABANDONED_US = 60_000_000
 
 # How long the drive keeps what a rewind has replaced. A device's rewind may have happened without its owner.
@@ -93,7 +94,7 @@ def job_for(person: Person, folder_id: str, moment: int | None, options: Options
         moment = int(last.began_at)
     folder_id = tree.reach_folder(person, folder_id).check_own().entry_id
 
-    if last is not None and last.worked_at is not None:
+    if last is not None and queue.state(jobs.REWIND, person.account_id) is not None:
         unfinished = _stored_job(last)
         if (unfinished.folder_id, unfinished.target_at, unfinished.options) == (folder_id, moment, options):
             return unfinished
@@ -119,9 +120,15 @@ def last_began_at(person: Person) -> int:
     return int(Rewind.select(Rewind.began_at).where(Rewind.account == person.account_id).scalar() or 0)
 
 
-def abandoned() -> list[Job]:
-    """Return the unfinished rewinds on which nobody works any more."""
-    return [_stored_job(Rewind.get_by_id(account_id)) for account_id in _abandoned(now() - ABANDONED_US)]
+def abandoned(account_id: str) -> Job | None:
+    """Return the rewind that a drive's queued job has to finish. If there is none, remove that job."""
+    tree.lock([account_id])
+    row = Rewind.get_or_none(Rewind.account == account_id)
+    if row is None:
+        # A backup has the job, but not the rewind.
+        queue.remove(jobs.REWIND, account_id)
+        return None
+    return _stored_job(row)
 
 
 def preview(job: Job) -> tuple[list[Change], bool]:
@@ -153,7 +160,9 @@ def take(plan: Plan, steps: Sequence[Step], limits: Limits) -> Progress:
         return Progress(needs_new_plan=True)
     if last_at != job.began_at:
         _begin(job, moment)
-    prepared.update_row(Rewind.account, job.account_id, worked_at=moment)
+
+    # Each step postpones the job that takes over if no further step follows.
+    queue.schedule(jobs.REWIND, job.account_id, moment + ABANDONED_US, account_id=job.account_id)
     progress = _take_steps(job, steps, limits)
     former_states.mark_as_rewind(job.account_id, moment)
     return progress
@@ -162,9 +171,9 @@ def take(plan: Plan, steps: Sequence[Step], limits: Limits) -> Progress:
 def finish(job: Job, *, is_complete: bool) -> None:
     """End a rewind, and the reports of the mass changes that it has undone. `is_complete`: it has left nothing out."""
     tree.lock([job.account_id])
-    is_stored = (Rewind.account == job.account_id) & (Rewind.began_at == job.began_at)
-    if not Rewind.update(worked_at=None).where(is_stored).execute():
+    if last_began_at(job) != job.began_at:
         return
+    queue.remove(jobs.REWIND, job.account_id)
     has_undone_all = is_complete and job.folder_id == job.root_id
     mass_changes.recount(job.account_id, rewound_to=job.target_at if has_undone_all else None)
 
@@ -279,8 +288,3 @@ def _unchanged_files(account_id: str, moment: int) -> Any:
         .where(Entry.account == account_id, Entry.parent.is_null(False), ~former_states.is_changed_since(moment))
         .group_by(Entry.parent)
     )
-
-
-@prepared.rows(str)
-def _abandoned(before: int) -> Any:
-    return Rewind.select(Rewind.account).where(Rewind.worked_at < before)

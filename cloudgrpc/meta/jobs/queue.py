@@ -87,6 +87,11 @@ def add(kind: JobKind, subject: str, *, account_id: str = "", priority: int = 0,
     )
 
 
+def schedule(kind: JobKind, subject: str, due_at: int, *, account_id: str) -> None:
+    """Add a job that is due at a moment. If it exists, it begins again, and a running attempt loses its lease."""
+    _schedule(kind.name, subject, account_id=account_id, moment=now(), due_at=due_at)
+
+
 @prepared.change
 def insert(kind: str, subject: str, *, account_id: str, version_id: str | None, priority: int, moment: int) -> Any:
     """Add a job that cannot exist yet. Unlike `add`, this works with `prepared.inserted_together`."""
@@ -336,6 +341,13 @@ def _insert_unless_present(
     return _insertion(
         kind, subject, account_id=account_id, version_id=version_id, priority=priority, moment=moment
     ).on_conflict_ignore()
+
+
+@prepared.change
+def _schedule(kind: str, subject: str, *, account_id: str, moment: int, due_at: int) -> Any:
+    insertion = Job.insert(kind=kind, subject=subject, account_id=account_id, created_at=moment, due_at=due_at)
+    restarted = {Job.due_at: due_at, Job.lease_id: None, Job.given_up_at: None, Job.failed_attempts: 0, Job.faults: 0}
+    return insertion.on_conflict(conflict_target=[Job.kind, Job.subject], update=restarted)
 
 
 @prepared.change

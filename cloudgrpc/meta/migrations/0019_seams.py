@@ -26,10 +26,12 @@ REWIND_STATEMENTS: list[str] = [
     "ALTER TABLE deleting_key ADD COLUMN refused_count BIGINT NOT NULL DEFAULT 0",
 ]
 REWIND_FILLS: list[str] = [
-    # Release 0.4.0 stored the holds of a rewind as access keys with these two names.
+    # Release 0.4.0 stored the holds of a rewind as access keys with these two names. Each ended at its next check.
     """INSERT INTO rewind_hold (account_id, held_at, until_at)
-        SELECT account_id, held_at, check_at FROM deleting_key
+        SELECT deleting_key.account_id, held_at, due_at FROM deleting_key
+        JOIN job ON kind = 'mass_change' AND subject = deleting_key.account_id || ' ' || key_id
         WHERE key_id IN ('rewind', 'undo') AND held_at IS NOT NULL ON CONFLICT DO NOTHING""",
+    "DELETE FROM job WHERE kind = 'mass_change' AND subject IN (account_id || ' rewind', account_id || ' undo')",
     "DELETE FROM deleting_key WHERE key_id IN ('rewind', 'undo')",
     # Nobody knows when these members were added, so the cautious answer is: after the last change of their drive.
     """UPDATE album_member SET added_at = 1 + COALESCE((
@@ -97,6 +99,12 @@ JOB_STATEMENTS: list[str] = [
     """INSERT INTO job (kind, subject, account_id, created_at, due_at)
         SELECT 'sms', account_id || ' ' || CAST(number AS TEXT), account_id, created_at, sms_due_at
         FROM listed_notice WHERE sms_due_at IS NOT NULL""",
+    """INSERT INTO job (kind, subject, account_id, created_at, due_at)
+        SELECT 'mass_change', account_id || ' ' || key_id, account_id, COALESCE(began_at, check_at), check_at
+        FROM deleting_key""",
+    """INSERT INTO job (kind, subject, account_id, created_at, due_at)
+        SELECT 'rewind', account_id, account_id, began_at, worked_at FROM rewind WHERE worked_at IS NOT NULL""",
+    "DROP INDEX rewind_unfinished",
     "DROP TABLE wanted_copy",
     "DROP INDEX media_waiting",
     "DROP INDEX side_file_unread",
@@ -114,6 +122,8 @@ JOB_DROPPED_COLUMNS = {
     "media": ["attempts", "due_at"],
     "notice": ["due_at", "has_failed"],
     "listed_notice": ["sms_due_at"],
+    "deleting_key": ["check_at"],
+    "rewind": ["worked_at"],
 }
 JOB_FILLS: list[str] = []
 

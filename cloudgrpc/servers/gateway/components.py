@@ -299,7 +299,7 @@ class FileComponents:
         database = base.database
         self.files = Files(database, config.drive)
         self.trash = Trash(database, config.drive)
-        self.rewinds = Rewinds(database, config.drive)
+        self.rewinds = Rewinds(database, config.drive, built.jobs)
         self.versions = Versions(database, config.drive)
         self.history = History(database)
         self.sharing = Sharing(database)
