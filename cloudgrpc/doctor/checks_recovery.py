@@ -31,18 +31,24 @@ SPACE = "spare space"
 
 
 def look_at_keys(config: Config) -> Iterator[Finding]:
-    saved = last(config)
-    generated = {name for key, name in NAMES.items() if is_generated(config, key)}
-    here = [each for each in kept(config) if each.name in generated and each.fingerprints]
-    if unsaved := [each.name for each in here if not {*each.fingerprints} <= {*saved.fingerprints}]:
-        yield wrong("keys", f"not saved: {', '.join(unsaved)}", f"Save a copy elsewhere: {SAVE_SECRETS}")
+    """Check that the last backup of the secrets has all generated keys, and that it has left this machine."""
+    backup = last(config)
+    generated_names = {name for key, name in NAMES.items() if is_generated(config, key)}
+    generated = [secret for secret in kept(config) if secret.name in generated_names and secret.fingerprints]
+    saved_fingerprints = set(backup.fingerprints)
+    unsaved_names = [secret.name for secret in generated if not saved_fingerprints.issuperset(secret.fingerprints)]
+
+    if unsaved_names:
+        yield wrong("keys", f"not saved: {', '.join(unsaved_names)}", f"Save a copy elsewhere: {SAVE_SECRETS}")
     elif is_kit_here(config):
         advice = f"Copy {config.data_folder.parent / KIT} to a safe place, then delete it here."
         yield wrong("keys", "the recovery kit is still on this machine", advice)
-    elif here:
-        yield ok("keys", f"saved to {saved.file} on {day(saved.made_at * 1_000_000)}")
-    if given := [name for name in NAMES.values() if name not in generated]:
-        words = f"from the settings, so `secrets backup` does not save them: {', '.join(given)}"
+    elif generated:
+        yield ok("keys", f"saved to {backup.file} on {day(backup.made_at * 1_000_000)}")
+
+    configured_names = [name for name in NAMES.values() if name not in generated_names]
+    if configured_names:
+        words = f"from the settings, so `secrets backup` does not save them: {', '.join(configured_names)}"
         yield note("keys", words, "Make sure that you have a copy of the configured keys elsewhere.")
 
 

@@ -159,23 +159,36 @@ class SmallUploads:
                 del self._running[account_id]
 
     async def _store_all(self, account_id: str, uploads: Sequence[_Upload]) -> None:
+        """Take all uploads through each step together. An upload that gets its outcome skips the remaining steps."""
+
+        def pending() -> list[_Upload]:
+            return [upload for upload in uploads if upload.outcome is None]
+
         size_bytes = sum(len(upload.file.content) for upload in uploads)
         self._count_in(size_bytes)
         try:
             async with self._begin_locks.setdefault(account_id, asyncio.Lock()):
                 await self._begin(uploads)
-            await self._admit([upload for upload in uploads if upload.outcome is None])
+            await self._admit(pending())
             # Take memory only now, because `_begin` may wait long for a locked drive and must not block others then.
             budget = self._parts.budget
             is_lagging = self._parts.nodes.are_lines_crowded()
             share = await budget.to_store(size_bytes, account_id, is_lagging=is_lagging)
             with share, budget.making_way(share):
-                await self._send_all([upload for upload in uploads if upload.outcome is None])
-            await self._commit([upload for upload in uploads if upload.outcome is None])
+                await self._send_all(pending())
+            await self._commit(pending())
         finally:
-            if lost := [upload for upload in uploads if upload.is_lost]:
-                unsent = [one.chunk_id for upload in lost if not upload.is_admitted for one in upload.wanted.planned]
-                await self._parts.db.run(abandon_all, [upload.wanted.upload_id for upload in lost], unsent)
+            await self._abandon([upload for upload in uploads if upload.is_lost])
+
+    async def _abandon(self, lost: Sequence[_Upload]) -> None:
+        """End uploads that will not be committed, and forget those of their chunks that were never sent."""
+        if not lost:
+            return
+        unsent_chunk_ids = []
+        for upload in lost:
+            if not upload.is_admitted:
+                unsent_chunk_ids += [chunk.chunk_id for chunk in upload.wanted.planned]
+        await self._parts.db.run(abandon_all, [upload.wanted.upload_id for upload in lost], unsent_chunk_ids)
 
     async def _begin(self, uploads: Sequence[_Upload]) -> None:
         wanted = [upload.wanted for upload in uploads]

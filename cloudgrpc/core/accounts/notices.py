@@ -462,18 +462,31 @@ def stored(kind: str, facts: str, line: str = "") -> Notice:
 
 
 def write_mail(kind: str, notices: Sequence[Notice], locale: Locale, page: str, mail_token: str) -> tuple[str, str]:
-    """Return the subject and the text of a mail. `page`: the address of the drive's page, "" if there is none."""
-    notice = NOTICES[kind]
+    """Return the subject and the text of one mail for several notices of a kind.
+
+    If the reader's language is unknown, the mail has both languages. `page` is the address of the drive's page, or "".
+    """
+    notice_type = NOTICES[kind]
     subjects = []
     texts = []
-    for one in locale.versions():
-        more = [f"… +{len(notices) - MAX_LINES}"] if len(notices) > MAX_LINES else []
-        listed = "\n".join(f"  {line}" for line in [*(each.line(one) for each in notices[:MAX_LINES]), *more])
-        stop = one.choose(*STOP).format(f"{page}/unsubscribe#{mail_token}") if page and kind in ABOUT_SHARES else ""
-        subjects.append(one.choose(*notice.subject))
-        parts = subjects[-1], listed, one.choose(*notice.closing), page and page + notice.page, stop
-        texts.append("\n\n".join(filter(None, parts)) + "\n")
+    for version in locale.versions():
+        subject = version.choose(*notice_type.subject)
+        paragraphs = [subject, _listed(notices, version), version.choose(*notice_type.closing)]
+        if page:
+            paragraphs.append(page + notice_type.page)
+        if page and kind in ABOUT_SHARES:
+            paragraphs.append(version.choose(*STOP).format(f"{page}/unsubscribe#{mail_token}"))
+        subjects.append(subject)
+        texts.append("\n\n".join(paragraph for paragraph in paragraphs if paragraph) + "\n")
     return " / ".join(subjects), "\n\n".join(texts)
+
+
+def _listed(notices: Sequence[Notice], locale: Locale) -> str:
+    """Return an indented line for each of the first notices, and the number of the others."""
+    lines = [notice.line(locale) for notice in notices[:MAX_LINES]]
+    if len(notices) > MAX_LINES:
+        lines.append(f"… +{len(notices) - MAX_LINES}")
+    return "\n".join(f"  {line}" for line in lines)
 
 
 def write_sms(notice: Notice, locale: Locale, page: str) -> str:

@@ -82,14 +82,32 @@ def unknown_files(id_range: IdRange, files: Mapping[str, Set[str]]) -> list[Disa
 def _of_chunk(
     chunk_id: str, known: Known, files: Mapping[str, Set[str]], wanted: int, elsewhere: Set[str]
 ) -> Disagreement | None:
-    good = [node_id for node_id, state in known.copies.items() if state == GOOD]
-    there = [node_id for node_id in good if (chunk_id in files[node_id] if node_id in files else node_id in elsewhere)]
-    absent = [node_id for node_id in good if node_id in files and chunk_id not in files[node_id]]
-    away = [node_id for node_id in good if node_id not in files and node_id not in elsewhere]
-    if len(there) >= wanted and not absent:
+    """Compare the good copies that the metadata records for a chunk with the files. Return None if all is well.
+
+    `files` has the chunk IDs of each node that was listed. The nodes in `elsewhere` were not listed, but their copies
+    count as present.
+    """
+    present = []
+    absent = []
+    unreachable = []
+    for node_id, state in known.copies.items():
+        if state != GOOD:
+            continue
+        if node_id in files:
+            if chunk_id in files[node_id]:
+                present.append(node_id)
+            else:
+                absent.append(node_id)
+        elif node_id in elsewhere:
+            present.append(node_id)
+        else:
+            unreachable.append(node_id)
+
+    if len(present) >= wanted and not absent:
         return None
-    words = [f"{len(there)} of {wanted} copies"]
+    words = [f"{len(present)} of {wanted} copies"]
     words += [f"{node_id} has no such file" for node_id in absent]
-    words += [f"{node_id} cannot be reached" for node_id in away]
-    level = Level.MISSING if there or away else Level.LOST
+    words += [f"{node_id} cannot be reached" for node_id in unreachable]
+    # A copy on an unreachable node may still exist, so the chunk does not count as lost.
+    level = Level.MISSING if present or unreachable else Level.LOST
     return Disagreement(level, chunk_id, ", ".join(words))

@@ -101,10 +101,22 @@ def thin(name: str, grace_us: int) -> tuple[set[str], set[str] | None]:
     """
     named_locks.lock("node backups")
     found = list(NodeBackup.select())
-    wanted = kept(row.number for row in found if row.number is not None and not row.failure)
-    last = max((row.number for row in found if row.number is not None), default=-1)
-    gone = {row.name for row in found if row.name < name and row.number not in {*wanted, last}}
-    NodeBackup.delete().where(NodeBackup.name.in_(list(gone))).execute()
-    Backup.delete().where(Backup.backup_id.in_([row.hold_id for row in found if row.name in gone])).execute()
-    is_old = any(row.number in wanted and row.began_at < confirmed_now() - grace_us for row in found)
-    return gone, {row.name for row in found} - gone if is_old else None
+    finished_numbers = [row.number for row in found if row.number is not None]
+    wanted_numbers = kept(row.number for row in found if row.number is not None and not row.failure)
+
+    # The newest finished backup stays even if it is faulty, because the numbering continues from it.
+    staying_numbers = set(wanted_numbers)
+    if finished_numbers:
+        staying_numbers.add(max(finished_numbers))
+
+    # Names sort by age. Earlier attempts have no number, and so are forgotten, too.
+    obsolete = [row for row in found if row.name < name and row.number not in staying_numbers]
+    obsolete_names = {row.name for row in obsolete}
+    NodeBackup.delete().where(NodeBackup.name.in_(list(obsolete_names))).execute()
+    Backup.delete().where(Backup.backup_id.in_([row.hold_id for row in obsolete])).execute()
+
+    wanted = [row for row in found if row.number in wanted_numbers]
+    is_past_grace = any(row.began_at < confirmed_now() - grace_us for row in wanted)
+    if not is_past_grace:
+        return obsolete_names, None
+    return obsolete_names, {row.name for row in found} - obsolete_names

@@ -89,13 +89,16 @@ def overdue() -> Span | None:
 
     It may have newer chunks on that node, which no tally shows.
     """
-    left = _departures()
-    asked = _repair_asked_at()
-    # Moments later than this come from a clock that was ahead, and are ignored.
-    moment = now()
-    causes = [at for row in (*left, *asked) for at in row if at and at <= moment]
-    row = _oldest(max(causes)) if causes else None
-    return Span(*row) if row else None
+    rows_of_moments = [*_departures(), *_repair_asked_at()]
+    present = now()
+    causes = []
+    for moments in rows_of_moments:
+        # A moment in the future comes from a clock that was ahead, and is ignored.
+        causes += [at for at in moments if at and at <= present]
+    if not causes:
+        return None
+    counted_before_last_cause = _oldest(max(causes))
+    return Span(*counted_before_last_cause) if counted_before_last_cause else None
 
 
 def recount(span: Span) -> Recount:

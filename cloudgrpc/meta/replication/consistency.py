@@ -199,13 +199,16 @@ def read_range(after: str, end: str, limit: int = PAGE) -> IdRange:
 
 def read_ids(ids: Sequence[str]) -> IdRange:
     """Return the same data as `read_range`, but for these chunk IDs. Some of them may not exist."""
-    parts = [_read_range(lambda column, some=batch: column.in_(some), "") for batch in batches(ids)]
-    return IdRange(
-        "",
-        {chunk_id: known for part in parts for chunk_id, known in part.chunks.items()},
-        frozenset[str]().union(*(part.on_the_way for part in parts)),
-        frozenset[tuple[str, str]]().union(*(part.doomed for part in parts)),
-    )
+    chunks: dict[str, Known] = {}
+    on_the_way: set[str] = set()
+    doomed: set[tuple[str, str]] = set()
+    # One statement takes only a limited number of IDs, so the batches are read one by one and merged.
+    for batch in batches(ids):
+        part = _read_range(lambda column, batch=batch: column.in_(batch), "")
+        chunks.update(part.chunks)
+        on_the_way.update(part.on_the_way)
+        doomed.update(part.doomed)
+    return IdRange("", chunks, frozenset(on_the_way), frozenset(doomed))
 
 
 def wanted(factor: int) -> int:

@@ -220,18 +220,30 @@ def _chunks_of(sent: Sequence[Sent]) -> dict[str, list[Stored] | None]:
     Chunks with too few copies are noted for repair.
     """
     recorded = _chunks([one.upload_id for one in sent])
-    named = {row.node_id for row in recorded if row.node_id}
-    named.update(node_id for one in sent for chunk in one.stored for node_id in chunk.node_ids)
-    found = _nodes(sorted(named))
-    nodes = {node_id for node_id, _, _ in found}
-    counting = {node_id for node_id, counts, _ in found if counts}
-    expected = max((copies or 0 for _, _, copies in found), default=0)
+
+    # A receipt is either recorded already, or arrives with the commit. One query looks up the nodes of all of them.
+    holder_ids = {row.node_id for row in recorded if row.node_id}
+    for upload in sent:
+        for chunk in upload.stored:
+            holder_ids.update(chunk.node_ids)
+    node_rows = _nodes(sorted(holder_ids))
+    existing_node_ids = {node_id for node_id, _, _ in node_rows}
+    counting_node_ids = {node_id for node_id, counts, _ in node_rows if counts}
+    expected_copies = max((copies or 0 for _, _, copies in node_rows), default=0)
+
     by_upload = defaultdict[str, dict[int, list[_ChunkRow]]](dict)
     for row in recorded:
         by_upload[row.upload_id].setdefault(row.position, []).append(row)
-    chunks = {one.upload_id: _in_order(by_upload[one.upload_id], one.stored, nodes) for one in sent}
-    every = (chunk for its in chunks.values() for chunk in its or ())
-    audit.note(chunk.chunk_id for chunk in every if len(counting.intersection(chunk.node_ids)) < expected)
+    chunks = {}
+    for upload in sent:
+        chunks[upload.upload_id] = _in_order(by_upload[upload.upload_id], upload.stored, existing_node_ids)
+
+    under_replicated_ids = []
+    for chunks_of_upload in chunks.values():
+        for chunk in chunks_of_upload or ():
+            if len(counting_node_ids.intersection(chunk.node_ids)) < expected_copies:
+                under_replicated_ids.append(chunk.chunk_id)
+    audit.note(under_replicated_ids)
     return chunks
 
 
