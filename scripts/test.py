@@ -152,7 +152,8 @@ def run_pytest(words: list[str], folder: Path) -> Counter[str]:
     command = [str(environment.PYTHON), "-m", "pytest", *reporting, *words]
     exit_code = _wait(subprocess.Popen(command, cwd=ROOT, env=environment.tool_environment()))
     cases = read_report(report)
-    print(times_of_topics(cases), flush=True)
+    if cases:
+        print(times_of_topics(cases), flush=True)
     results = Counter(case.outcome for case in cases)
     # A bad exit code without a failed test is a failure, too: pytest found no test, got a wrong argument, or crashed.
     if exit_code and not results["failed"]:

@@ -127,9 +127,12 @@ class Upkeep:
     async def run_round(self, name: str) -> None:
         """Run one round of the named task now, after the round that may be running. Raise the error of the round.
 
-        As in the task's own loop, nothing happens while maintenance is paused or another gateway holds the lease.
+        As in the task's own loop, nothing happens while maintenance is paused. The round needs no lease, because the
+        lease of a gateway that has ended would prevent it unnoticed.
         """
-        await self._run_if_allowed(self._tasks[name])
+        task = self._tasks[name]
+        async with task.lock:
+            await self._run_unless_paused(task)
 
     async def _alert_once(self) -> None:
         try:
@@ -171,11 +174,13 @@ class Upkeep:
 
     async def _run_if_allowed(self, task: Task) -> None:
         async with task.lock:
-            if task.lease is not None and not await self._leads(task.lease):
-                return
-            if task.is_pausable and await self._paused():
-                return
-            await task.step()
+            if task.lease is None or await self._leads(task.lease):
+                await self._run_unless_paused(task)
+
+    async def _run_unless_paused(self, task: Task) -> None:
+        if task.is_pausable and await self._paused():
+            return
+        await task.step()
 
     async def _leads(self, lease: str) -> bool:
         """Return whether this gateway holds the lease.

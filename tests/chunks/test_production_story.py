@@ -1,5 +1,6 @@
 """A disk damages a chunk, with the production defaults."""
 
+import grpc
 import pytest
 
 from support.clients.file_transfers import CHUNK, content
@@ -11,9 +12,18 @@ def test_a_file_is_read_whole_although_one_copy_of_each_chunk_is_damaged(product
     alice = production.enroll("alice@example.org")
     film = content(2 * CHUNK + 5)
     file_id = alice.upload("film.bin", film).file_id
-    for chunk_id in production.chunks_of(file_id):
+    chunk_ids = production.chunks_of(file_id)
+    for chunk_id in chunk_ids:
         first, _second = production.holders(chunk_id)
         path = production.chunk_files(first)[chunk_id]
         stored = path.read_bytes()
         path.write_bytes(stored[:-1] + bytes([stored[-1] ^ 1]))
+
+    # The gateway picks a copy by chance. Without the good copy, it must meet the damaged one.
+    _damaged, good = production.holders(chunk_ids[0])
+    production.kill(good)
+    with pytest.raises(grpc.RpcError):
+        alice.download(file_id)
+
+    production.start_node(good)
     assert alice.download(file_id) == film

@@ -64,6 +64,17 @@ def test_a_forked_process_reports_its_exit_code_or_the_signal_that_ended_it(make
     assert cluster.run("shell", "--no-such-flag").returncode == 2
 
 
+def test_a_round_runs_although_a_killed_gateway_still_holds_the_lease(make_cluster):
+    cluster = make_cluster(nodes=1, **CALM)
+    cluster.enroll("alice@example.org")
+    cluster.run_round("notices")
+    cluster.kill_gateway()
+    cluster.start_gateway()
+    admin(cluster, "site", "announce", "--en", "after the crash", "--yes")
+    cluster.run_round("notices")
+    assert "after the crash" in cluster.gateway.said
+
+
 def test_a_round_that_fails_or_does_not_exist_fails_the_test(calm):
     with pytest.raises(AssertionError, match="KeyError: 'no such task'"):
         calm.run_round("no such task")

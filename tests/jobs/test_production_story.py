@@ -1,0 +1,30 @@
+"""A job outlasts a crash of the gateway, with the production defaults."""
+
+import pytest
+
+from support.clients.admin_cli import admin
+
+pytestmark = pytest.mark.story
+
+HOUR_S = 3600
+ANNOUNCEMENT = "The drive moves on Sunday."
+
+
+def test_a_queued_mail_is_sent_once_although_the_gateway_was_killed_before(production):
+    production.enroll("alice@example.org")
+    production.wait(lambda: production.rows("SELECT 1 FROM lease WHERE name = 'upkeep'"), what="the first round")
+    # The lease of another gateway keeps this one from sending the mail.
+    production.change("UPDATE lease SET holder = 'other', until_at = 9000000000000000 WHERE name = 'upkeep'")
+    production.advance(HOUR_S)
+    admin(production, "site", "announce", "--en", ANNOUNCEMENT, "--yes")
+    production.kill_gateway()
+    assert ANNOUNCEMENT not in production.gateway.said
+
+    production.start_gateway()
+    production.run_round("notices")
+    # Without a mail server, the gateway prints its mails. This one has the text once for each language.
+    assert production.gateway.said.count(ANNOUNCEMENT) == 2
+
+    production.advance(HOUR_S)
+    production.run_round("notices")
+    assert production.gateway.said.count(ANNOUNCEMENT) == 2
