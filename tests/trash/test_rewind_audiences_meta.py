@@ -251,6 +251,19 @@ def test_a_file_and_its_folders_find_their_places_in_whichever_order_they_are_re
     assert tree_of(database, alice.root_id) == before
 
 
+def test_a_file_that_is_taken_out_of_a_deleted_folder_follows_it_into_an_old_link(
+    database: Meta, alice: Caller
+) -> None:
+    public = database.mkdir(alice, "public")
+    inner = database.mkdir(alice, "inner", public)
+    file_id = database.put(alice, "a", 1, parent_id=inner)
+    publish(database, alice, public)
+    database.run(changes.trash, alice, inner)
+    for entry_id in (file_id, inner):
+        database.run(trash.restore, alice, entry_id, ANYWHERE, LIMITS)
+    assert list(tree_of(database, inner)) == ["/a"]
+
+
 @pytest.mark.parametrize("meanwhile", ["changed", "a day passes", "published"])
 def test_a_restored_file_does_not_follow_its_folder_once_that_would_surprise(
     database: Meta, alice: Caller, meanwhile: str

@@ -9,6 +9,7 @@ from __future__ import annotations
 import sys
 from collections import defaultdict
 from dataclasses import dataclass, replace
+from functools import cached_property
 from typing import TYPE_CHECKING
 
 from cloudgrpc.core.files.paths import name_key
@@ -57,25 +58,35 @@ class Tree:
 
     def __init__(self, root_id: str, states: Iterable[State]) -> None:
         self.root_id = root_id
-        self.states: dict[str, State] = {}
-        self._children = defaultdict[str | None, dict[str, None]](dict)
-        self._by_name: dict[tuple[str | None, str], str] = {}
+        self.states = {state.entry_id: state for state in states}
         self._ways: dict[str, tuple[str, ...]] = {}
-        for state in states:
-            self.put(state)
+
+    @cached_property
+    def _children(self) -> dict[str | None, dict[str, None]]:
+        """Return the IDs in each folder. Most trees are only read upwards, and never need this or the next index."""
+        children = defaultdict[str | None, dict[str, None]](dict)
+        for state in self.states.values():
+            children[state.parent_id][state.entry_id] = None
+        return children
+
+    @cached_property
+    def _by_name(self) -> dict[tuple[str | None, str], str]:
+        return {(state.parent_id, name_key(state.name)): state.entry_id for state in self.states.values()}
 
     def put(self, state: State) -> None:
-        """Add an entry, or replace its state."""
-        if old := self.states.get(state.entry_id):
+        """Replace the state of an entry."""
+        old = self.states[state.entry_id]
+        if state.place != old.place:
             del self._children[old.parent_id][old.entry_id]
             self._by_name.pop((old.parent_id, name_key(old.name)), None)
+            self._children[state.parent_id][state.entry_id] = None
+            self._by_name[state.parent_id, name_key(state.name)] = state.entry_id
+        if state.parent_id != old.parent_id:
+            if state.is_folder:
+                self._ways.clear()
+            else:
+                self._ways.pop(state.entry_id, None)
         self.states[state.entry_id] = state
-        self._children[state.parent_id][state.entry_id] = None
-        self._by_name[state.parent_id, name_key(state.name)] = state.entry_id
-        if state.is_folder:
-            self._ways.clear()
-        else:
-            self._ways.pop(state.entry_id, None)
 
     def way(self, entry_id: str) -> tuple[str, ...]:
         """Return the IDs from the topmost entry down to this one. The first may be unknown, if it was purged."""

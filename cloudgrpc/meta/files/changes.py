@@ -131,10 +131,13 @@ def trash(person: Person, entry_id: str, conditions: Removal = ANY) -> bool:
         return False
     check_removal(Entry.get_by_id(entry.entry_id), conditions)
     folder = tree.reach_folder(person, entry.parent_id or "")
-    former_states.note_loss(person, entry.owner_id, entry.entry_id, is_folder=entry.is_folder)
+
+    # Both get the same moment, so that the former state at `trashed_at` is the place from which it was deleted.
+    moment = now()
+    former_states.note_loss(person, entry.owner_id, entry.entry_id, moment, is_folder=entry.is_folder)
     Entry.update(
         parent=None,
-        trashed_at=now(),
+        trashed_at=moment,
         trashed_from_id=entry.parent_id,
         trashed_path=folder.owner_path,
         trashed_by=tree.device_id_of(person),

@@ -41,6 +41,6 @@ def take_followers(person: Person, folder_id: str) -> list[DisplacedEntry]:
     for wanted_id in [row.folder_id for row in wanted]:
         if tree.is_within(folder_id, wanted_id):
             waits_for_it = is_own & (DisplacedEntry.folder_id == wanted_id)
-            followers += list(DisplacedEntry.select().where(waits_for_it))
+            followers += list(DisplacedEntry.select().where(waits_for_it).order_by(DisplacedEntry.restored_at))
             DisplacedEntry.delete().where(waits_for_it).execute()
     return [one for one in followers if not former_states.changed_among([one.entry_id], one.restored_at + 1)]

@@ -32,7 +32,7 @@ def note(person: Person, entry_id: str) -> None:
 def note_loss(person: Person, owner_id: str, entry_id: str, moment: int = 0, *, is_folder: bool = False) -> None:
     """Record an entry's state before it goes to the trash or is overwritten, and watch for a mass change.
 
-    `moment` is the time of the new version, if the caller has already chosen it.
+    `moment` is the time of the change, if the caller has already chosen it.
     """
     _note(entry_id, tree.device_id_of(person), moment or now(), is_loss=True)
     mass_changes.note(person, owner_id, is_folder=is_folder)

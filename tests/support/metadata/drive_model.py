@@ -5,11 +5,13 @@ Every operation raises the error that the real one should raise, and then change
 
 from __future__ import annotations
 
+from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
 from cloudgrpc.core.files import paths
 from cloudgrpc.errors import (
+    CloudError,
     FolderCycle,
     FolderNotEmpty,
     InvalidField,
@@ -20,6 +22,7 @@ from cloudgrpc.errors import (
     OwnerOnly,
     PathTooLong,
     PlaceGone,
+    PlacePublished,
     QuotaExceeded,
     ReadOnlyShare,
     ShareUnknown,
@@ -32,7 +35,6 @@ from cloudgrpc.errors import (
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
-    from cloudgrpc.errors import CloudError
     from cloudgrpc.meta.files.tree import Limits
 
 RANK = {"": 0, "read": 1, "write": 2, "own": 3}
@@ -50,6 +52,8 @@ class Thing:
     trashed_from: str | None = None
     deleted_by: str = ""
     made_by: dict[int, str] = field(default_factory=dict)  # who uploaded each version, by its number
+    # The numbers of the shares that led to its folder when it was last deleted.
+    shown_to: frozenset[int] = frozenset()
 
     @property
     def is_folder(self) -> bool:
@@ -77,6 +81,11 @@ class Model:
     quotas: dict[str, int] = field(default_factory=dict)
     things: dict[str, Thing] = field(default_factory=dict)
     shares: dict[tuple[str, str], str] = field(default_factory=dict)  # the permission, by (entry id, grantee)
+    # Each share that was given has a number of its own, which it keeps when its permission changes.
+    share_numbers: dict[tuple[str, str], int] = field(default_factory=dict)
+    share_count: int = 0
+    # What was restored elsewhere and may follow its folder, by entry id: who restored it, the folder, and its name.
+    displaced: dict[str, tuple[str, str, str]] = field(default_factory=dict)
 
     def join(self, person: str, root_id: str, quota: int) -> None:
         self.roots[person], self.quotas[person] = root_id, quota
@@ -205,11 +214,14 @@ class Model:
         _refuse(self.held_by(target.entry_id).get(name, moved) is not moved, NameTaken)
         self._check_place(target, name, moved)
         moved.parent, moved.name = target.entry_id, name
+        self.displaced.pop(moved.entry_id, None)
 
     def trash(self, person: str, entry_id: str, expected: int | None, *, only_empty: bool) -> None:
         thing = self._movable(person, entry_id)
         self._check_version(thing, expected)
         _refuse(only_empty and bool(self.held_by(entry_id)), FolderNotEmpty)
+        thing.shown_to = self._shares_over(thing.parent or "")
+        self.displaced.pop(entry_id, None)
         thing.parent, thing.trashed_from, thing.deleted_by = None, thing.parent, person
 
     def purge(self, person: str, entry_id: str) -> None:
@@ -229,21 +241,51 @@ class Model:
         way_back = self._way_back(person, self.things[entry_id]) if entry_id in self.things else None
         _refuse(not way_back and not self.is_in_trash_of(person, entry_id), NotInTrash)
         thing = self.things[entry_id]
+        former_id = thing.trashed_from or thing.parent or ""
+        shown_to = thing.shown_to
+        if thing.parent:
+            shown_to = list(self.chain(entry_id))[-1].shown_to | self._shares_over(thing.parent)
         if folder_id is not None:
             target = self._reach_folder(person, folder_id)
             _refuse(target.thing.owner != thing.owner, OtherDrive)
             self._writable(target)
         else:
-            place = self.view(person, thing.trashed_from or thing.parent or "")
+            place = self.view(person, former_id)
             _refuse(place is None and not resolves_conflicts, PlaceGone)
+            if place and self._is_published_since(person, former_id, shown_to):
+                _refuse(not resolves_conflicts, PlacePublished)
+                place = None
             target = place or way_back or self._reach(person, "")
-        name = name or thing.name
+        wanted_name = name = name or thing.name
         taken = self.held_by(target.thing.entry_id)
         _refuse(name in taken and not resolves_conflicts, NameTaken)
         if name in taken:
             name = paths.free_name(name, taken.__contains__)
         self._check_place(target.thing, name, thing)
         thing.parent, thing.trashed_from, thing.name = target.thing.entry_id, None, name
+        thing.shown_to = shown_to
+        self.displaced.pop(entry_id, None)
+        if folder_id is None:
+            if thing.parent != former_id:
+                self.displaced[entry_id] = (person, former_id, wanted_name)
+            self._bring_followers(person, thing)
+
+    def _bring_followers(self, person: str, folder: Thing) -> None:
+        restored_ids = {thing.entry_id for thing in self.below(folder.entry_id)}
+        for entry_id, (restorer, folder_id, name) in list(self.displaced.items()):
+            if restorer != person or folder_id not in restored_ids or entry_id not in self.things:
+                continue
+            del self.displaced[entry_id]
+            if not self._is_published_since(person, folder_id, self.things[entry_id].shown_to):
+                with suppress(CloudError):
+                    self.move(person, entry_id, folder_id, name, None)
+
+    def _shares_over(self, folder_id: str) -> frozenset[int]:
+        way = {thing.entry_id for thing in self.chain(folder_id)}
+        return frozenset(self.share_numbers[share] for share in self.shares if share[0] in way)
+
+    def _is_published_since(self, person: str, folder_id: str, shown_to: frozenset[int]) -> bool:
+        return self.things[folder_id].owner == person and not self._shares_over(folder_id) <= shown_to
 
     def copy(
         self, person: str, entry_id: str, folder_id: str, name: str, *, replace: bool, expected: int | None
@@ -307,6 +349,9 @@ class Model:
         view = self._reach(person, entry_id)
         _refuse(view.permission != "own", OwnerOnly)
         _refuse(view.is_top, InvalidField)
+        if (entry_id, grantee) not in self.shares:
+            self.share_count += 1
+            self.share_numbers[entry_id, grantee] = self.share_count
         self.shares[entry_id, grantee] = permission
 
     def unshare(self, person: str, entry_id: str, grantee: str) -> None:
@@ -363,6 +408,7 @@ class Model:
 
     def _add_version(self, file: Thing, content: tuple[str, int], person: str) -> None:
         assert file.versions is not None
+        self.displaced.pop(file.entry_id, None)
         number = file.newest + 1
         file.versions[number], file.made_by[number] = content, person
         by_owner = [one for one, its_maker in file.made_by.items() if its_maker == file.owner]
