@@ -22,45 +22,63 @@ class Account(Table):
     """
 
     account_id = TextField(primary_key=True)
-    email = TextField(unique=True)  # normalized by core.accounts.otp.check_email
+    # `core.accounts.otp.check_email` has normalized the address.
+    email = TextField(unique=True)
     full_name = TextField()
     quota_bytes = BigIntegerField(constraints=[Check("quota_bytes >= 0")])
     # The total size of all file versions but the extra ones, including the trash. Copies on several nodes count once.
     used_bytes = BigIntegerField(default=0, constraints=[Check("used_bytes >= 0")])
-    reserved_bytes = BigIntegerField(default=0, constraints=[Check("reserved_bytes >= 0")])  # for open uploads
+    # Open uploads have reserved so many bytes.
+    reserved_bytes = BigIntegerField(default=0, constraints=[Check("reserved_bytes >= 0")])
     # What `core.accounts.items` limits. The trash counts, and the root folder does not.
     entry_count = BigIntegerField(default=0)
     version_count = BigIntegerField(default=0)
     property_bytes = BigIntegerField(default=0)
-    auto_free = BooleanField(default=False)  # the owner's changes may delete trash and older versions to fit
-    warned_quota_bytes = BigIntegerField(null=True)  # the quota of which the owner was told that it is nearly full
-    root_id = TextField()  # entry_id of the root folder; "" if the account was removed and its rows are being deleted
+    # The owner's changes may delete trash and older versions in order to fit.
+    auto_free = BooleanField(default=False)
+    # The owner was told that the drive is nearly full when it had this quota.
+    warned_quota_bytes = BigIntegerField(null=True)
+    # This is the root folder's ID. It is "" if the account was removed, and its rows are being deleted.
+    root_id = TextField()
     created_at = BigIntegerField()
     last_login_at = BigIntegerField(null=True)
-    closes_at = BigIntegerField(null=True)  # when the files of a closed account are deleted; null if it is open
-    disabled_at = BigIntegerField(null=True)  # set by an operator; while it is set, nobody can sign in
-    disabled_reason = TextField(default="")  # shown to the account's owner
+    # The files of a closed account are deleted at this time. It is null if the account is open.
+    closes_at = BigIntegerField(null=True)
+    # An operator sets this. While it is set, nobody can sign in.
+    disabled_at = BigIntegerField(null=True)
+    # The account's owner is shown this reason.
+    disabled_reason = TextField(default="")
     # The account key, wrapped with a master key: "<master key ID>:<base64>". It wraps the data keys of all files of the
     # account. "" if there is none yet.
     wrapped_key = TextField(default="")
-    language = TextField(default="")  # this and the next: as the page last reported them; "" if it never has
-    time_zone = TextField(default="")  # such as Africa/Douala
+    # The language and the time zone, such as Africa/Douala, are as the page last reported them. They are "" if it never
+    # has.
+    language = TextField(default="")
+    time_zone = TextField(default="")
     wants_sms = BooleanField(default=False)
-    link_bytes = BigIntegerField(default=0)  # sent by all its links, also those that have ended
-    link_day = BigIntegerField(default=0)  # days since 1970, on which they sent link_day_bytes
+    # All links of the account have sent so many bytes, including links that have ended.
+    link_bytes = BigIntegerField(default=0)
+    # On this day, counted from 1970, the links have sent `link_day_bytes`.
+    link_day = BigIntegerField(default=0)
     link_day_bytes = BigIntegerField(default=0)
-    are_links_suspended = BooleanField(default=False)  # by an operator, after a report
+    # An operator sets this after a report.
+    are_links_suspended = BooleanField(default=False)
 
 
 class OtpChallenge(Table):
     """The sign-in code that was sent to an e-mail address. While it is valid, every further mail repeats it."""
 
-    email = TextField(primary_key=True)  # or the name of its known devices: see core.accounts.parties.subject
-    digest = TextField()  # keyed digest of the code, which itself is not stored
+    # For known devices this is not the plain address, but the name that `core.accounts.parties.subject` gives.
+    email = TextField(primary_key=True)
+    # This is a keyed digest of the code. The code itself is not stored.
+    digest = TextField()
     expires_at = BigIntegerField()
-    attempts = IntegerField(default=0)  # wrong entries so far; after otp.MAX_ATTEMPTS the code is invalid
-    seed = TextField(default="")  # gives the code and the link again, but only with the digest key; "" if not mailed
-    link_digest = TextField(default="")  # keyed digest of the token in the mail's link
+    # This counts the wrong entries. After `otp.MAX_ATTEMPTS` of them the code is invalid.
+    attempts = IntegerField(default=0)
+    # Together with the digest key, the seed gives the code and the link again. It is "" if the code was not mailed.
+    seed = TextField(default="")
+    # This is a keyed digest of the token in the mail's link.
+    link_digest = TextField(default="")
 
 
 class MailedCode(Table):
@@ -68,7 +86,8 @@ class MailedCode(Table):
 
     mail_id = TextField(primary_key=True)
     sent_at = BigIntegerField(index=True)
-    rank = IntegerField(default=9)  # of core.accounts.mail_order
+    # `core.accounts.mail_order` defines the ranks.
+    rank = IntegerField(default=9)
 
 
 class SentSms(Table):
@@ -84,26 +103,37 @@ class Proof(Table):
     The client sends the verification token, or uses the same connection on which it verified the address.
     """
 
-    digest = TextField(primary_key=True)  # keyed digest of the verification token
+    # This is a keyed digest of the verification token.
+    digest = TextField(primary_key=True)
     email = TextField(index=True)
-    expires_at = BigIntegerField()  # when the token expires
-    peer = TextField()  # address and port of the connection; "" behind a proxy, where only the token counts
-    peer_expires_at = BigIntegerField()  # until when the connection is accepted instead of the token
+    # The token expires at this time.
+    expires_at = BigIntegerField()
+    # These are the address and the port of the connection. Behind a proxy this is "", and only the token counts.
+    peer = TextField()
+    # Until this time, the connection is accepted instead of the token.
+    peer_expires_at = BigIntegerField()
 
 
 class Session(Table):
     """A client that is signed in to an account."""
 
-    digest = TextField(primary_key=True)  # keyed digest of the session token, which itself is not stored
-    session_id = TextField(unique=True)  # identifies the session in lists, but gives no access
+    # This is a keyed digest of the session token. The token itself is not stored.
+    digest = TextField(primary_key=True)
+    # This ID identifies the session in lists, but gives no access.
+    session_id = TextField(unique=True)
     account = ForeignKeyField(Account, on_delete="CASCADE")
     created_at = BigIntegerField()
     expires_at = BigIntegerField(index=True)
-    peer = TextField()  # the client's IPv4 address or IPv6 network at sign-in; "" when unknown
-    last_used_at = BigIntegerField(default=0)  # may be a minute too old, which saves a write per call
-    client = TextField(default="")  # the program's name, as the client reported it
-    renewal_us = BigIntegerField(default=0)  # each use lets the session last this long from then on; 0: it does not
-    passkey_id = TextField(default="")  # that opened it; "" after a code
+    # This is the client's IPv4 address or IPv6 network at sign-in, or "" if that is unknown.
+    peer = TextField()
+    # This time may be a minute too old, which saves a write for each call.
+    last_used_at = BigIntegerField(default=0)
+    # This is the program's name, as the client reported it.
+    client = TextField(default="")
+    # Each use lets the session last this long from then on. With 0, use does not prolong it.
+    renewal_us = BigIntegerField(default=0)
+    # This passkey opened the session. It is "" after a sign-in with a code.
+    passkey_id = TextField(default="")
 
 
 class Passkey(Table):
@@ -112,11 +142,16 @@ class Passkey(Table):
     account_id: str
     passkey_id = TextField(primary_key=True)
     account = ForeignKeyField(Account, on_delete="CASCADE")
-    credential_id = TextField(unique=True)  # as the browser names it, in hexadecimal
-    credential = TextField()  # see integrations.webauthn
-    host = TextField()  # the drive's name at that time; browsers offer the passkey nowhere else
-    client = TextField()  # the browser that added it
-    made_in = TextField()  # and its session
+    # The browser names the passkey by this ID, here in hexadecimal.
+    credential_id = TextField(unique=True)
+    # `integrations.webauthn` defines the form of the credential.
+    credential = TextField()
+    # The drive had this name when the passkey was added. Browsers offer the passkey nowhere else.
+    host = TextField()
+    # This browser added the passkey.
+    client = TextField()
+    # This session added the passkey.
+    made_in = TextField()
     created_at = BigIntegerField()
     last_used_at = BigIntegerField(null=True)
 
@@ -133,31 +168,42 @@ class UsedChallenge(Table):
 class Pace(Table):
     """The state of one rate limit. `core.accounts.rate_limit` explains the algorithm."""
 
-    name = TextField(primary_key=True)  # what is counted, and for whom
-    due_at = BigIntegerField(index=True)  # a time in the past means that nothing is limited
+    # The name says what is counted, and for whom.
+    name = TextField(primary_key=True)
+    # A time in the past means that nothing is limited.
+    due_at = BigIntegerField(index=True)
 
 
 class AccessKey(Table):
     """A program's permission to use a drive. An expired key stays, so that its owner sees why the program fails."""
 
     account_id: str
-    key_id = TextField(primary_key=True)  # identifies the key in lists and events, but gives no access
+    # This ID identifies the key in lists and events, but gives no access.
+    key_id = TextField(primary_key=True)
     account = ForeignKeyField(Account, on_delete="CASCADE")
-    digest = TextField(unique=True)  # keyed digest of the key
+    # This is a keyed digest of the key.
+    digest = TextField(unique=True)
     name = TextField()
-    folder_id = TextField()  # "" for the whole drive; the folder may have been deleted since
+    # This is "" for the whole drive. The folder may have been deleted since the key was made.
+    folder_id = TextField()
     is_read_only = BooleanField()
-    is_for_backups = BooleanField(default=False)  # what it deletes or replaces is deleted permanently
-    is_for_device = BooleanField(default=False)  # of a sync app; its first use clears `until_at`
+    # What such a key deletes or replaces is deleted permanently.
+    is_for_backups = BooleanField(default=False)
+    # Such a key belongs to a sync app. Its first use clears `until_at`.
+    is_for_device = BooleanField(default=False)
     is_by_operator = BooleanField()
     created_at = BigIntegerField()
-    until_at = BigIntegerField(null=True)  # null if the key does not expire
+    # This is null if the key does not expire.
+    until_at = BigIntegerField(null=True)
     last_used_at = BigIntegerField(null=True)
-    peer = TextField(default="")  # of the last use, like `client`
+    # The peer and the client are those of the last use.
+    peer = TextField(default="")
     client = TextField(default="")
-    last_photo = TextField(default="")  # the name of the last photo or video that a device has stored
+    # This names the last photo or video that the device has stored.
+    last_photo = TextField(default="")
     last_photo_at = BigIntegerField(null=True)
-    photo_count = BigIntegerField(default=0)  # since the owner was last told that the device is silent
+    # This counts the photos since the owner was last told that the device is silent.
+    photo_count = BigIntegerField(default=0)
 
     class Meta:
         indexes = ((("account", "name"), True),)
@@ -166,13 +212,18 @@ class AccessKey(Table):
 class MissingFile(Table):
     """A file that a device was refused, and that has not arrived since."""
 
-    account = ForeignKeyField(Account, on_delete="CASCADE", index=False)  # the holder of the key
+    # This account holds the key.
+    account = ForeignKeyField(Account, on_delete="CASCADE", index=False)
     key = ForeignKeyField(AccessKey, on_delete="CASCADE", column_name="key_id", index=False)
     name = TextField()
-    size_bytes = BigIntegerField()  # at least; 0 unless it lacks storage
-    refused_at = BigIntegerField()  # the last time
-    kind = TextField()  # of the notice that tells of it
-    quota_bytes = BigIntegerField(null=True)  # the quota that it did not fit; null if there was another reason
+    # The file has at least this size. The column is 0 unless the file lacks storage.
+    size_bytes = BigIntegerField()
+    # The file was last refused at this time.
+    refused_at = BigIntegerField()
+    # This is the kind of the notice that reports the file.
+    kind = TextField()
+    # The file did not fit this quota. It is null if the refusal had another reason.
+    quota_bytes = BigIntegerField(null=True)
 
     class Meta:
         table_name = "missing_file"
@@ -184,16 +235,24 @@ class DeletingKey(Table):
     """An access key or a shell's session that has lately deleted or overwritten entries. The row outlives it."""
 
     account_id: str
-    account = ForeignKeyField(Account, on_delete="CASCADE", index=False)  # the owner of the drive
+    # This account owns the drive.
+    account = ForeignKeyField(Account, on_delete="CASCADE", index=False)
     key_id = TextField()
-    device = TextField()  # the key's name, or the address of its holder if that is somebody else
-    began_at = BigIntegerField(null=True)  # the first change that is not counted yet
-    since_at = BigIntegerField(null=True)  # the first change of which the owner was told; null if of none
-    entry_count = BigIntegerField(default=0)  # this and the next: what was in the trash of those at the last count
+    # This is the key's name, or the address of its holder if that is not the owner.
+    device = TextField()
+    # This is the time of the first change that is not counted yet.
+    began_at = BigIntegerField(null=True)
+    # This is the time of the first change of which the owner was told, or null if there is none.
+    since_at = BigIntegerField(null=True)
+    # This column and the next say how much of those changes was in the trash at the last count.
+    entry_count = BigIntegerField(default=0)
     size_bytes = BigIntegerField(default=0)
-    overwritten_count = BigIntegerField(default=0)  # the files that still had other content then
-    held_at = BigIntegerField(null=True)  # see `files.holds`
-    counts_from_at = BigIntegerField(default=0)  # the owner has answered for the changes before
+    # So many files still had other content at that count.
+    overwritten_count = BigIntegerField(default=0)
+    # `files.holds` explains this column.
+    held_at = BigIntegerField(null=True)
+    # The owner has already answered for the changes before this time.
+    counts_from_at = BigIntegerField(default=0)
     # How many of its uploads to existing files lacked storage during the hold.
     refused_count = BigIntegerField(default=0)
 
@@ -204,12 +263,16 @@ class DeletingKey(Table):
 class AdminKey(Table):
     """The admin key of one operator. The gateway's own admin key is not in this table."""
 
-    name = TextField(primary_key=True)  # never reused, even after revocation, because events refer to it
+    # A name is never reused, even after revocation, because events refer to it.
+    name = TextField(primary_key=True)
     role = TextField(constraints=[Check("role IN ('view', 'operate')")])
-    digest = TextField(unique=True)  # digest of the key, without a salt, because the key is long and random
+    # The digest has no salt, because the key is long and random.
+    digest = TextField(unique=True)
     created_at = BigIntegerField()
-    created_by = TextField()  # name of the operator's key
-    last_used_at = BigIntegerField(null=True)  # rounded down to the minute
+    # This is the name of the operator's key.
+    created_by = TextField()
+    # This time is rounded down to the minute.
+    last_used_at = BigIntegerField(null=True)
     revoked_at = BigIntegerField(null=True)
 
 
@@ -223,7 +286,8 @@ class ConsoleSignOut(Table):
 class Mailbox(Table):
     """A mailbox whose free storage an account has."""
 
-    digest = TextField(primary_key=True)  # by core.accounts.mailboxes
+    # `core.accounts.mailboxes` computes the digest.
+    digest = TextField(primary_key=True)
     account = ForeignKeyField(Account, on_delete="CASCADE")
 
 
@@ -232,11 +296,14 @@ class Notice(Table):
 
     notice_id = TextField(primary_key=True)
     email = TextField(index=True)
-    kind = TextField()  # one of core.accounts.notices
+    # `core.accounts.notices` lists the kinds.
+    kind = TextField()
     line = TextField()
-    facts = TextField(default="")  # JSON; "" before 0.4.0
+    # The facts are JSON. Notices from before 0.4.0 have "".
+    facts = TextField(default="")
     created_at = BigIntegerField()
-    rank = IntegerField(default=4)  # of core.accounts.mail_order
+    # `core.accounts.mail_order` defines the ranks.
+    rank = IntegerField(default=4)
 
 
 class ListedNotice(Table):
@@ -244,9 +311,11 @@ class ListedNotice(Table):
 
     account_id: str
     account = ForeignKeyField(Account, on_delete="CASCADE", index=False)
-    number = BigIntegerField()  # random; the sync apps take 31 bits
+    # The number is random, and has the 31 bits that the sync apps accept.
+    number = BigIntegerField()
     kind = TextField()
-    facts = TextField()  # JSON
+    # The facts are JSON.
+    facts = TextField()
     created_at = BigIntegerField()
     is_read = BooleanField(default=False)
 
@@ -258,7 +327,8 @@ class ListedNotice(Table):
 class MutedMailbox(Table):
     """A mailbox whose reader wants no mails about shares."""
 
-    digest = TextField(primary_key=True)  # by core.accounts.mailboxes
+    # `core.accounts.mailboxes` computes the digest.
+    digest = TextField(primary_key=True)
 
     class Meta:
         table_name = "muted_mailbox"
@@ -267,8 +337,10 @@ class MutedMailbox(Table):
 class SiteSetting(Table):
     """A value that an operator has set. It overrides the configuration of every gateway."""
 
-    name = TextField(primary_key=True)  # a field of core.accounts.site.SiteSettings, "picture" or "terms <version>"
-    value = TextField()  # JSON
+    # The name is a field of `core.accounts.site.SiteSettings`, or "picture", or "terms <version>".
+    name = TextField(primary_key=True)
+    # The value is JSON.
+    value = TextField()
 
 
 class Acceptance(Table):
@@ -285,6 +357,8 @@ class Acceptance(Table):
 class Invitation(Table):
     """The permission to create an account with one address. It needs no secret, because a code proves the address."""
 
-    email = TextField(primary_key=True)  # no account has it
+    # No account has this address.
+    email = TextField(primary_key=True)
     created_at = BigIntegerField()
-    created_by = TextField()  # name of the operator's key
+    # This is the name of the operator's key.
+    created_by = TextField()

@@ -84,7 +84,8 @@ from cloudgrpc.meta.sharing.share_names import RESERVED_US
 from cloudgrpc.meta.transfers.models import Upload
 from cloudgrpc.meta.webdav.models import DavLock
 
-SLACK_US = 5_000_000  # other transactions store moments while this one runs
+# This tolerance is needed, because other transactions store moments while this one runs.
+SLACK_US = 5_000_000
 
 
 @dataclass(frozen=True)
@@ -92,7 +93,8 @@ class Spans:
     """The longest time for which the gateway grants or postpones each thing."""
 
     lease_us: int
-    look_us: int  # until Campay is asked about a payment again
+    # Campay is asked about a payment again within this time.
+    look_us: int
     invite_us: int
     session_us: int
     lasting_session_us: int
@@ -160,41 +162,63 @@ class Moments:
 def _waits(spans: Spans) -> list[Limit]:
     """Return the limits of moments whose early end loses nothing."""
     return [
-        Limit(Lease.until_at, spans.lease_us, ends=True),  # stops all maintenance
+        # All maintenance would stop.
+        Limit(Lease.until_at, spans.lease_us, ends=True),
         # The operator would be warned of an overload that is long over.
         Limit(OverloadWarning.until_at, spans.lease_us, ends=True),
         # The row would never be deleted.
         Limit(UsedChallenge.expires_at, USED_CHALLENGE_US),
-        Limit(Payment.look_at, spans.look_us, ends=True),  # leaves a payment open
-        Limit(Plan.check_at, DAY_US, ends=True),  # keeps storage that has run out
-        Limit(Node.last_heartbeat_at),  # keeps a dead node online
-        Limit(Node.answered_at),  # keeps an unreachable node online
-        Limit(Node.offline_since_at),  # delays repair
+        # A payment would stay open.
+        Limit(Payment.look_at, spans.look_us, ends=True),
+        # An account would keep storage that has run out.
+        Limit(Plan.check_at, DAY_US, ends=True),
+        # A dead node would stay online.
+        Limit(Node.last_heartbeat_at),
+        # An unreachable node would stay online.
+        Limit(Node.answered_at),
+        # Repair would be delayed.
+        Limit(Node.offline_since_at),
         # This moment would keep extra copies too long.
         Limit(Node.absence_ended_at),
         # This moment would delay the probation of a node without chunks.
         Limit(Node.distrusted_at),
-        Limit(Node.inventory_at),  # stops inventories
-        Limit(AuditRange.counted_at),  # keeps a range from being counted
-        Limit(Node.proved_at),  # stops proofs
-        Limit(Node.scrub_began_at),  # stops scrubs
-        Limit(Cluster.repair_asked_at),  # cancels repair_delay_s
-        Limit(MailedCode.sent_at),  # uses up the mail budget
-        Limit(SentSms.sent_at),  # uses up the budget of SMS
-        Limit(Job.due_at, jobs.MAX_DELAY_US, Job.kind.in_(list(jobs.KINDS)), ends=True),  # holds a job back
-        Limit(Job.due_at, jobs.MAX_LEASE_US, Job.lease_id.is_null(False)),  # keeps the lease of a dead gateway
-        Limit(Job.given_up_at, rows=queue.is_given_up()),  # keeps a warning for too long
+        # Inventories would stop.
+        Limit(Node.inventory_at),
+        # A range would not be counted again.
+        Limit(AuditRange.counted_at),
+        # Proofs would stop.
+        Limit(Node.proved_at),
+        # Scrubs would stop.
+        Limit(Node.scrub_began_at),
+        # The setting `repair_delay_s` would have no effect.
+        Limit(Cluster.repair_asked_at),
+        # The budget of mails would stay used up.
+        Limit(MailedCode.sent_at),
+        # The budget of SMS would stay used up.
+        Limit(SentSms.sent_at),
+        # A job would be held back.
+        Limit(Job.due_at, jobs.MAX_DELAY_US, Job.kind.in_(list(jobs.KINDS)), ends=True),
+        # A dead gateway would keep its lease.
+        Limit(Job.due_at, jobs.MAX_LEASE_US, Job.lease_id.is_null(False)),
+        # A warning would stay for too long.
+        Limit(Job.given_up_at, rows=queue.is_given_up()),
         # The next two would hold back the mail about a mass change.
         Limit(DeletingKey.began_at),
         Limit(DeletingKey.since_at),
-        Limit(DeletingKey.held_at),  # keeps versions too long
-        Limit(Rewind.began_at),  # cannot be undone
-        Limit(DeletingKey.counts_from_at, DAY_US, ends=True),  # hides a mass change
+        # Versions would be kept too long.
+        Limit(DeletingKey.held_at),
+        # The rewind could not be undone.
+        Limit(Rewind.began_at),
+        # A mass change would go unnoticed.
+        Limit(DeletingKey.counts_from_at, DAY_US, ends=True),
         # A hold would keep versions too long.
         Limit(RewindHold.until_at, 7 * DAY_US),
-        Limit(LinkDownload.began_at),  # lets a visitor download for too long
-        Limit(DavLock.until_at, LONGEST_S * 1_000_000),  # keeps a file locked
-        Limit(OtpChallenge.expires_at, otp.VALID_US),  # this and the next three keep a code or token valid
+        # A visitor could download for too long.
+        Limit(LinkDownload.began_at),
+        # A file would stay locked.
+        Limit(DavLock.until_at, LONGEST_S * 1_000_000),
+        # This moment and the next three would keep a code or a token valid.
+        Limit(OtpChallenge.expires_at, otp.VALID_US),
         Limit(Proof.expires_at, otp.PROOF_VALID_US),
         Limit(Proof.peer_expires_at, otp.PEER_PROOF_VALID_US),
         Limit(Invite.expires_at, spans.invite_us),
@@ -203,27 +227,43 @@ def _waits(spans: Spans) -> list[Limit]:
 
 def _lifetimes(spans: Spans) -> list[Limit]:
     """Return the limits of moments whose early end loses data, or that are records as well."""
-    uploads = Upload.state.in_(("open", "committed", "abandoned"))  # all of them, but by the index
+    # This matches all uploads, but lets the database use the index.
+    uploads = Upload.state.in_(("open", "committed", "abandoned"))
     return [
-        Limit(StorageGrant.granted_at, rows=StorageGrant.is_timed),  # lets a purchase last longer
-        Limit(AccessKey.last_photo_at),  # delays the mail about a silent phone
-        Limit(Countdown.stepped_at),  # delays the next warning
-        Limit(Countdown.seen_at),  # delays the deletion
-        Limit(Entry.trashed_at),  # empties the trash late
-        Limit(ShareName.ended_at),  # lists an ended share too long
-        Limit(ShareName.check_at, RESERVED_US),  # frees the name of an ended share late
-        Limit(Chunk.unreferenced_at),  # this and the next delete unused chunks late
+        # A purchase would last longer.
+        Limit(StorageGrant.granted_at, rows=StorageGrant.is_timed),
+        # The mail about a silent phone would be delayed.
+        Limit(AccessKey.last_photo_at),
+        # The next warning would be delayed.
+        Limit(Countdown.stepped_at),
+        # The deletion would be delayed.
+        Limit(Countdown.seen_at),
+        # The trash would be emptied late.
+        Limit(Entry.trashed_at),
+        # An ended share would be listed too long.
+        Limit(ShareName.ended_at),
+        # The name of an ended share would be freed late.
+        Limit(ShareName.check_at, RESERVED_US),
+        # This moment and the next would delay the deletion of unused chunks.
+        Limit(Chunk.unreferenced_at),
         Limit(Stray.first_seen_at),
-        Limit(Backup.began_at),  # this and the next keep a backup's chunks too long
+        # This moment and the next would keep a backup's chunks too long.
+        Limit(Backup.began_at),
         Limit(Backup.made_at),
-        Limit(Cluster.restored_at),  # keeps a restored drive waiting for its nodes
-        Limit(Node.registered_at),  # this and the next delay a scrub
+        # A restored drive would keep waiting for its nodes.
+        Limit(Cluster.restored_at),
+        # This moment and the next would delay a scrub.
+        Limit(Node.registered_at),
         Limit(Node.scrubbed_at),
-        Limit(AdminKey.last_used_at),  # hides later uses
-        Limit(Payment.created_at, rows=Payment.look_at.is_null(False)),  # searches the wrong days at Campay
-        Limit(Session.expires_at, spans.session_us, Session.renewal_us == 0),  # ends a session late
+        # Later uses of the key would be hidden.
+        Limit(AdminKey.last_used_at),
+        # The search at Campay would cover the wrong days.
+        Limit(Payment.created_at, rows=Payment.look_at.is_null(False)),
+        # A session would end late.
+        Limit(Session.expires_at, spans.session_us, Session.renewal_us == 0),
         Limit(Session.expires_at, spans.lasting_session_us, Session.renewal_us > 0),
-        Limit(Upload.lease_until_at, spans.upload_us, uploads & ~Upload.is_resumable),  # keeps quota reserved
+        # Quota would stay reserved.
+        Limit(Upload.lease_until_at, spans.upload_us, uploads & ~Upload.is_resumable),
         Limit(Upload.lease_until_at, spans.resumable_upload_us, uploads & Upload.is_resumable),
     ]
 
