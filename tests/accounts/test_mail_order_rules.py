@@ -3,10 +3,9 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from itertools import product
 
 import pytest
-from hypothesis import given
-from hypothesis import strategies as st
 
 from cloudgrpc.core.accounts.mail_order import OLD, PAYING, YOUNG, CodeRequest, MailBudget, Rank, Route, route_of
 
@@ -15,6 +14,7 @@ pytestmark = pytest.mark.quick
 BUDGET = MailBudget(per_day=200, reserve_percent=50)
 OPEN_PART_SPENT = {Rank.NEWCOMER: 100}
 YOUNG_SPENT = {**OPEN_PART_SPENT, Rank.YOUNG: 25}
+LIMITS_OF_CALLER = ("may_use_open_part", "may_be_first", "may_use_reserve", "is_wasteful")
 
 
 def new_device(seniority, **facts):
@@ -52,14 +52,14 @@ def test_a_request_for_a_code_gets_the_answer_of_its_case(request_, sent, route)
     assert route_of(request_, BUDGET, sent) is route
 
 
-@given(
-    st.builds(CodeRequest, st.sampled_from([YOUNG, OLD, PAYING]), st.just(value=False), *[st.booleans()] * 4),
-    st.dictionaries(st.sampled_from(Rank), st.integers(0, 110)),
-)
-def test_the_answer_shows_an_unknown_device_nothing_about_the_account(request_, sent):
-    with_account = route_of(request_, BUDGET, sent)
-    without_account = route_of(replace(request_, seniority=None), BUDGET, sent)
-    assert without_account is (Route.NO_MAIL if with_account is Route.RESERVE else with_account)
+def test_the_answer_shows_an_unknown_device_nothing_about_the_account():
+    days = [{Rank.NEWCOMER: min(count, 100), Rank.PAYING: max(count - 100, 0)} for count in range(0, 201, 5)]
+    limits_of_caller = product([False, True], repeat=4)
+    for seniority, sent, limits in product([YOUNG, OLD, PAYING], days, limits_of_caller):
+        request = replace(new_device(seniority), **dict(zip(LIMITS_OF_CALLER, limits, strict=True)))
+        with_account = route_of(request, BUDGET, sent)
+        without_account = route_of(replace(request, seniority=None), BUDGET, sent)
+        assert without_account is (Route.NO_MAIL if with_account is Route.RESERVE else with_account), (request, sent)
 
 
 def test_the_shares_of_young_accounts_leave_most_share_mails_to_the_others():
