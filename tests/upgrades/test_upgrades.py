@@ -73,7 +73,7 @@ def test_what_an_earlier_program_left_is_all_there(
     assert alice.resolve("/letter.txt").file.attributes == pb.FileAttributes(**truth.get("attributes", {}))
     space = alice.storage()
     assert (space.used_bytes, space.allocated_bytes) == (truth["used_bytes"], truth["quota_bytes"])
-    _check_sharing(alice, bob, truth)
+    _check_sharing(alice, bob, truth, step)
     _check_money(cluster, alice, truth)
     _check_accounts(cluster, truth)
     assert alice.upload("new.txt", b"today").success
@@ -81,10 +81,11 @@ def test_what_an_earlier_program_left_is_all_there(
     admin(cluster, "check")  # fails if metadata and nodes disagree
 
 
-def _check_sharing(alice: User, bob: User, truth: dict[str, Any]) -> None:
+def _check_sharing(alice: User, bob: User, truth: dict[str, Any], step: str) -> None:
     if "shared" in truth:
         assert [(one.filename, one.share_name) for one in bob.shared_with_me()] == [(truth["shared"],) * 2]
-        assert not bob.shared_with_me()[0].is_waiting
+        # Since schema 0018 a stranger's share waits for consent. Earlier shares count as accepted.
+        assert bob.shared_with_me()[0].is_waiting == (step >= "0018")
         assert len(alice.shares()) == 2
     links = alice.cluster.sharing.ListLinks(pb.ListLinksRequest(session_token=alice.token), timeout=CALL_S).links
     assert [link.link_id for link in links] == truth.get("links", [])
