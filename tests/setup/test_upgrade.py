@@ -142,9 +142,11 @@ def test_an_upgrade_does_not_go_back_for_a_box_that_has_just_died_or_for_full_no
     drive = open_drive(world, flags="--set cluster.offline_after_s=30")
     server = drive.server
     next_release = server.release("next")
+    server.sh("systemctl disable cloudgrpc-node@two.service")  # or the upgrade would start it again
     server.sh("systemctl kill cloudgrpc-node@two.service")  # the gateway still counts it as online
     assert "only its page is checked" in server.sh(f"{next_release} upgrade --yes")
 
+    server.sh("systemctl enable cloudgrpc-node@two.service; systemctl start cloudgrpc-node@two.service")
     drive.wait(lambda: drive.status()["can_write"])
     server.sh("cloudgrpc admin node limit two 1KB --yes")
     assert "Every service of this machine runs" in server.sh("cloudgrpc upgrade --back --yes")
