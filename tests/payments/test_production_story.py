@@ -19,8 +19,9 @@ def test_a_purchase_adds_its_storage_once_although_it_is_sent_twice(make_product
     assert alice.buy(PAYS_AT_ONCE, request_id="one tap").payment_id == payment_id
 
     def is_completed():
-        # The gateway asks Campay only every few seconds.
+        # The gateway asks Campay only every few seconds. The round keeps the clock from running ahead of a slow answer.
         cluster.advance(5)
+        cluster.run_round("payments sandbox")
         return alice.payment(payment_id).status == "completed"
 
     cluster.wait(is_completed, what="the payment")
