@@ -1,0 +1,202 @@
+"""Run the real drive for the model test: a gateway and three boxes with the production defaults, on a moved clock.
+
+They are real processes, because most faults lie in how the parts are connected. The test sees them as people do:
+through gRPC, HTTP, the metrics, and the boxes' disks.
+"""
+
+from __future__ import annotations
+
+import json
+import time
+from contextlib import closing
+from datetime import UTC, datetime
+from http.client import HTTPConnection
+from typing import TYPE_CHECKING, Any
+
+from prometheus_client.parser import text_string_to_metric_families
+
+from cloudgrpc.pb import cloud_storage_pb2 as pb
+from support.clients.admin_cli import admin_key
+from support.clients.grpc_user import CALL_S, User
+from support.cluster import Cluster
+from support.program import HOST, ROOT, free_port
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+    from pathlib import Path
+
+    from support.servers.campay_sandbox import SandboxServer
+
+RPCS = {rpc.name: rpc for service in pb.DESCRIPTOR.services_by_name.values() for rpc in service.methods}
+
+BOXES = ("node1", "node2", "node3")
+
+# These are the program's defaults for a round of maintenance, and for the time between two sign-in codes.
+ROUND_S = 5
+RESEND_S = 30
+
+# The maintenance must do what it owes within this many rounds. A repair begins after 60.
+MAX_ROUNDS = 200
+
+# The default tiers last for ever, so the shop gets one that ends.
+FOR_EVER = {"tier_id": "shelf", "name": "Shelf", "storage_mb": 1, "price_xaf": 500, "days": 0}
+MONTHLY = {"tier_id": "month", "name": "Month", "storage_mb": 2, "price_xaf": 300, "days": 30}
+
+
+class Finding(AssertionError):
+    """The drive has broken a promise."""
+
+
+def timestamp(moment_s: float) -> str:
+    return datetime.fromtimestamp(moment_s, UTC).isoformat()
+
+
+class Drive:
+    """`checkout`: the folder of the program that runs."""
+
+    def __init__(self, folder: Path, campay: SandboxServer, checkout: Path) -> None:
+        shop = {"payments_tiers": json.dumps([FOR_EVER, MONTHLY]), **campay.variables()}
+        self.cluster = Cluster(folder, nodes=0, capacity_gb=100, movable=True, production=True, **shop)
+        self.cluster.checkout = checkout
+        self.web_port = int(str(self.cluster.settings["web_port"]))
+        self._metrics_ports = {box: free_port() for box in BOXES}
+        # This is when somebody last tried a voucher that was not theirs.
+        self.guessed_at_s = 0.0
+        self._passed_s = 0.0
+        self._proved_at_s: dict[str, float] = {}
+        self._admin_key = ""
+
+    def start(self) -> None:
+        self.cluster.start_gateway()
+        self._admin_key = admin_key(self.cluster)
+        self.start_boxes(*BOXES)
+
+    def close(self) -> None:
+        self.cluster.close()
+
+    def await_journal(self) -> None:
+        """Wait for the seconds in which payments and revocations reach the boxes. Old releases have no named rounds."""
+        if self.cluster.checkout == ROOT:
+            self.cluster.run_round("journal")
+            return
+        for _ in range(4):
+            self.advance()
+
+    def replace_server(self) -> None:
+        """Kill the gateway, delete its database, and start an empty one with the same secrets."""
+        self.cluster.kill_gateway()
+        for path in self.cluster.data.glob("metadata.sqlite3*"):
+            path.unlink()
+        self.cluster.start_gateway()
+        self.advance()
+
+    # Calls
+
+    def call(self, user: User, method: str, **fields: Any) -> Any:
+        """Call an RPC by its name, with a user's session."""
+        return self._call(method, session_token=user.token, **fields)
+
+    def operate(self, method: str, **fields: Any) -> Any:
+        """Call an RPC by its name, with the operator's key."""
+        return self._call(method, admin_key=self._admin_key, **fields)
+
+    def _call(self, method: str, **fields: Any) -> Any:
+        rpc = RPCS[method]
+        request = getattr(pb, rpc.input_type.name)(**fields)
+        response_type = getattr(pb, rpc.output_type.name)
+        channel = self.cluster.channel
+        address = f"/{rpc.containing_service.full_name}/{method}"
+        if rpc.client_streaming:
+            send = channel.stream_unary(address, type(request).SerializeToString, response_type.FromString)
+            return send(iter([request]), timeout=CALL_S)
+        if rpc.server_streaming:
+            receive = channel.unary_stream(address, type(request).SerializeToString, response_type.FromString)
+            return list(receive(request, timeout=CALL_S))
+        exchange = channel.unary_unary(address, type(request).SerializeToString, response_type.FromString)
+        return exchange(request, timeout=CALL_S)
+
+    def http(self, verb: str, target: str, body: bytes | None = None, **headers: str) -> tuple[int, bytes]:
+        """Send a request to the gateway's web port, and return the status and the body."""
+        named = {name.replace("_", "-"): value for name, value in headers.items()}
+        return _request(self.web_port, verb, target, body, named)
+
+    def new_browser(self) -> str:
+        """Return the cookie by which the gateway tells a new browser from the others at this address."""
+        with closing(HTTPConnection(HOST, self.web_port, timeout=CALL_S)) as connection:
+            connection.request("GET", "/")
+            return connection.getresponse().headers["Set-Cookie"].partition(";")[0]
+
+    def prove(self, email: str) -> str:
+        """Return a verification token. An address gets no second code within RESEND_S."""
+        if self.now_s < self._proved_at_s.get(email, 0) + RESEND_S:
+            self.advance(RESEND_S)
+        token = self.cluster.prove(email)
+        self._proved_at_s[email] = self.now_s
+        return token
+
+    def sign_in(self, email: str) -> User:
+        session = self._call("Login", email=email, verification_token=self.prove(email), stay_signed_in=True)
+        return User(self.cluster, email, session.user_id, session.session_token)
+
+    def has_account(self, email: str) -> bool:
+        return any(user.email == email for user in self.operate("ListAllUsers").users)
+
+    # Boxes
+
+    @property
+    def awake(self) -> list[str]:
+        return [box for box in BOXES if self.cluster.node(box).is_running]
+
+    def start_boxes(self, *boxes: str) -> None:
+        for box in boxes:
+            self.cluster.start_node(box, ready=False, node_http_port=self._metrics_ports[box])
+        for box in boxes:
+            self.cluster.wait_joined(box)
+
+    def boxes(self) -> dict[str, pb.NodeInfo]:
+        return {node.node_id: node for node in self.operate("ListAllNodes").nodes}
+
+    def calls_at(self, box: str) -> dict[str, float]:
+        """Return how many calls of each method a box has answered since its start."""
+        _, text = _request(self._metrics_ports[box], "GET", "/metrics", None, {})
+        counters = [line for line in text.decode().splitlines() if line.startswith("cloudgrpc_requests_total")]
+        calls: dict[str, float] = {}
+        for family in text_string_to_metric_families("\n".join(counters)):
+            for sample in family.samples:
+                method = sample.labels["method"].rpartition("/")[2]
+                calls[method] = calls.get(method, 0) + sample.value
+        return calls
+
+    # Time
+
+    @property
+    def now_s(self) -> float:
+        return time.time() + self._passed_s
+
+    def advance(self, seconds: float = ROUND_S) -> None:
+        """Let time pass, and wait for the heartbeats that are then due, so that no running box seems silent."""
+        moved_at_s = self.now_s + seconds
+        self._passed_s += seconds
+        self.cluster.advance(seconds)
+
+        def have_all_reported() -> bool:
+            boxes = self.boxes()
+            age_s = self.now_s - moved_at_s
+            return all(box in boxes and boxes[box].heartbeat_age_s <= age_s + 1 for box in self.awake)
+
+        self.cluster.wait(have_all_reported, what="a heartbeat of every running box")
+
+    def eventually(self, condition: Callable[[], object], promise: str) -> None:
+        """Let rounds of the maintenance pass until a condition holds. Raises: Finding."""
+        for _ in range(MAX_ROUNDS):
+            if condition():
+                return
+            self.advance()
+        raise Finding(f"not after {MAX_ROUNDS} rounds of the maintenance: {promise}")
+
+
+def _request(port: int, verb: str, target: str, body: bytes | None, headers: dict[str, str]) -> tuple[int, bytes]:
+    with closing(HTTPConnection(HOST, port, timeout=CALL_S)) as connection:
+        connection.request(verb, target, body, headers)
+        response = connection.getresponse()
+        return response.status, response.read()

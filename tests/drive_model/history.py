@@ -1,0 +1,234 @@
+"""Give the steps of one history what they share: the drive, its model, the dice, and the record of what was done."""
+
+from __future__ import annotations
+
+import itertools
+import random
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Any, TypeVar
+
+import grpc
+
+from drive_model import trees
+from drive_model.invariants import Invariants, Outcome
+from drive_model.model import DAY_S, HOUR_S, Account, Entry, Grant, Model, Way
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Sequence
+
+    from drive_model.drive import Drive
+    from support.clients.grpc_user import User
+
+T = TypeVar("T")
+
+PEOPLE = ("ada", "ben", "cleo")
+NAMES = ("a", "b", "c", "d")  # few, so that they clash
+SMALLEST_BYTES = 100
+
+# The first person is the busiest, and the second one's drive is soon full.
+ACTIVITY = (6, 2, 1)
+FREE_BYTES = (1_000_000, 1_000, 1_000_000)
+
+# No history stays this close before a deadline, because the checks and the real time move the clock too.
+DEADLINE_MARGIN_S = HOUR_S
+
+
+class Impossible(Exception):
+    """A step cannot be taken in the present state, and has changed nothing."""
+
+
+@dataclass(frozen=True)
+class Step:
+    """`weight`: how often the step is drawn. `focused_weight`: the same in a history that focuses on its topic."""
+
+    take: Callable[[History], None]
+    weight: float
+    focused_weight: float
+
+
+def step(weight: float, focused: float | None = None) -> Callable[[Callable[[History], None]], Step]:
+    """Declare a step. It announces its action with `say`, calls the drive, updates the model, and calls `check`."""
+    return lambda take: Step(take, weight, 4 * weight if focused is None else focused)
+
+
+@dataclass(frozen=True)
+class Moment:
+    """A time just after a step, and each person's tree then."""
+
+    step_number: int
+    at_s: float
+    trees: dict[str, trees.Tree]
+
+
+class History:
+    def __init__(self, drive: Drive, seed: int) -> None:
+        self.drive = drive
+        self.seed = seed
+        self.dice = random.Random(seed)
+        self.model = Model(drive.now_s)
+        self.users: dict[str, User] = {}
+        self.said: list[str] = []
+        self.moments: list[Moment] = []
+        self.memory: dict[str, Any] = {}  # what a topic keeps between its steps
+        self._serials = itertools.count(1)
+        self._sizes = itertools.count(SMALLEST_BYTES)
+        self._people = [""] * len(PEOPLE)
+        self.enrol_newcomers()
+        prober = self._enrol("prober", max(FREE_BYTES))
+        self.invariants = Invariants(self.model, drive, self.users, prober, random.Random(seed))
+
+    # The record
+
+    def say(self, words: str) -> None:
+        self.said.append(words)
+
+    def check(self, *, is_giving: bool = True, is_full: bool = False, outcome: Outcome | None = None) -> None:
+        """End a step. `is_giving`: whether the owner means to give what their shares and links now cover."""
+        self.model.now_s = self.drive.now_s
+        if is_giving:
+            self.model.note_given()
+        present = {name: trees.expected(self.model, name) for name in self.model.accounts}
+        self.moments.append(Moment(len(self.said), self.model.now_s, present))
+        self.invariants.check(is_full=is_full, outcome=outcome)
+
+    def check_after_time(self) -> None:
+        """End a step in which time has passed."""
+        self.model.now_s = self.drive.now_s
+        self.invariants.check(is_full=True, has_time_passed=True)
+
+    # Choices
+
+    def pick(self, choices: Sequence[T]) -> T:
+        if not choices:
+            raise Impossible
+        return self.dice.choice(choices)
+
+    def need(self, condition: object) -> None:
+        if not condition:
+            raise Impossible
+
+    def owner(self) -> str:
+        """Choose somebody who can sign in."""
+        (name,) = self.dice.choices(self._people, ACTIVITY)
+        self.need(self.model.accounts[name].is_active)
+        return name
+
+    def other_person(self, owner: str) -> str:
+        return self.pick([name for name in self.model.active() if name != owner])
+
+    def given_entry(self, owner: str) -> Entry:
+        """Choose something to give to others. Folders are likelier, because more can happen to them."""
+        entries = self.model.live(owner)
+        folders = [entry for entry in entries if entry.is_folder]
+        return self.pick([*entries, *folders, *folders])
+
+    def writer_in(self, owner: str, folder_id: str) -> str:
+        """Choose the owner of a folder, or a member who may change it."""
+        folder = self.model.entries.get(folder_id)
+        members = [name for name in self.model.accounts if folder and self._may_write(name, folder)]
+        return self.pick([owner, *members])
+
+    def _may_write(self, member: str, folder: Entry) -> bool:
+        shares = filter(self.model.is_open, self.model.shares_over(folder, member))
+        return any(share.may_write and share.way is Way.SHARE and not share.is_lost for share in shares)
+
+    def free_name(self, owner: str, folder_id: str, *, is_folder: bool) -> str:
+        names = [name.upper() if is_folder else f"{name}.bin" for name in NAMES]
+        return self.pick([name for name in names if self.model.child(owner, folder_id, name) is None])
+
+    def new_content(self) -> bytes:
+        return self.dice.randbytes(next(self._sizes))
+
+    def serial(self) -> int:
+        return next(self._serials)
+
+    # Calls
+
+    def call(self, name: str, method: str, **fields: Any) -> Any:
+        return self.drive.call(self.users[name], method, **fields)
+
+    def attempt(self, action: Callable[[], T], *allowed: grpc.StatusCode) -> T | None:
+        """Return the result of a call, or None if it was refused with one of the allowed statuses."""
+        try:
+            return action()
+        except grpc.RpcError as error:
+            if error.code() not in allowed:
+                raise
+            self.said[-1] += f" (refused: {error.details()})"
+            return None
+
+    def add_grant(self, way: Way, entry: Entry, reader: str, **terms: Any) -> Grant:
+        grant = Grant(len(self.model.grants) + 1, way, entry.owner, entry.entry_id, reader, **terms)
+        self.model.grants.append(grant)
+        self.said[-1] += f": {grant}"
+        return grant
+
+    def grants(self, *ways: Way) -> list[Grant]:
+        """Return the grants that still exist, of people who can sign in."""
+        active = self.model.active()
+        kept = [one for one in self.model.grants if one.entry_id in self.model.entries and one.owner in active]
+        return [one for one in kept if one.way in ways and not one.is_ended and not one.is_lost]
+
+    # People
+
+    def enrol_newcomers(self) -> None:
+        """Enrol a newcomer for each person who is missing."""
+        for index, first_name in enumerate(PEOPLE):
+            if self._people[index] not in self.model.accounts:
+                name = f"{first_name}{self.serial()}" if self._people[index] else first_name
+                self._people[index] = name
+                self.users[name] = self._enrol(name, FREE_BYTES[index])
+                self.model.accounts[name] = Account(name, self.users[name].email, FREE_BYTES[index])
+
+    def _enrol(self, name: str, quota_bytes: int) -> User:
+        email = f"{name}.{self.seed}@example.org"
+        self.drive.operate("CreateUser", email=email, full_name=name, quota_bytes=quota_bytes)
+        return self.drive.sign_in(email)
+
+    def sign_in_again(self) -> None:
+        for name, account in self.model.accounts.items():
+            if account.is_active:
+                self.users[name] = self.drive.sign_in(account.email)
+        self.invariants.prober = self.drive.sign_in(self.invariants.prober.email)
+
+    # Time
+
+    def pass_time(self, seconds: float) -> None:
+        """Let at least this much time pass, and wait for what the drive must then delete or end."""
+        target_s = self.drive.now_s + seconds
+        for deadline_s in sorted(self.model.deadlines_s()):
+            if target_s - 60 < deadline_s < target_s + DEADLINE_MARGIN_S:
+                target_s = deadline_s + 60
+        self.drive.advance(target_s - self.drive.now_s)
+        self.model.now_s = self.drive.now_s
+        self._await_erasures()
+        if seconds >= 20 * DAY_S:
+            self.sign_in_again()
+        self.await_expiries()
+
+    def _await_erasures(self) -> None:
+        for name, account in list(self.model.accounts.items()):
+            if account.erased_at_s <= self.model.now_s:
+                self.drive.eventually(
+                    lambda email=account.email: not self.drive.has_account(email), f"{name} is erased"
+                )
+                self.model.erase(name)
+        self.enrol_newcomers()
+
+    def await_expiries(self) -> None:
+        """Wait until the old trash is gone, and each quota has followed its purchases."""
+        for name in self.model.accounts:
+            for entry in self.model.expired_trash(name):
+                self.model.purge(entry)
+            self.drive.eventually(lambda name=name: self._is_settled(name), f"{name}'s old trash and storage end")
+
+    def _is_settled(self, name: str) -> bool:
+        account = self.model.accounts[name]
+        details = self.drive.operate("GetUserDetails", user_id=account.email)
+        _, max_bytes = self.model.used_bytes(name)
+        if details.user.storage_used > max_bytes or details.user.storage_allocated != self.model.quota_bytes(name):
+            return False
+        return not account.is_active or len(self.own_trash(name)) == len(self.model.trash(name))
+
+    def own_trash(self, name: str) -> list[Any]:
+        return [entry for entry in self.call(name, "ListTrash").entries if not entry.owner_email]

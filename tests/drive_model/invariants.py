@@ -1,0 +1,277 @@
+"""Check the six promises that hold across all features. docs/developing/architecture.md states them.
+
+`Invariants.check` runs after each step. To be quick, it examines only what has changed in the model. It always reads
+a new version back, and always tries what somebody has just lost or is being denied. It only samples the listings and
+counters, because an error in them stays until the next look. A full check examines everything.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+import grpc
+
+from drive_model import routes, trees
+from drive_model.drive import BOXES, Finding
+from drive_model.model import DAY_S, ROOT
+from drive_model.trees import ACTIONS
+
+if TYPE_CHECKING:
+    import random
+    from collections.abc import Sequence
+
+    from cloudgrpc.pb import cloud_storage_pb2 as pb
+    from drive_model.drive import Drive
+    from drive_model.model import Entry, Grant, Model
+    from drive_model.trees import Change
+    from support.clients.grpc_user import User
+
+# These are the chances that a check which may wait runs after this step.
+SOMETIMES = 0.125
+RARELY = 0.01
+
+WRITE_QUORUM = 2
+WEEK_S = 7 * DAY_S
+
+# An idle box is asked for a proof every five minutes at most, so some of these windows must be free of chunk traffic.
+WINDOW_S = 70
+MAX_WINDOWS = 30
+CHUNK_CALLS = ("StoreChunk", "RetrieveChunk", "CopyChunk")
+
+
+@dataclass(frozen=True)
+class Outcome:
+    """What a preview announced, and what then happened."""
+
+    announced: Sequence[pb.RewindChange]
+    happened: Sequence[Change]
+
+
+def require(condition: object, invariant: int, words: str) -> None:
+    if not condition:
+        raise Finding(f"invariant {invariant}: {words}")
+
+
+class Invariants:
+    """`users`: the sessions of the model's accounts, by name. `prober`: an account that only tries uploads."""
+
+    def __init__(self, model: Model, drive: Drive, users: dict[str, User], prober: User, dice: random.Random) -> None:
+        self._model = model
+        self._drive = drive
+        self._users = users
+        self.prober = prober
+        self._dice = dice
+        self._checked: dict[object, object] = {}  # the model's state of each subject at its last check
+        self._readable: dict[int, set[str]] = {}  # the IDs of the files that each grant gave at the last check
+        self._is_full = False
+        self._holders = self._chunk_holders()
+        self._copied_at_s: dict[str, list[float]] = {}  # by chunk ID
+        self._outages_at_s: dict[str, float] = {}  # the latest of each kind
+        self.deliveries = Counter[str]()  # by route; a route that never delivers would prove nothing
+
+    def check(self, *, is_full: bool = False, has_time_passed: bool = False, outcome: Outcome | None = None) -> None:
+        """Raises: Finding."""
+        self._is_full = is_full
+        if outcome:
+            self.previews_come_true(outcome)
+        for owner in self._model.active():
+            self.confirmed_versions_can_be_read(owner)
+            self.counters_equal_their_sums(owner)
+        self.only_what_was_given_can_be_read()
+        if has_time_passed:
+            self.background_traffic_falls_to_idle()
+        if is_full:
+            self.uploads_work()
+
+    def _is_due(self, subject: object, state: object, chance: float = 1) -> bool:
+        """Return whether to examine a subject now. `state`: what the model expects of it."""
+        has_changed = subject not in self._checked or self._checked[subject] != state
+        if self._is_full or (has_changed and self._dice.random() < chance):
+            self._checked[subject] = state
+            return True
+        return False
+
+    # 1. Each confirmed version can be read, unless a named rule has deleted it.
+
+    def confirmed_versions_can_be_read(self, owner: str) -> None:
+        user = self._users[owner]
+        tree = trees.expected(self._model, owner)
+        if self._is_due(("tree", owner), tree, SOMETIMES):
+            difference = trees.difference(tree, trees.listed(self._drive, user))
+            require(not difference, 1, f"{owner}'s drive {difference}")
+        for file in self._model.files(owner):
+            for version in file.versions:
+                if version.is_promised and self._is_due((file.entry_id, version.number), version.content):
+                    content = routes.download(self._drive, user, file, version.number)
+                    require(content == version.content, 1, f"version {version.number} of {self._name(file)} is lost")
+
+    # 2. Nobody can read what its owner has not given to them, by any route.
+
+    def only_what_was_given_can_be_read(self) -> None:
+        self.check_strangers(is_full=self._is_full)
+        for file in self._model.entries.values():
+            for reader in self._model.accounts:
+                if reader != file.owner and not file.is_folder:
+                    self._check_other_person(reader, file)
+
+    def check_strangers(self, *, is_full: bool) -> None:
+        """Try the links and the players' addresses. This needs no session."""
+        self._is_full = is_full
+        for grant in self._model.grants:
+            if not grant.is_for_member:
+                self._check_stranger(grant)
+
+    def _check_stranger(self, grant: Grant) -> None:
+        model = self._model
+        covered = model.covered(grant)
+        allowed = [file for file in covered if model.may_read(grant, file, file.content)]
+        withheld = [file for file in covered if file not in allowed]
+        allowed_ids = {file.entry_id for file in allowed}
+        has_lost = not self._readable.get(grant.number, set()) <= allowed_ids
+        self._readable[grant.number] = allowed_ids
+        # What a closed grant lost was tried when it closed. Its later files are only sampled.
+        chance = 1 if model.is_open(grant) else RARELY
+        is_denied = withheld and self._is_due(("withheld", grant.number), {file.content for file in withheld}, chance)
+        is_sampled = self._is_due(("allowed", grant.number), {file.content for file in allowed}, RARELY)
+        if not (has_lost or is_denied or is_sampled):
+            return
+        top = model.entries.get(grant.entry_id)
+        is_folder = top is not None and top.is_folder
+        for content in routes.visit_all(self._drive, grant, is_folder=is_folder):
+            require(content in [file.content for file in allowed], 2, f"{grant} gives the {len(content)} bytes")
+            self.deliveries[grant.way.value] += 1
+        if is_folder and withheld:
+            file = self._dice.choice(withheld)
+            require(not routes.visit_file(self._drive, model, grant, file), 2, f"{grant} gives {self._name(file)}")
+
+    def _check_other_person(self, reader: str, file: Entry) -> None:
+        model = self._model
+        shares = model.shares_over(file, reader)
+        is_outsider = not any(map(model.is_open, shares)) and not model.was_given(reader, file)
+        if is_outsider and not self._is_drawn_as_outsider(reader, file):
+            return
+        # Without a share, the newest version stands for all.
+        for version in file.versions if shares else file.versions[-1:]:
+            is_allowed = any(model.may_read(share, file, version.content) for share in shares)
+            subject = (reader, file.entry_id, version.number)
+            if not self._is_due(subject, (is_allowed, len(shares))):
+                continue
+            if is_allowed and self._dice.random() > SOMETIMES:
+                continue
+            route = self._dice.choice(routes.MEMBER_ROUTES)
+            content = route(self._drive, self._users[reader], file, version.number)
+            if content is not None:
+                require(is_allowed, 2, f"{reader} gets version {version.number} of {self._name(file)}")
+                self.deliveries[route.__name__] += 1
+
+    def _is_drawn_as_outsider(self, reader: str, file: Entry) -> bool:
+        """Return whether somebody who never had access tries a file. That is decided once for each of its places."""
+        place = (file.parent_id, file.trashed_at_s)
+        return self._is_due(("outsider", reader, file.entry_id), place) and self._dice.random() < SOMETIMES / 2
+
+    # 3. Counters equal their sums, and each payment counts once.
+
+    def counters_equal_their_sums(self, owner: str) -> None:
+        min_bytes, max_bytes = self._model.used_bytes(owner)
+        quota_bytes = self._model.quota_bytes(owner)
+        if self._is_due(("storage", owner), (min_bytes, max_bytes, quota_bytes), SOMETIMES):
+            storage = self._users[owner].storage()
+            is_within = min_bytes <= storage.used_bytes <= max_bytes
+            require(is_within, 3, f"{owner} uses {storage.used_bytes} bytes, not {min_bytes} to {max_bytes}")
+            has_quota = storage.allocated_bytes == quota_bytes
+            require(has_quota, 3, f"{owner} has a quota of {storage.allocated_bytes}, not {quota_bytes}")
+        purchases = self._model.accounts[owner].purchases
+        paid = sorted(one.payment_id for one in purchases if not one.is_refunded)
+        if self._is_due(("payments", owner), paid):
+            payments = self._drive.call(self._users[owner], "GetPaymentHistory").payments
+            completed = sorted(one.payment_id for one in payments if one.status == "completed")
+            require(completed == paid, 3, f"{owner} has the completed payments {completed}, not {paid}")
+        if self._is_full:
+            self._check_totals(owner)
+
+    def _check_totals(self, owner: str) -> None:
+        model = self._model
+        files = model.files(owner)
+        usage = self._drive.call(self._users[owner], "GetStorageUsage")
+        actual = (usage.total_files, usage.live_bytes, usage.reserved_bytes)
+        wanted = (len(files), sum(len(file.content) for file in files), 0)
+        require(actual == wanted, 3, f"{owner}'s files, live and reserved bytes are {actual}, not {wanted}")
+        for folder in self._users[owner].ls(ROOT).folders:
+            entry = model.entries[folder.folder_id]
+            total_bytes = sum(len(one.content) for one in model.below(entry))
+            require(folder.total_bytes == total_bytes, 3, f"{self._name(entry)} shows {folder.total_bytes} bytes")
+
+    def metadata_agree_with_the_boxes(self) -> None:
+        """Run the gateway's own check, which also sees the counters that no call shows."""
+        reports = self._drive.operate("CheckCluster")
+        faults = [f"{one.subject}: {one.message}" for one in reports if one.level in {"wrong", "lost"}]
+        require(not faults, 3, f"the gateway's check found {faults}")
+
+    # 4. A preview is what then happens.
+
+    def previews_come_true(self, outcome: Outcome) -> None:
+        announced = {(change.action, change.path) for change in outcome.announced if change.action in ACTIONS}
+        happened = set()
+        for change in outcome.happened:
+            names = {(change.action, path) for path in change.paths}
+            happened |= names
+            words = f"{change.paths[0]} was {change.action}, which the preview did not name"
+            require(change.is_implied or names & announced, 4, words)
+        require(announced <= happened, 4, f"the preview named {sorted(announced - happened)}, which did not happen")
+
+    # 5. Without new writes, background traffic falls to its idle level.
+
+    def note_outage(self, kind: str) -> None:
+        """Allow one more copy of each chunk within a week, unless an outage of the same kind has already done so."""
+        self._outages_at_s[kind] = self._model.now_s
+
+    def background_traffic_falls_to_idle(self) -> None:
+        require(self._find_quiet_window(), 5, f"chunks still move after {MAX_WINDOWS * WINDOW_S} s without a write")
+        now_s = self._model.now_s
+        outages = sum(1 for at_s in self._outages_at_s.values() if at_s > now_s - WEEK_S)
+        holders = self._chunk_holders()
+        for chunk_id in holders.keys() & self._holders.keys():
+            if holders[chunk_id] - self._holders[chunk_id]:
+                recent = [at_s for at_s in self._copied_at_s.get(chunk_id, []) if at_s > now_s - WEEK_S]
+                self._copied_at_s[chunk_id] = [*recent, now_s]
+                words = f"a chunk was copied {len(recent) + 1} times in a week, for {outages} boxes that were away"
+                require(len(recent) < outages, 5, words)
+        self._holders = holders
+
+    def _find_quiet_window(self) -> bool:
+        for _ in range(MAX_WINDOWS):
+            before = self._chunk_calls()
+            self._drive.advance(WINDOW_S)
+            self._drive.advance()
+            if self._chunk_calls() == before:
+                return True
+        return False
+
+    def _chunk_calls(self) -> float:
+        calls = [item for box in self._drive.awake for item in self._drive.calls_at(box).items()]
+        return sum(count for method, count in calls if method.startswith(CHUNK_CALLS))
+
+    def _chunk_holders(self) -> dict[str, set[str]]:
+        holders: dict[str, set[str]] = {}
+        for box in BOXES:
+            for chunk_id in self._drive.cluster.chunk_files(box):
+                holders.setdefault(chunk_id, set()).add(box)
+        return holders
+
+    # 6. Uploads work while enough honest boxes are online.
+
+    def uploads_work(self) -> None:
+        """Try an upload. The steps' own uploads must work too, unless their drive is full."""
+        awake = self._drive.awake
+        if len(awake) < WRITE_QUORUM:
+            return
+        try:
+            file_id = self.prober.upload("probe.bin", self._dice.randbytes(100)).file_id
+        except grpc.RpcError as error:
+            raise Finding(f"invariant 6: an upload failed while {awake} are online: {error.details()}") from error
+        self.prober.delete(file_id, permanent=True)
+
+    def _name(self, entry: Entry) -> str:
+        return f"{entry.owner}'s {self._model.path(entry)}"

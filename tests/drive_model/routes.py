@@ -1,0 +1,73 @@
+"""Try the routes by which somebody can get a file's bytes. Each function returns what it got, and None if refused."""
+
+from __future__ import annotations
+
+import io
+import zipfile
+from typing import TYPE_CHECKING
+from urllib.parse import quote
+
+import grpc
+
+from drive_model.drive import Finding
+from drive_model.model import Way
+
+if TYPE_CHECKING:
+    from drive_model.drive import Drive
+    from drive_model.model import Entry, Grant, Model
+    from support.clients.grpc_user import User
+
+REFUSALS = {
+    grpc.StatusCode.NOT_FOUND,
+    grpc.StatusCode.PERMISSION_DENIED,
+    grpc.StatusCode.UNAUTHENTICATED,
+    grpc.StatusCode.FAILED_PRECONDITION,
+}
+
+
+def download(drive: Drive, user: User, file: Entry, number: int) -> bytes | None:
+    try:
+        pieces = drive.call(user, "DownloadFile", file_id=file.entry_id, version=number)
+    except grpc.RpcError as error:
+        if error.code() in REFUSALS:
+            return None
+        raise
+    return b"".join(piece.chunk_data for piece in pieces)
+
+
+def download_in_page(drive: Drive, user: User, file: Entry, number: int) -> bytes | None:
+    cookie = f"cloudgrpc-{drive.web_port}={user.token}"
+    return _get(drive, f"/files/{file.entry_id}/file?version={number}&download=1", Cookie=cookie)
+
+
+MEMBER_ROUTES = (download, download_in_page)
+
+
+def visit_file(drive: Drive, model: Model, grant: Grant, file: Entry) -> bytes | None:
+    """Fetch one file as a stranger who has a link or a player's address."""
+    if grant.way is Way.PLAYER:
+        return _get(drive, grant.reader)
+    return _get(drive, f"{address_of(model, grant, file)}?download=1")
+
+
+def visit_all(drive: Drive, grant: Grant, *, is_folder: bool) -> list[bytes]:
+    """Fetch everything that a link or a player's address gives. A folder comes as an archive."""
+    body = _get(drive, grant.reader if grant.way is Way.PLAYER else f"{grant.reader}?download=1")
+    if body is None:
+        return []
+    if not is_folder:
+        return [body]
+    with zipfile.ZipFile(io.BytesIO(body)) as archive:
+        return [archive.read(member) for member in archive.infolist() if not member.is_dir()]
+
+
+def address_of(model: Model, link: Grant, file: Entry) -> str:
+    inner_path = model.path(file).removeprefix(model.path(model.entries[link.entry_id]))
+    return link.reader + quote(inner_path)
+
+
+def _get(drive: Drive, target: str, **headers: str) -> bytes | None:
+    status, body = drive.http("GET", target, **headers)
+    if status >= 500:
+        raise Finding(f"GET {target} failed with {status}: {body[-300:]!r}")
+    return body if status == 200 else None

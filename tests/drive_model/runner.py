@@ -1,0 +1,101 @@
+"""Draw random steps, history after history, and report a finding with the seed and the steps that led to it.
+
+This is swarm testing: each history focuses on one topic, whose steps are then drawn more often. The costly steps
+of a topic run only there. A random second topic is favoured too, so that the rare steps of any two topics meet.
+Histories share a cluster for speed, but each has new people, so its seed alone repeats it.
+"""
+
+from __future__ import annotations
+
+import importlib
+import pkgutil
+import shutil
+from collections import Counter
+from contextlib import closing, suppress
+from typing import TYPE_CHECKING
+
+from drive_model import steps
+from drive_model.drive import BOXES, Drive, Finding
+from drive_model.history import History, Impossible, Step
+from support.servers.campay_sandbox import SandboxServer
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+STEPS_PER_HISTORY = 150
+
+# Backups grow with the events of earlier histories, so the cluster is replaced now and then.
+HISTORIES_PER_CLUSTER = 20
+
+
+def find_topics() -> dict[str, list[Step]]:
+    topics = {}
+    for found in pkgutil.iter_modules(steps.__path__):
+        module = importlib.import_module(f"{steps.__name__}.{found.name}")
+        topics[found.name] = [value for value in vars(module).values() if isinstance(value, Step)]
+    return topics
+
+
+class Runner:
+    """`checkout`: the folder of the program under test."""
+
+    def __init__(self, folder: Path, checkout: Path) -> None:
+        self._folder = folder
+        self._checkout = checkout
+        self.topics = find_topics()
+        self.step_count = 0
+        self.taken = Counter[str]()  # by the step's name
+        self.deliveries = Counter[str]()
+
+    def run(self, first_seed: int, step_count: int) -> None:
+        """Run histories with consecutive seeds, until they have this many steps. Raises: Finding."""
+        seed = first_seed
+        while self.step_count < step_count:
+            folder = self._folder / f"from-seed-{seed}"
+            with SandboxServer() as campay, closing(Drive(folder, campay, self._checkout)) as drive:
+                drive.start()
+                for _ in range(HISTORIES_PER_CLUSTER):
+                    if self.step_count < step_count:
+                        self._run_history(drive, seed, first_seed)
+                        seed += 1
+            shutil.rmtree(folder)
+            print(f"{self.step_count} steps without a finding; the next seed is {seed}", flush=True)
+
+    def _run_history(self, drive: Drive, seed: int, first_seed: int) -> None:
+        focus = sorted(self.topics)[seed % len(self.topics)]
+        history = History(drive, seed)
+        try:
+            self._take_steps(history, focus)
+            _finish(history)
+        except Exception as error:
+            lines = [
+                f"{error}",
+                f"found after {self.step_count + len(history.said)} steps from SEED={first_seed}",
+                f"SEED={seed} STEPS=1 repeats only the last history, which focuses on {focus}:",
+                *(f"{number:4}  {words}" for number, words in enumerate(history.said, 1)),
+                f"The logs are in {drive.cluster.logs}.",
+            ]
+            raise Finding("\n".join(lines)) from error
+        self.step_count += len(history.said)
+        self.deliveries += history.invariants.deliveries
+
+    def _take_steps(self, history: History, focus: str) -> None:
+        choices = [one for topic in self.topics.values() for one in topic]
+        second_topic = history.dice.choice(list(self.topics.values()))
+        favoured = [*self.topics[focus], *(one for one in second_topic if one.weight)]
+        weights = [one.focused_weight if one in favoured else one.weight for one in choices]
+        while len(history.said) < STEPS_PER_HISTORY:
+            (chosen,) = history.dice.choices(choices, weights)
+            with suppress(Impossible):
+                chosen.take(history)
+                self.taken[chosen.take.__name__] += 1
+
+
+def _finish(history: History) -> None:
+    """Check everything, also by the gateway's own check, and leave the cluster whole and without accounts."""
+    drive = history.drive
+    history.check(is_giving=False, is_full=True)
+    drive.start_boxes(*(box for box in BOXES if box not in drive.awake))
+    history.invariants.metadata_agree_with_the_boxes()
+    for user in drive.operate("ListAllUsers").users:
+        drive.operate("RemoveUser", user=user.email, confirmation=user.email)

@@ -1,0 +1,77 @@
+"""Steps that back the metadata up onto the boxes, and recover a lost server from there.
+
+A recovery takes the files back to the backup. It takes back no payment, and nothing that was revoked since.
+"""
+
+from __future__ import annotations
+
+import copy
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from drive_model.drive import BOXES
+from drive_model.history import step
+from drive_model.model import HOUR_S
+
+if TYPE_CHECKING:
+    from drive_model.history import History
+    from drive_model.model import Model
+
+STEPS_BEFORE_LOSS = 40
+
+
+@dataclass(frozen=True)
+class Backup:
+    name: str
+    step_number: int
+    model: Model
+
+
+@step(0, focused=3)
+def back_up(history: History) -> None:
+    history.need("backup" not in history.memory and len(history.model.grants) >= 3)
+    history.say("the operator makes a backup on the boxes")
+    name = history.drive.operate("ListNodeBackups", make_first=True).backups[0].name
+    history.memory["backup"] = Backup(name, len(history.said), copy.deepcopy(history.model))
+    history.check()
+
+
+@step(0, focused=8)
+def recover(history: History) -> None:
+    drive = history.drive
+    backup: Backup | None = history.memory.get("backup")
+    history.need(
+        backup and len(history.said) > backup.step_number + STEPS_BEFORE_LOSS and len(drive.awake) == len(BOXES)
+    )
+    del history.memory["backup"]
+    # Later backups replace this one within hours.
+    history.need(drive.now_s < backup.model.now_s + HOUR_S)
+    history.say(f"the server is lost, and recovered from the backup of step {backup.step_number}")
+    drive.await_journal()
+    drive.replace_server()
+    drive.operate("RestoreMetadata", node_backup=backup.name)
+    drive.eventually(lambda: not _is_comparing(history), "the boxes and payments are compared")
+    _go_back(history, backup)
+    # Strangers are served while the drive is still read-only.
+    history.invariants.check_strangers(is_full=True)
+    drive.operate("ReconcileCluster", open=True)
+    history.sign_in_again()
+    history.enrol_newcomers()
+    history.check(is_giving=False, is_full=True)
+
+
+def _is_comparing(history: History) -> bool:
+    state = history.drive.operate("ReconcileCluster")
+    return bool(state.nodes_waiting or state.payments_waiting or state.are_payments_unchecked)
+
+
+def _go_back(history: History, backup: Backup) -> None:
+    model = history.model
+    model.entries = backup.model.entries
+    for owner in backup.model.accounts.keys() - model.accounts.keys():
+        model.entries = {key: entry for key, entry in model.entries.items() if entry.owner != owner}
+    for newcomer in model.accounts.keys() - backup.model.accounts.keys():
+        model.erase(newcomer)
+    for grant in model.grants[len(backup.model.grants) :]:
+        grant.is_lost = True
+    history.moments = [one for one in history.moments if one.step_number <= backup.step_number]

@@ -1,0 +1,95 @@
+"""Steps in which an honest box sleeps, or loses its disk. Only one box is in trouble at a time."""
+
+from __future__ import annotations
+
+import shutil
+from typing import TYPE_CHECKING
+
+from drive_model.drive import BOXES
+from drive_model.history import step
+from drive_model.model import HOUR_S
+
+if TYPE_CHECKING:
+    from drive_model.drive import Drive
+    from drive_model.history import History
+
+REPAIR_DELAY_S = 300
+PROOF_S = HOUR_S
+
+
+@step(0, focused=0.3)
+def sleep(history: History) -> None:
+    history.need(len(history.drive.awake) == len(BOXES))
+    _switch_off(history, history.pick(BOXES))
+
+
+@step(2, focused=2)
+def wake(history: History) -> None:
+    _switch_on(history, history.pick([box for box in BOXES if box not in history.drive.awake]))
+
+
+@step(0, focused=0.3)
+def sleep_two_nights(history: History) -> None:
+    history.need(len(history.drive.awake) == len(BOXES))
+    box = history.pick(BOXES)
+    for _ in range(2):
+        _switch_off(history, box)
+        _switch_on(history, box)
+
+
+@step(0, focused=0.3)
+def lose_disk(history: History) -> None:
+    """Let a disk rot until its box is distrusted, and give the box a new one."""
+    drive = history.drive
+    history.need(len(drive.awake) == len(BOXES))
+    box = history.pick(BOXES)
+    history.say(f"the disk of {box} rots, and is replaced some hours later")
+    _await_repair(drive)
+    history.invariants.note_outage(f"disk {history.serial()}")
+    history.memory.pop("backup", None)
+    for path in drive.cluster.chunk_files(box).values():
+        path.write_bytes(bytes(path.stat().st_size))
+    for _ in range(3):
+        history.pass_time(PROOF_S)
+    _await_offline(drive, box)
+    shutil.rmtree(drive.cluster.node_folder(box))
+    drive.start_boxes(box)
+    history.pass_time(REPAIR_DELAY_S)
+    _await_repair(drive)
+    history.check_after_time()
+
+
+def _switch_off(history: History, box: str) -> None:
+    history.say(f"{box} is switched off, and 8 hours pass")
+    history.invariants.note_outage(box)
+    _await_offline(history.drive, box)
+    history.invariants.uploads_work()
+    history.pass_time(8 * HOUR_S)
+    _await_repair(history.drive)
+    history.check_after_time()
+
+
+def _switch_on(history: History, box: str) -> None:
+    history.say(f"{box} is switched on, and 16 hours pass")
+    history.invariants.note_outage(box)
+    history.drive.start_boxes(box)
+    history.pass_time(16 * HOUR_S)
+    _await_repair(history.drive)
+    history.check_after_time()
+
+
+def _await_offline(drive: Drive, box: str) -> None:
+    drive.cluster.kill(box)
+    drive.eventually(lambda: drive.boxes()[box].status == "offline", f"{box} counts as offline")
+
+
+def _await_repair(drive: Drive) -> None:
+    """Wait for the status, which is cheap but may lag, and then for the check that reads the boxes' own lists."""
+
+    def is_repaired() -> bool:
+        if drive.operate("GetSystemStatus").chunks.missing:
+            return False
+        summary = drive.operate("CheckCluster")[-1].summary
+        return not summary.missing and not summary.wrong
+
+    drive.eventually(is_repaired, "every chunk has all its copies")

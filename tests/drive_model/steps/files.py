@@ -1,0 +1,140 @@
+"""Steps that write, move and copy files, and that handle their versions."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from grpc import StatusCode
+
+from drive_model.history import step
+from drive_model.invariants import require
+from drive_model.model import KEPT_VERSIONS, Entry, Version
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from drive_model.history import History
+
+MAX_ENTRIES = 14  # of a drive; small drives are quick to check, and their steps meet
+
+
+@step(10)
+def upload(history: History) -> None:
+    owner = history.owner()
+    history.need(len(history.model.live(owner)) < MAX_ENTRIES)
+    folder_id = history.pick(history.model.folder_ids(owner))
+    name = history.free_name(owner, folder_id, is_folder=False)
+    write(history, Entry("", owner, folder_id, name))
+
+
+@step(5)
+def overwrite(history: History) -> None:
+    write(history, history.pick(history.model.files(history.owner())))
+
+
+@step(0.05, focused=1)
+def save_often(history: History) -> None:
+    file = history.pick(history.model.files(history.owner()))
+    for _ in range(KEPT_VERSIONS + 1):
+        write(history, file)
+
+
+def write(history: History, file: Entry) -> None:
+    """Upload new content to a file, which need not exist yet."""
+    writer = history.writer_in(file.owner, file.parent_id)
+    content = history.new_content()
+    history.say(f"{writer} uploads {len(content)} bytes to {file.owner}'s {history.model.path(file)}")
+
+    def send() -> int:
+        stored = history.users[writer].upload(file.name, content, folder=file.parent_id)
+        file.entry_id = stored.file_id
+        return stored.version
+
+    add_version(history, file, content, send)
+    history.check()
+
+
+def add_version(history: History, file: Entry, content: bytes, send: Callable[[], int]) -> None:
+    """Call `send`, which returns the new version's number. Only a full drive may refuse, or drop older versions."""
+    model = history.model
+    if model.surely_fits(file.owner, len(content)):
+        number = send()
+    else:
+        number = history.attempt(send, StatusCode.RESOURCE_EXHAUSTED)
+        if number is None:
+            return
+        for version in file.versions:
+            version.is_promised = False
+        min_bytes, _ = model.used_bytes(file.owner)
+        is_over = min_bytes + len(content) > model.quota_bytes(file.owner)
+        require(not is_over or len(content) <= len(file.content), 3, f"{file.owner}'s drive took more than its quota")
+    file.add_version(number, content)
+    model.entries[file.entry_id] = file
+
+
+@step(5)
+def make_folder(history: History) -> None:
+    owner = history.owner()
+    history.need(len(history.model.folder_ids(owner)) <= MAX_ENTRIES / 3)
+    parent_id = history.pick(history.model.folder_ids(owner))
+    name = history.free_name(owner, parent_id, is_folder=True)
+    history.say(f"{owner} makes the folder {history.model.folder_path(parent_id)}/{name}")
+    folder_id = history.users[owner].mkdir(name, parent_id)
+    history.model.entries[folder_id] = Entry(folder_id, owner, parent_id, name)
+    history.check()
+
+
+@step(12)
+def move(history: History) -> None:
+    model = history.model
+    owner = history.owner()
+    entry = history.pick(model.live(owner))
+    inside = {one.entry_id for one in model.below(entry)}
+    folder_id = history.pick([one for one in model.folder_ids(owner) if one not in inside])
+    name = history.free_name(owner, folder_id, is_folder=entry.is_folder)
+    history.say(f"{owner} moves {model.path(entry)} to {model.folder_path(folder_id)}/{name}")
+    history.users[owner].move(entry.entry_id, folder_id, name)
+    entry.parent_id = folder_id
+    entry.name = name
+    history.check()
+
+
+@step(2)
+def copy(history: History) -> None:
+    model = history.model
+    owner = history.owner()
+    file = history.pick(model.files(owner))
+    history.need(len(model.live(owner)) < MAX_ENTRIES and model.surely_fits(owner, len(file.content)))
+    folder_id = history.pick(model.folder_ids(owner))
+    name = history.free_name(owner, folder_id, is_folder=False)
+    history.say(f"{owner} copies {model.path(file)} to {model.folder_path(folder_id)}/{name}")
+    copy_id = history.call(owner, "CopyFile", file_id=file.entry_id, target_folder_id=folder_id, new_name=name).file_id
+    model.entries[copy_id] = Entry(copy_id, owner, folder_id, name, [Version(1, file.content)])
+    history.check()
+
+
+@step(2)
+def restore_version(history: History) -> None:
+    file, version = _older_version(history)
+    history.need(version.content != file.content)
+    history.say(f"{file.owner} restores version {version.number} of {history.model.path(file)}")
+
+    def send() -> int:
+        return history.call(file.owner, "RestoreVersion", file_id=file.entry_id, version=version.number).version
+
+    add_version(history, file, version.content, send)
+    history.check()
+
+
+@step(1)
+def delete_version(history: History) -> None:
+    file, version = _older_version(history)
+    history.say(f"{file.owner} deletes version {version.number} of {history.model.path(file)}")
+    history.call(file.owner, "DeleteVersion", file_id=file.entry_id, version=version.number)
+    file.versions.remove(version)
+    history.check()
+
+
+def _older_version(history: History) -> tuple[Entry, Version]:
+    files = history.model.files(history.owner())
+    return history.pick([(file, one) for file in files for one in file.versions[:-1] if one.is_promised])

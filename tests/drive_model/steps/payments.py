@@ -1,0 +1,88 @@
+"""Steps that buy storage, by mobile money or with a voucher, and that pay it back."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+from grpc import StatusCode
+
+from drive_model.drive import FOR_EVER, MONTHLY
+from drive_model.history import step
+from drive_model.invariants import require
+from drive_model.model import DAY_S, NEVER, Purchase
+
+if TYPE_CHECKING:
+    from drive_model.history import History
+
+MIB = 1 << 20
+GUESS_INTERVAL_S = 600
+PAYING_PHONE = "237670000001"
+EMPTY_PHONE = "237670000020"
+
+
+@step(0.1, focused=3)
+def buy(history: History) -> None:
+    """Buy, and send the same request again as after a lost reply."""
+    buyer = history.pick(history.model.active())
+    tier = history.pick([FOR_EVER, MONTHLY])
+    history.say(f"{buyer} buys {tier['name']}, and repeats the request")
+    user = history.users[buyer]
+    request_id = f"purchase-{history.serial()}"
+    payment_id = user.buy(PAYING_PHONE, tier["tier_id"], request_id).payment_id
+    user.buy(PAYING_PHONE, tier["tier_id"], request_id)
+    history.drive.eventually(lambda: user.payment(payment_id).status == "completed", "the payment is completed")
+    _credit(history, buyer, tier, payment_id)
+    history.check()
+
+
+@step(0.05, focused=1)
+def buy_without_money(history: History) -> None:
+    buyer = history.owner()
+    history.say(f"{buyer} tries to buy with an empty wallet")
+    history.attempt(lambda: history.users[buyer].buy(EMPTY_PHONE, FOR_EVER["tier_id"]), StatusCode.FAILED_PRECONDITION)
+    history.check(is_full=True)
+
+
+@step(0.3, focused=3)
+def redeem_voucher(history: History) -> None:
+    buyer = history.pick(history.model.active())
+    other = history.other_person(buyer)
+    tier = history.pick([FOR_EVER, MONTHLY])
+    history.say(f"{buyer} redeems a voucher for {tier['name']} twice")
+    (voucher,) = history.drive.operate("CreateVouchers", tier_id=tier["tier_id"], count=1).vouchers
+    preview = history.call(buyer, "PreviewVoucher", code=voucher.code)
+    payment = history.call(buyer, "RedeemVoucher", code=voucher.code).payment
+    is_as_previewed = (payment.storage_bytes, payment.days) == (preview.storage_bytes, preview.days)
+    require(is_as_previewed, 4, "the voucher gave other storage than its preview showed")
+    _credit(history, buyer, tier, payment.payment_id)
+    history.call(buyer, "RedeemVoucher", code=voucher.code)
+    # The gateway limits the wrong codes of one connection, which all histories share.
+    if history.drive.now_s > history.drive.guessed_at_s + GUESS_INTERVAL_S:
+        history.drive.guessed_at_s = history.drive.now_s
+        history.said[-1] += f", and {other} tries it too"
+        refusals = (StatusCode.NOT_FOUND, StatusCode.FAILED_PRECONDITION)
+        second = history.attempt(lambda: history.call(other, "RedeemVoucher", code=voucher.code), *refusals)
+        require(second is None, 3, "a voucher was redeemed by two people")
+    history.check()
+
+
+@step(0.2, focused=1)
+def refund(history: History) -> None:
+    buyer = history.pick(history.model.active())
+    purchases = history.model.accounts[buyer].purchases
+    purchase = history.pick([one for one in purchases if one.ends_at_s == NEVER and not one.is_refunded])
+    history.say(f"the operator refunds a purchase of {buyer}")
+    history.drive.operate("RefundPayment", payment_id=purchase.payment_id, reason="Bought by mistake")
+    purchase.is_refunded = True
+    history.check()
+
+
+def _credit(history: History, buyer: str, tier: dict[str, Any], payment_id: str) -> None:
+    """Storage for ever adds up. A further month begins when the last one ends."""
+    purchases = history.model.accounts[buyer].purchases
+    begins_at_s = history.drive.now_s
+    ends_at_s = NEVER
+    if tier["days"]:
+        begins_at_s = max([begins_at_s, *(one.ends_at_s for one in purchases if one.ends_at_s != NEVER)])
+        ends_at_s = begins_at_s + tier["days"] * DAY_S
+    purchases.append(Purchase(payment_id, tier["storage_mb"] * MIB, begins_at_s, ends_at_s))

@@ -1,0 +1,78 @@
+"""Steps that delete files and folders, and bring them back."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from drive_model.adoption import adopt_tree
+from drive_model.history import step
+from drive_model.invariants import require
+
+if TYPE_CHECKING:
+    from drive_model.history import History
+    from drive_model.model import Entry
+
+
+@step(6)
+def trash(history: History) -> None:
+    owner = history.owner()
+    entry = history.pick(history.model.live(owner))
+    writer = history.writer_in(owner, entry.parent_id)
+    history.say(f"{writer} moves {owner}'s {history.model.path(entry)} to the trash")
+    history.users[writer].delete(entry.entry_id)
+    entry.trashed_at_s = history.drive.now_s
+    history.check()
+
+
+@step(2)
+def restore(history: History) -> None:
+    """Restore with one tap. The owner does not choose the place, so this gives nothing to anybody."""
+    owner = history.owner()
+    entry = history.pick(history.model.trash(owner))
+    history.say(f"{owner} restores {entry.name} from the trash")
+    history.said[-1] += " to " + history.call(owner, "RestoreFile", file_id=entry.entry_id, make_room=True).path
+    _note_restored(history, entry)
+    history.check(is_giving=False)
+
+
+@step(2)
+def restore_to_folder(history: History) -> None:
+    owner = history.owner()
+    entry = history.pick(history.model.trash(owner))
+    folder_id = history.pick(history.model.folder_ids(owner))
+    name = history.free_name(owner, folder_id, is_folder=entry.is_folder)
+    path = f"{history.model.folder_path(folder_id)}/{name}"
+    history.say(f"{owner} restores {entry.name} from the trash to the chosen place {path}")
+    history.call(owner, "RestoreFile", file_id=entry.entry_id, target_folder_id=folder_id, new_name=name)
+    _note_restored(history, entry)
+    require(history.model.path(entry) == path, 1, f"it is at {history.model.path(entry)} instead")
+    history.check()
+
+
+def _note_restored(history: History, entry: Entry) -> None:
+    model = history.model
+    wanted = {one.entry_id for one in [*model.live(entry.owner), *model.below(entry)]}
+    adopt_tree(history, entry.owner)
+    require({one.entry_id for one in model.live(entry.owner)} == wanted, 1, "the restore brought other entries back")
+
+
+@step(1)
+def delete_permanently(history: History) -> None:
+    owner = history.owner()
+    entry = history.pick([*history.model.live(owner), *history.model.trash(owner)])
+    place = "" if history.model.is_live(entry) else " from the trash"
+    history.say(f"{owner} permanently deletes {history.model.path(entry)}{place}")
+    history.users[owner].delete(entry.entry_id, permanent=True)
+    history.model.purge(entry)
+    history.check()
+
+
+@step(0.5)
+def empty_trash(history: History) -> None:
+    owner = history.owner()
+    history.need(history.model.trash(owner))
+    history.say(f"{owner} empties the trash")
+    history.call(owner, "EmptyTrash")
+    for entry in history.model.trash(owner):
+        history.model.purge(entry)
+    history.check()

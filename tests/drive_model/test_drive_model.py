@@ -1,0 +1,35 @@
+"""Run random histories of a whole drive against its model.
+
+In the environment, SEED is the first history's seed, and STEPS the minimum number of steps. CHECKOUT names the folder
+of another release of the program to test.
+"""
+
+from __future__ import annotations
+
+import os
+import secrets
+from pathlib import Path
+
+import pytest
+
+from drive_model.runner import STEPS_PER_HISTORY, Runner, find_topics
+from support.program import ROOT
+
+SOAK_STEPS = 100_000
+
+
+def run_histories(folder: Path, default_step_count: int) -> None:
+    seed = int(os.environ.get("SEED") or secrets.randbits(32))
+    step_count = int(os.environ.get("STEPS") or default_step_count)
+    print(f"SEED={seed}")
+    Runner(folder, Path(os.environ.get("CHECKOUT") or ROOT)).run(seed, step_count)
+
+
+def test_a_history_of_each_topic_keeps_the_invariants(tmp_path: Path) -> None:
+    run_histories(tmp_path, len(find_topics()) * STEPS_PER_HISTORY)
+
+
+@pytest.mark.soak
+@pytest.mark.timeout(0)
+def test_many_histories_keep_the_invariants(tmp_path: Path) -> None:
+    run_histories(tmp_path, SOAK_STEPS)

@@ -1,0 +1,110 @@
+"""Describe the live files and folders of a drive in one form, whether the model or the gateway is asked.
+
+No two contents of a history have the same size, so a listing shows which content a file has.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING
+
+from drive_model.model import ROOT
+
+if TYPE_CHECKING:
+    from drive_model.drive import Drive
+    from drive_model.model import Entry, Model
+    from support.clients.grpc_user import User
+
+
+@dataclass(frozen=True)
+class Item:
+    path: str
+    parent_id: str
+    size_bytes: int | None  # None for a folder
+    version_number: int = field(default=0, compare=False)
+
+    @property
+    def name(self) -> str:
+        return self.path.rpartition("/")[2]
+
+    def __str__(self) -> str:
+        return f"{self.path}/" if self.size_bytes is None else f"{self.path} ({self.size_bytes} bytes)"
+
+
+Tree = dict[str, Item]  # by entry ID
+
+ACTIONS = ("restored", "trashed", "moved", "reverted")
+
+
+@dataclass(frozen=True)
+class Change:
+    """One of ACTIONS that happened to an entry. `paths`: those by which a person would recognize the entry.
+
+    `is_implied`: a preview need not name it, because the entry only follows its folder, or keeps its bytes.
+    """
+
+    action: str
+    paths: list[str]
+    is_implied: bool = False
+
+
+def expected(model: Model, owner: str) -> Tree:
+    return {entry.entry_id: _item(model, entry) for entry in model.live(owner)}
+
+
+def expected_in_trash(model: Model, owner: str) -> Tree:
+    return {entry.entry_id: _item(model, entry) for entry in model.owned(owner) if not model.is_live(entry)}
+
+
+def _item(model: Model, entry: Entry) -> Item:
+    if entry.is_folder:
+        return Item(model.path(entry), entry.parent_id, None)
+    return Item(model.path(entry), entry.parent_id, len(entry.content), entry.versions[-1].number)
+
+
+def listed(drive: Drive, user: User) -> Tree:
+    found = []
+    page_token = ""
+    while True:
+        page = drive.call(user, "SearchFiles", page_size=1000, page_token=page_token)
+        found += [one for one in page.found if one.path.startswith("/")]
+        page_token = page.next_page_token
+        if not page_token:
+            break
+    folder_ids = {one.path: one.folder.folder_id for one in found if one.HasField("folder")}
+    tree = {}
+    for one in found:
+        parent_id = folder_ids.get(one.path.rpartition("/")[0], ROOT)
+        if one.HasField("folder"):
+            tree[one.folder.folder_id] = Item(one.path, parent_id, None)
+        else:
+            tree[one.file.file_id] = Item(one.path, parent_id, one.file.file_size, one.file.version)
+    return tree
+
+
+def difference(wanted: Tree, actual: Tree) -> str:
+    """Return the differences in words, or "" if there are none."""
+    missing = [f"lacks {item}" for key, item in wanted.items() if actual.get(key) != item]
+    surplus = [f"has {item}" for key, item in actual.items() if wanted.get(key) != item]
+    return ", ".join([*missing, *surplus])
+
+
+def changes(before: Tree, after: Tree, in_trash: Tree) -> list[Change]:
+    """Return what turns one tree into the other. `in_trash`: what lay in the trash before."""
+    found = []
+    for entry_id, old in before.items():
+        if entry_id not in after:
+            folder = after.get(old.parent_id)
+            paths = [old.path, f"{folder.path}/{old.name}"] if folder else [old.path]
+            found.append(Change("trashed", paths, is_implied=old.parent_id not in {ROOT, *after}))
+    for entry_id, new in after.items():
+        old = before.get(entry_id) or in_trash[entry_id]
+        has_place = (old.parent_id, old.name) == (new.parent_id, new.name)
+        if entry_id not in before:
+            is_implied = has_place and new.parent_id not in {ROOT, *before}
+            found.append(Change("restored", [new.path], is_implied))
+        elif not has_place:
+            found.append(Change("moved", [new.path]))
+        if old.version_number != new.version_number:
+            found.append(Change("reverted", [new.path], is_implied=old.size_bytes == new.size_bytes))
+    return found
