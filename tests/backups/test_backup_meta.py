@@ -225,6 +225,7 @@ def test_what_is_cut_or_breaks_off_changes_nothing(request: pytest.FixtureReques
         assert meta.digest() != fresh
 
 
+@pytest.mark.usefixtures("postgres")
 @pytest.mark.parametrize("database", ["sqlite"], indirect=True)
 def test_the_work_of_other_gateways_waits_for_the_end_of_a_restore(
     database: Meta, request: pytest.FixtureRequest, tmp_path: Path
