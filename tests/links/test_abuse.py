@@ -496,6 +496,36 @@ def test_all_that_an_invited_member_downloads_counts_against_the_owners_allowanc
         member.user.download(member.file_id)
 
 
+def test_what_an_invited_member_copies_into_their_own_drive_counts_against_the_owners_allowance(drive, owner):
+    def copy(entry_id, name, target_id=""):
+        request = pb.CopyFileRequest(
+            session_token=member.token, file_id=entry_id, new_name=name, target_folder_id=target_id
+        )
+        drive.files.CopyFile(request)
+
+    def by_webdav(method, name):
+        source = f"{app.origin}/dav/shared/{owner.email}/club/large"
+        headers = {"Destination": f"{app.origin}/dav/{name}"}
+        return requests.request(method, source, headers=headers, auth=(member.email, app.key)).status_code
+
+    folder = owner.mkdir("club")
+    file_id = owner.upload("large", LARGE, folder=folder).file_id
+    member = someone(drive)
+    member.join(owner.link(folder, access="join_write").url)
+    app = App(member, for_device=True)
+    copy(folder, "the folder")
+    copy(file_id, "the file")
+    copy(file_id, "a copy that stays with the owner", folder)
+    assert [by_webdav("COPY", "copied"), by_webdav("COPY", "copied")] == [201, 204]
+    assert counted(owner, 8 * MB) == (8 * MB, 8 * MB)
+
+    drive.change(f"UPDATE account SET link_day_bytes = {90 * MB} WHERE email = '{owner.email}'")
+    with refused("RESOURCE_EXHAUSTED", "link_paused"):
+        copy(file_id, "too late")
+    assert [by_webdav("COPY", "too late"), by_webdav("MOVE", "too late")] == [429, 429]
+    copy(file_id, "another copy that stays with the owner", folder)
+
+
 @pytest.mark.parametrize("decision", ["suspension", "takedown of the invitation", "takedown of the content"])
 def test_an_invited_member_gets_no_byte_of_what_an_operator_has_stopped(drive, owner, decision):
     member = Member(owner)

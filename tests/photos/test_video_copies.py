@@ -19,6 +19,7 @@ from PIL import ExifTags, Image
 
 from cloudgrpc.decoder.messages import Conversion
 from cloudgrpc.decoder.process import Decoder
+from support.clients.admin_cli import admin
 from support.clients.cookie_client import Browser
 from support.clients.file_transfers import limit_quota, someone
 from support.cluster import CALM, Cluster
@@ -86,6 +87,22 @@ def test_a_shared_video_gets_an_upright_h264_copy_without_its_position(either, t
     assert Browser(someone(either)).get(f"/videos/{file_id}").status_code == 404
     user.change_link(link.link_id, max_downloads=1)
     assert requests.get(f"{link.url}?copy=1").status_code == 404
+
+
+def test_the_copy_that_an_invited_member_plays_is_counted_and_obeys_a_suspension(either):
+    owner = someone(either)
+    member = someone(either)
+    folder = owner.mkdir("club")
+    file_id = owner.upload("a.mov", video(size=(720, 1280), seconds=1, is_hevc=True), folder=folder).file_id
+    invitation = owner.link(folder, access="join_read")
+    member.join(invitation.url)
+    state(member, file_id, play=1)
+    assert settled(member, file_id) == "ready"
+    copy = Browser(member).get(f"/videos/{file_id}")
+    assert copy.ok
+    either.wait(lambda: owner.links()[0].sent_bytes == len(copy.content), what="the count of the copy")
+    admin(either, "reports", "suspend", invitation.link_id, "--reason", "piracy")
+    assert Browser(member).get(f"/videos/{file_id}").status_code == 403
 
 
 def test_a_link_to_a_folder_or_an_album_queues_only_the_video_that_a_visitor_opens(either):

@@ -23,10 +23,12 @@ from cloudgrpc.meta.files import (
 )
 from cloudgrpc.meta.files.attributes import set_attributes
 from cloudgrpc.meta.files.tree import Limits
+from cloudgrpc.meta.links.gate import charge_for_copy
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
+    from cloudgrpc.actions.strangers.gate import Gate
     from cloudgrpc.config import Drive
     from cloudgrpc.meta.db import Database
     from cloudgrpc.meta.files.brief_lists import BriefPage
@@ -45,8 +47,9 @@ MAX_WHOLE_LIST = 40_000
 
 
 class Files:
-    def __init__(self, database: Database, settings: Drive) -> None:
+    def __init__(self, database: Database, settings: Drive, gate: Gate) -> None:
         self._db = database
+        self._gate = gate
         self._limits = limits_of(settings)
 
     async def make_folder(
@@ -130,10 +133,12 @@ class Files:
         await self._db.run(set_attributes, person, entry_id, _without_link(attributes), expected_version)
 
     async def copy(self, person: Person, entry_id: str, to: CopyTo) -> Copied:
-        """Copy a file or folder. Raises: see `copying.copy`."""
+        """Copy a file or folder. Raises: see `copying.copy`, and LinkPaused."""
         if to.name:
             paths.check_name(to.name, "new_name")
-        return await self._db.run(saves.copy, person, entry_id, to, self._limits)
+        charge = await self._db.read(charge_for_copy, person, entry_id, to.folder_id)
+        with self._gate.charging(charge):
+            return await self._db.run(saves.copy, person, entry_id, to, self._limits)
 
     async def delete(self, person: Person, entry_id: str, how: Removal, *, permanent: bool) -> bool:
         """Delete an entry, and return whether it is in the trash. Raises: see `changes.trash` and `changes.purge`."""

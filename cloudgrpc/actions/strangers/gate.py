@@ -6,18 +6,20 @@ and `count` for each piece.
 
 from __future__ import annotations
 
+from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
 from cloudgrpc.errors import ContentTakenDown, InvitationStopped, LinkPaused, LinksSuspended
 from cloudgrpc.meta.links import gate
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Sequence
+    from collections.abc import Iterable, Iterator, Sequence
 
     from cloudgrpc.actions.strangers.meter import Meter
     from cloudgrpc.meta.db import Database
     from cloudgrpc.meta.files.descriptions import File
     from cloudgrpc.meta.files.tree import Person
+    from cloudgrpc.meta.links.gate import Charge
     from cloudgrpc.meta.links.traffic import Payer
 
 REFUSALS = (ContentTakenDown, InvitationStopped, LinksSuspended, LinkPaused)
@@ -52,6 +54,15 @@ class Gate:
         """Count a piece that is about to be sent. Raises: LinkPaused, but only if the response `has_more` pieces."""
         if payer:
             self._meter.add(payer, length, has_more=has_more)
+
+    @contextmanager
+    def charging(self, charge: Charge | None) -> Iterator[None]:
+        """Check the allowance before a copy, and count the copy if it succeeds. Raises: LinkPaused."""
+        if charge:
+            self._meter.check(charge.payer)
+        yield
+        if charge:
+            self.count(charge.payer, charge.size_bytes)
 
     def _check_allowances(self, payers: Iterable[Payer | None]) -> None:
         for payer in payers:

@@ -88,10 +88,14 @@ class Resources:
         await self._db.run(writing.delete, request, self._limits, is_retry=is_retry)
 
     async def copy(self, request: DavRequest, to: Destination) -> bool:
-        return await self._db.run(writing.copy, request, to, self._limits)
+        charge = await self._db.read(writing.charge_for, request, to)
+        with self._gate.charging(charge):
+            return await self._db.run(writing.copy, request, to, self._limits)
 
     async def move(self, request: DavRequest, to: Destination) -> bool:
-        return await self._db.run(writing.move, request, to, self._limits)
+        charge = await self._db.read(writing.charge_for, request, to)
+        with self._gate.charging(charge):
+            return await self._db.run(writing.move, request, to, self._limits)
 
     async def patch(
         self, request: DavRequest, dead: Mapping[str, str | None], modified_ns: int | None, is_favourite: bool | None

@@ -23,6 +23,7 @@ from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.files import tree
+from cloudgrpc.meta.files.models import Entry, Version
 from cloudgrpc.meta.links import takedowns, traffic
 from cloudgrpc.meta.links.models import Report
 from cloudgrpc.meta.links.visits import Guest
@@ -45,6 +46,14 @@ class Player:
     email: str
     root_id: str
     key: KeyScope | None
+
+
+@dataclass(frozen=True)
+class Charge:
+    """The bytes of a copy that leaves its owner's drive, and who pays for them."""
+
+    payer: Payer
+    size_bytes: int
 
 
 @dataclass(frozen=True)
@@ -72,9 +81,9 @@ def admit(person: Person, file: File) -> Payer | None:
 def admit_all(person: Person, files: Sequence[File]) -> dict[str, Payer | None]:
     """Return the payers by file ID, and leave out what was taken down. Raises: LinksSuspended, InvitationStopped."""
     payers: dict[str, Payer | None] = {file.file_id: None for file in files}
-    is_invited = _is_invited(person)
+    is_member = is_invited(person)
     for file in files:
-        if is_invited:
+        if is_member:
             payers[file.file_id] = _inviting_payer(person, file.file_id)
         if isinstance(person, Player):
             publisher = _publishing_payer(person, file)
@@ -90,22 +99,43 @@ def admit_all(person: Person, files: Sequence[File]) -> dict[str, Payer | None]:
 
 def payers_of_archive(person: Person, entry_ids: Sequence[str]) -> list[Payer]:
     """Return who pays for these files and folders, before an archive of them begins. Raises: InvitationStopped."""
-    if not _is_invited(person):
+    if not is_invited(person):
         return []
     payers = (_inviting_payer(person, entry_id) for entry_id in entry_ids)
     return [payer for payer in payers if payer]
 
 
 def check_copy(person: Person, source: Reached) -> None:
-    """Check that the person may copy a file or folder. Raises: InvitationStopped, ContentTakenDown.
-
-    A copy has no payer, because it sends no bytes and takes the storage of its new owner.
-    """
+    """Check that the person may copy a file or folder. Raises: InvitationStopped, ContentTakenDown."""
     if not source.is_own and _inviting_payer(person, source.entry_id):
         takedowns.check_below(source.owner_id, [source.entry_id])
 
 
-def _is_invited(person: Person) -> bool:
+def charge_for_copy(person: Person, entry_id: str, target_folder_id: str) -> Charge | None:
+    """Return what a copy into a folder costs, or None if it is free. Raises: Missing, InvitationStopped."""
+    if not is_invited(person):
+        return None
+    source = tree.reach(person, entry_id)
+    return charge_for_leaving(person, source, tree.reach_folder(person, target_folder_id).owner_id)
+
+
+def charge_for_leaving(person: Person, source: Reached, target_owner_id: str) -> Charge | None:
+    """Return what a copy into an account's drive costs, or None if it is free. Raises: InvitationStopped.
+
+    A copy into another drive counts as a download, because the member can fetch it from there past the meter.
+    """
+    if source.is_own or source.owner_id == target_owner_id:
+        return None
+    payer = _inviting_payer(person, source.entry_id)
+    if payer is None:
+        return None
+    if source.is_folder:
+        return Charge(payer, Entry.get_by_id(source.entry_id).total_bytes)
+    return Charge(payer, Version.get_by_id(source.version_id).size_bytes)
+
+
+def is_invited(person: Person) -> bool:
+    """Return whether the person has joined any folder by an invitation link."""
     return not isinstance(person, Guest) and _has_joined_by_link(person.email)
 
 

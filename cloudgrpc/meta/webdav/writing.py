@@ -16,6 +16,7 @@ from cloudgrpc.errors import ConditionFailed, DavRefused, LockUnknown, NameTaken
 from cloudgrpc.meta.files import changes, copying, favourites, files, saves, stamps, vacated_names
 from cloudgrpc.meta.files.attributes import set_attributes
 from cloudgrpc.meta.files.models import Version
+from cloudgrpc.meta.links import gate
 from cloudgrpc.meta.models import new_id
 from cloudgrpc.meta.sharing import share_names
 from cloudgrpc.meta.transfers import beginning, committing, uploads
@@ -94,6 +95,16 @@ def delete(request: DavRequest, limits: Limits, *, is_retry: bool = False) -> No
         if is_retry:
             vacated_names.expect_retry(place.existing().entry_id)
         _end_steps(request, place)
+
+
+def charge_for(request: DavRequest, to: Destination) -> gate.Charge | None:
+    """Return what a copy or move costs the owner's daily allowance, or None if it is free. This changes nothing."""
+    if not gate.is_invited(request.person):
+        return None
+    source = locate(request.person, request.names).entry
+    if source is None or (source.is_folder and not to.is_deep):
+        return None
+    return gate.charge_for_leaving(request.person, source, locate(request.person, to.names).drive_id)
 
 
 def copy(request: DavRequest, to: Destination, limits: Limits) -> bool:

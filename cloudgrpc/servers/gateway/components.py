@@ -297,7 +297,7 @@ class FileComponents:
     def __init__(self, base: Foundation, built: GatewayComponents) -> None:
         config = base.config
         database = base.database
-        self.files = Files(database, config.drive)
+        self.files = Files(database, config.drive, built.gate)
         self.trash = Trash(database, config.drive)
         self.rewinds = Rewinds(database, config.drive, built.jobs)
         self.versions = Versions(database, config.drive)
