@@ -139,33 +139,38 @@ def test_what_was_revoked_after_the_last_backup_is_revoked_from_the_moment_of_th
     alice.share(folder, mallory.email)
     phishing = alice.link(alice.upload("bank.html", b"Enter your PIN").file_id)
     of_mallory = mallory.link(mallory.mkdir("all"))
+    passport_id = alice.upload("passport", b"private").file_id
+    of_passport = alice.link(passport_id)
     key = alice.add_key("stolen").key
     passkey = Authenticator("stolen").add_to(alice)
     admin(cluster, "backups", "--now")
 
     alice.end_link(ended.link_id)
+    alice.delete(passport_id)
     alice.unshare(file_id=folder, email=mallory.email)
     alice.end_key("stolen")
     (listed_passkey,) = listed(alice).passkeys
     cluster.auth.RemovePasskey(pb.RemovePasskeyRequest(session_token=alice.token, passkey_id=listed_passkey.passkey_id))
     admin(cluster, "reports", "take-down", phishing.link_id, "--reason", "phishing")
     admin(cluster, "reports", "suspend", of_mallory.link_id, "--reason", "phishing")
-    cluster.wait(lambda: "journal of 6 change" in cluster.gateway.err.read_text(), what="the journal")
+    cluster.wait(lambda: "journal of 7 change" in cluster.gateway.err.read_text(), what="the journal")
 
     # No round of upkeep may help: the restore itself must apply the journal.
     cluster.settings["upkeep_round_s"] = 3600
     lose_database(cluster)
     summary = admin(cluster, "backups", "--restore", "newest", "--yes")
     origin = f"http://{HOST}:{cluster.settings['web_port']}"
-    links = (kept_link, ended, phishing, of_mallory)
+    links = (kept_link, ended, phishing, of_mallory, of_passport)
     statuses = [requests.get(origin + urlsplit(link.url).path, timeout=60).status_code for link in links]
-    assert statuses == [200, 404, 404, 404]
+    assert statuses == [200, 404, 404, 404, 404]
     assert not cluster.login(mallory.email).shared_with_me()
     with refused("UNAUTHENTICATED"):
         User(cluster, alice.email, alice.user_id, key).names()
     with refused("FAILED_PRECONDITION", "passkey_refused"):
         passkey.log_in(cluster)
-    assert "1 takedown, 1 account, 1 link, 1 share, 1 access key, 1 passkey" in summary
+    assert "1 takedown, 1 account, 1 link, 1 linked file, 1 share, 1 access key, 1 passkey" in summary
+    notices = cluster.history.ListNotices(pb.ListNoticesRequest(session_token=cluster.login(alice.email).token))
+    assert "suspended after a restore" in str(notices)
 
 
 def test_a_damaged_copy_of_a_backup_is_passed_over(make_cluster):

@@ -16,6 +16,7 @@ from cloudgrpc.core.files.link_terms import LinkPolicy, LinkTerms
 from cloudgrpc.meta.accounts import account_admin, accounts, closed_accounts, invitations
 from cloudgrpc.meta.database import journal, journal_changes, money_replay, restoring, revocation_replay
 from cloudgrpc.meta.db import now
+from cloudgrpc.meta.files import changes
 from cloudgrpc.meta.links import albums, links, reports
 from cloudgrpc.meta.links.models import Report, TakenDown
 from cloudgrpc.meta.nodes import certificates
@@ -23,7 +24,7 @@ from cloudgrpc.meta.nodes.models import Certificate
 from cloudgrpc.meta.payments import vouchers
 from cloudgrpc.meta.sharing import sharing
 from support.metadata.backups import another, back_up, faults_of, restore
-from support.metadata.meta_database import visitor
+from support.metadata.meta_database import LIMITS, visitor
 from support.metadata.payments import PLENTY
 from support.metadata.purchases import MONTH
 
@@ -129,6 +130,60 @@ def test_a_replay_revokes_every_kind_again_whatever_the_order_of_the_files(datab
         assert restored.read(revocation_replay.count_replayed, 0) == {**counts, "certificate": 1}
         assert journal_of(restored).rows[TakenDown], "a second loss of the server would undo the takedown"
         assert not faults_of(restored)
+
+
+def test_a_link_is_suspended_if_the_restore_brings_back_what_was_taken_out_of_it(database, restored_from):
+    def move(entry_id, folder_id):
+        database.run(changes.move, alice, entry_id, changes.Move(folder_id), LIMITS)
+
+    def folder_with_file(name, parent_id=""):
+        folder_id = database.mkdir(alice, name, parent_id)
+        file_id = database.put(alice, "passport", 10, parent_id=folder_id)
+        return folder_id, file_id
+
+    database.add_node("pool")
+    alice = database.enroll()
+    exposing = ["trashed", "purged", "moved out", "by a new folder", "folder above", "in an album", "the file's own"]
+    harmless = ["moved inside", "moved with its link", "newer file", "for uploads"]
+    above = database.mkdir(alice, "above")
+    folders = {}
+    files = {}
+    link_ids = {}
+    for case in exposing + harmless:
+        folders[case], files[case] = folder_with_file(case, above if case == "folder above" else "")
+        subject = links.Subject(files[case] if case == "the file's own" else folders[case])
+        if case == "in an album":
+            subject = links.Subject(album_id=database.run(albums.create, alice, "trip", [folders[case]]).album_id)
+        link_ids[case] = make_link(database, alice, subject, access="drop" if case == "for uploads" else "read")
+    data = back_up_on_nodes(database)
+
+    for case in ("trashed", "in an album", "the file's own", "for uploads"):
+        database.run(changes.trash, alice, files[case])
+    database.run(changes.purge, alice, files["purged"])
+    move(files["moved out"], "")
+    new_folder = database.mkdir(alice, "new", folders["by a new folder"])
+    move(files["by a new folder"], new_folder)
+    database.run(changes.trash, alice, new_folder)
+    database.run(changes.trash, alice, above)
+    move(files["moved inside"], database.mkdir(alice, "inner", folders["moved inside"]))
+    move(folders["moved with its link"], database.mkdir(alice, "elsewhere"))
+    database.run(changes.trash, alice, database.put(alice, "draft", 10, parent_id=folders["newer file"]))
+    records = journal_of(database)
+
+    with restored_from(data) as restored:
+
+        def suspended_cases():
+            suspended = restored.rows("SELECT link_id FROM link WHERE is_suspended")
+            return [case for case, link_id in link_ids.items() if (link_id,) in suspended]
+
+        restored.run(revocation_replay.replay, records)
+        assert suspended_cases() == exposing
+        assert len(restored.rows("SELECT 1 FROM notice WHERE kind = 'link_needs_check'")) == len(exposing)
+
+        # A node that comes late does not undo the owner's decision.
+        restored.run(links.change, alice, link_ids["trashed"], {}, POLICY)
+        restored.run(revocation_replay.replay, records)
+        assert suspended_cases() == exposing[1:]
 
 
 def test_a_decision_after_the_restore_is_not_undone_by_a_node_that_comes_late(database, restored_from):

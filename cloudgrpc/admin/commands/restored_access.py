@@ -22,6 +22,7 @@ if TYPE_CHECKING:
 PROG = "cloudgrpc admin restored-access"
 UNKNOWN = "What was ended or taken down after the backup stays so only if the nodes have its journal."
 REVOKED = "Revocations taken over from the nodes"
+LINKS_SUSPENDED = "Links that show a removed file again are suspended, and their owners are asked to check them."
 WAY_BACK = f"Owners can resume theirs under Shared, By me. Resume all with: {PROG} --resume"
 
 
@@ -59,7 +60,8 @@ def revocations_line(counts: Mapping[str, int]) -> str:
     parts = [render.count(counts[kind], kind.replace("_", " ")) for kind in Kind if kind in counts]
     if not parts:
         return f"{REVOKED}: none so far. This covers takedowns, accounts, links, shares, keys and passkeys."
-    return f"{REVOKED}: {', '.join(parts)}."
+    line = f"{REVOKED}: {', '.join(parts)}."
+    return f"{line} {LINKS_SUSPENDED}" if Kind.LINKED_FILE in counts else line
 
 
 def _run(client: AdminClient, args: argparse.Namespace) -> None:

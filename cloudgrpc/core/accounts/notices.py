@@ -146,6 +146,24 @@ class LinksBack(Notice):
     name: str
 
 
+class LinkNeedsCheck(Notice):
+    code = "link_needs_check"
+    words = "{name}"
+    page = "/shared?by=me"
+    subject = "One of your links was suspended after a restore", "Un de vos liens a été suspendu après une restauration"
+    closing = (
+        (
+            "The drive was restored from a backup, so files that were deleted or moved may be in this link again."
+            " Check its files, and then turn it on again."
+        ),
+        (
+            "Le service a été restauré depuis une sauvegarde : des fichiers supprimés ou déplacés peuvent se retrouver"
+            " dans ce lien. Vérifiez ses fichiers, puis réactivez-le."
+        ),
+    )
+    name: str
+
+
 class ManyDeleted(Notice):
     code = "mass_deletion"
     words = "{device}: {count} files and folders ({bytes:size})"

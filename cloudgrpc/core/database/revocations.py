@@ -20,6 +20,7 @@ class Kind(StrEnum):
     TAKEDOWN = "takedown"
     ACCOUNT = "account"
     LINK = "link"
+    LINKED_FILE = "linked_file"
     SHARE = "share"
     ALBUM_MEMBER = "album_member"
     ACCESS_KEY = "access_key"

@@ -17,17 +17,18 @@ from dataclasses import asdict, fields
 from typing import TYPE_CHECKING
 
 from cloudgrpc.core import event_kinds as kinds
+from cloudgrpc.core.accounts.notices import LinkNeedsCheck
 from cloudgrpc.core.database.revocations import Kind, earlier_end, stricter_permission, stricter_terms
 from cloudgrpc.core.files.link_terms import LinkTerms
 from cloudgrpc.errors import BackupUnreadable
-from cloudgrpc.meta.accounts import addresses, invitations, overcommit, users
+from cloudgrpc.meta.accounts import addresses, invitations, notices, overcommit, users
 from cloudgrpc.meta.accounts.models import AccessKey, Account, Passkey, Session
 from cloudgrpc.meta.database import journal, restored_access, restoring, revocations
 from cloudgrpc.meta.database.models import Revocation
 from cloudgrpc.meta.db import lift_timeouts, now, rows
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.events.models import Event
-from cloudgrpc.meta.links import albums, links, takedowns
+from cloudgrpc.meta.links import albums, links, takedowns, withdrawals
 from cloudgrpc.meta.links.models import AlbumMember, Link, Report, TakenDown
 from cloudgrpc.meta.models import DATABASE
 from cloudgrpc.meta.nodes.models import Certificate
@@ -53,7 +54,7 @@ def replay(records: Records) -> None:
     oldest_at = revocations.oldest_kept_at()
     changed = Counter[str]()
     try:
-        for row in sorted(records.rows[Revocation].values(), key=lambda row: row["recorded_at"]):
+        for row in sorted(records.rows[Revocation].values(), key=_order):
             kind = Kind(row["kind"])
             subject = row["subject"]
             if row["recorded_at"] <= max(oldest_at, revocations.recorded_at(kind, subject)):
@@ -83,6 +84,11 @@ def count_replayed(backup_made_at: int) -> dict[str, int]:
     for event in Event.select().where(Event.kind == kinds.RevocationsReplayed.code, Event.at > backup_made_at):
         total.update(json.loads(event.details)["by_kind"])
     return dict(total)
+
+
+def _order(revocation: Row) -> tuple[bool, int]:
+    """Put withdrawn files last, so that no owner is asked to check a link that a later revocation ends."""
+    return revocation["kind"] == Kind.LINKED_FILE, revocation["recorded_at"]
 
 
 def _apply_to_takedown(link_id: str, records: Records) -> bool:
@@ -170,6 +176,15 @@ def _terms_in(link: Row) -> LinkTerms:
     return LinkTerms(**{field.name: link[field.name] for field in fields(LinkTerms)})
 
 
+def _suspend_link(subject: str, _records: Records) -> bool:
+    link = withdrawals.link_to_suspend(subject)
+    if link is None:
+        return False
+    Link.update(is_suspended=True).where(Link.link_id == link.link_id).execute()
+    notices.add(link.account.email, LinkNeedsCheck(name=links.described(link)))
+    return True
+
+
 def _apply_to_share(share_id: str, records: Records) -> bool:
     share = Share.get_or_none(Share.share_id == share_id)
     if share is None:
@@ -215,6 +230,7 @@ APPLY: dict[Kind, Callable[[str, Records], bool]] = {
     Kind.TAKEDOWN: _apply_to_takedown,
     Kind.ACCOUNT: _apply_to_account,
     Kind.LINK: _apply_to_link,
+    Kind.LINKED_FILE: _suspend_link,
     Kind.SHARE: _apply_to_share,
     Kind.ALBUM_MEMBER: _remove_album_member,
     Kind.ACCESS_KEY: _end_access_key,

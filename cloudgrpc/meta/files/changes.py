@@ -17,6 +17,7 @@ from cloudgrpc.meta.files import former_states, item_counts, totals, tree
 from cloudgrpc.meta.files.descriptions import Folder
 from cloudgrpc.meta.files.models import Entry, Version
 from cloudgrpc.meta.files.names import name_columns
+from cloudgrpc.meta.links import withdrawals
 from cloudgrpc.meta.models import new_id
 from cloudgrpc.meta.photos import media
 from cloudgrpc.meta.sharing import shared_versions
@@ -107,6 +108,7 @@ def move(person: Person, entry_id: str, to: Move, limits: Limits) -> str:
         raise NameTaken(name=name)
     _check_fits(moved, target, name, limits)
     shared_versions.note_move(moved.entry_id, moved.parent_id, target)
+    withdrawals.note_move(moved, target)
     former_states.note(person, moved.entry_id)
     Entry.update(parent=target.entry_id, modified_at=_modified_at(moved), **name_columns(name)).where(
         Entry.entry_id == moved.entry_id
@@ -131,6 +133,7 @@ def trash(person: Person, entry_id: str, conditions: Removal = ANY) -> bool:
         return False
     check_removal(Entry.get_by_id(entry.entry_id), conditions)
     folder = tree.reach_folder(person, entry.parent_id or "")
+    withdrawals.note_deletion(entry)
 
     # Both get the same moment, so that the former state at `trashed_at` is the place from which it was deleted.
     moment = now()
@@ -161,6 +164,7 @@ def purge(person: Person, entry_id: str, conditions: Removal = ANY) -> int:
         live = tree.reach(person, entry_id, conditions.what).check_own().check_movable("file_id")
         path = live.owner_path
         change = Change("deleted", live.way)
+        withdrawals.note_deletion(live)
     else:
         path = tree.visible_path(entry_id)
         change = None

@@ -1,0 +1,97 @@
+"""Keep a restore from publishing again what an owner has deleted, or moved out of a link, after the backup.
+
+Deleting a file is the commonest way to revoke it. The restore still brings the file back, because it may be meant for
+that. So each withdrawal is recorded as a revocation, and its replay suspends the link until the owner resumes it.
+
+Shares are not suspended. The sync apps of their members would delete the folder, with the newer files that the restore
+has lost.
+
+The subject of such a revocation is the link's ID, a space, and the entry's ID or ANY_ENTRY.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+from cloudgrpc.core.database.revocations import Kind
+from cloudgrpc.meta import prepared
+from cloudgrpc.meta.database import revocations
+from cloudgrpc.meta.files import tree
+from cloudgrpc.meta.files.models import Entry
+from cloudgrpc.meta.links.models import AlbumMember, Link
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Sequence
+
+    from cloudgrpc.meta.files.tree import Reached
+
+# This stands for a folder with contents. The backup may have those in the link although it lacks the folder.
+ANY_ENTRY = "*"
+
+
+def note_deletion(entry: Reached) -> None:
+    """Record that a live entry leaves all links, before it is deleted. The caller must have locked the drive."""
+    if not _has_links(entry.owner_id):
+        return
+    link_ids = _links_showing(entry.entry_id)
+    if entry.is_folder:
+        link_ids |= set(_links_inside(entry.entry_id))
+    _note(link_ids, entry)
+
+
+def note_move(entry: Reached, target: Reached) -> None:
+    """Record which links an entry leaves, before it is moved to a folder. The caller must have locked the drive."""
+    if entry.parent_id == target.entry_id or not _has_links(entry.owner_id):
+        return
+    remaining_ids = _links_showing(target.entry_id) | set(_links_at([entry.entry_id]))
+    _note(_links_showing(entry.entry_id) - remaining_ids, entry)
+
+
+def link_to_suspend(subject: str) -> Link | None:
+    """Return the restored link of a revocation, if it may show the withdrawn entry again and is not yet suspended."""
+    link_id, _, entry_id = subject.partition(" ")
+    if entry_id != ANY_ENTRY and link_id not in _links_showing(entry_id):
+        return None
+    link: Link | None = Link.get_or_none(Link.link_id == link_id, ~Link.is_suspended, ~Link.is_taken_down)
+    return link
+
+
+def _note(link_ids: Iterable[str], entry: Reached) -> None:
+    has_contents = entry.is_folder and _has_children(entry.entry_id)
+    entry_id = ANY_ENTRY if has_contents else entry.entry_id
+    for link_id in sorted(link_ids):
+        revocations.note(Kind.LINKED_FILE, f"{link_id} {entry_id}")
+
+
+def _links_showing(entry_id: str) -> set[str]:
+    way_ids = [step_id for step_id, _ in tree.way_from_top(entry_id)]
+    return set(_links_at(way_ids)) if way_ids else set()
+
+
+def _links_to(entry_ids: Any) -> Any:
+    """Return a query for the links that show these entries, directly or as members of an album."""
+    shows_files = Link.access != "drop"
+    direct = Link.select(Link.link_id).where(Link.entry.in_(entry_ids), Link.album.is_null(), shows_files)
+    of_albums = Link.select(Link.link_id).join(AlbumMember, on=(AlbumMember.album == Link.album))
+    return direct.union_all(of_albums.where(AlbumMember.entry.in_(entry_ids), shows_files))
+
+
+@prepared.rows(str)
+def _links_at(entry_ids: Sequence[str]) -> Any:
+    return _links_to(entry_ids)
+
+
+@prepared.rows(str)
+def _links_inside(folder_id: str) -> Any:
+    folders = tree.folders_below(Entry.entry_id == folder_id)
+    return _links_to(tree.entries_of(folders, Entry.entry_id, by=Entry.parent))
+
+
+@prepared.exists
+def _has_links(account_id: str) -> Any:
+    return Link.select(Link.link_id).where(Link.account == account_id)
+
+
+@prepared.exists
+def _has_children(folder_id: str) -> Any:
+    return Entry.select(Entry.entry_id).where(Entry.parent == folder_id)
