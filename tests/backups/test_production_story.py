@@ -1,6 +1,7 @@
 """An operator restores a lost database from a backup, with the production defaults."""
 
 import pytest
+import requests
 
 from support.clients.admin_cli import admin
 from support.clients.file_transfers import MIB, content
@@ -31,3 +32,33 @@ def test_a_restored_backup_serves_its_files_and_is_read_only_at_first(production
     assert alice.download(file_id) == content(MIB)
     with refused("UNAVAILABLE"):
         alice.mkdir("new")
+
+
+def test_a_recovery_from_the_nodes_publishes_neither_a_takedown_nor_a_deleted_file(production):
+    def statuses():
+        return [requests.get(f"{link.url}?download=1").status_code for link in (phishing, papers)]
+
+    alice = production.enroll("alice@example.org")
+    phishing = alice.link(alice.upload("bank.html", b"Enter your PIN").file_id)
+    folder = alice.mkdir("papers")
+    passport_id = alice.upload("passport", b"private", folder=folder).file_id
+    papers = alice.link(folder)
+    admin(production, "backups", "--now")
+    admin(production, "reports", "take-down", phishing.link_id, "--reason", "phishing")
+    alice.delete(passport_id)
+    production.run_round("journal")
+
+    production.kill(*production.programs)
+    for lost in production.data.glob("metadata.sqlite3*"):
+        lost.unlink()
+    production.start_gateway()
+    production.start_nodes("node1", "node2", "node3")
+    assert "1 takedown, 1 linked file" in admin(production, "backups", "--restore", "newest", "--yes")
+    assert statuses() == [404, 404]
+
+    admin(production, "reconcile", "--open", "--force", "--yes")
+    alice = production.login(alice.email)
+    assert alice.names(folder) == ["passport"]
+    alice.delete(passport_id)
+    alice.change_link(papers.link_id)
+    assert statuses() == [404, 200]
