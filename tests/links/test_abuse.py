@@ -10,6 +10,7 @@ import re
 import socket
 import zipfile
 from contextlib import closing, contextmanager, suppress
+from datetime import UTC, datetime, timedelta
 from urllib.parse import urljoin, urlsplit
 
 import grpc
@@ -407,6 +408,23 @@ def test_an_ended_link_that_nobody_has_reported_cannot_be_taken_down(drive, owne
 
 def player_address(app, path):
     return app.ocs("POST", "/apps/dav/api/v1/direct", fileId=app.details(path)["oc:fileid"])["url"]
+
+
+def test_the_address_for_a_player_gives_no_draft_that_a_rewind_brings_back(owner):
+    app = App(owner, for_device=True)
+    owner.upload("song.mp3", b"a draft")
+    owner.mkdir("later")
+    ((moment,),) = owner.cluster.rows("SELECT created_at FROM entry WHERE name = 'later'")
+    owner.upload("song.mp3", b"the song")
+    address = player_address(app, "/song.mp3")
+    assert requests.get(address).content == b"the song"
+
+    target = datetime.fromtimestamp(0, UTC) + timedelta(microseconds=moment)
+    owner.cluster.history.Rewind(pb.RewindRequest(session_token=owner.token, moment=target.isoformat()))
+
+    assert owner.names() == ["song.mp3"]
+    assert requests.get(address).status_code == 404
+    assert requests.get(player_address(app, "/song.mp3")).content == b"a draft"
 
 
 def test_the_address_for_a_player_obeys_takedowns_and_suspensions(owner):

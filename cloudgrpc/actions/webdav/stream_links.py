@@ -33,8 +33,8 @@ class StreamLinks:
         request = StreamRequest(caller.key.key_id, file_id, caller.read_at)
         return self._links.token(request)
 
-    async def open(self, token: str) -> tuple[Player, str]:
-        """Return the holder of a token, and the ID of its file. Raises: Missing, and as `key_holders.find`."""
+    async def open(self, token: str) -> tuple[Player, StreamRequest]:
+        """Return the holder of a token, and what it names. Raises: Missing, and as `key_holders.find`."""
         moment = await self._db.look(now)
         request = self._links.read_stream(token, moment)
         issuer = await self._db.look(key_holders.find_by_id, request.key_id)
@@ -42,4 +42,4 @@ class StreamLinks:
         # Players take turns with the visitors of the account's links, so that they cannot slow down its owner.
         ACCOUNT.set(guests_of(issuer.account_id))
         player = Player(account_id=issuer.account_id, email=issuer.email, root_id=issuer.root_id, key=issuer.key)
-        return player, request.file_id
+        return player, request

@@ -36,8 +36,10 @@ def routes(
         return {"url": f"{origin}{PATH}/{links.token(caller, file_id)}"}
 
     async def send_file(request: Request) -> Response:
-        player, file_id = await links.open(request.path_params["token"])
-        return await files.content(request, player, file_id)
+        player, asked = await links.open(request.path_params["token"])
+
+        # The address was given for the content of that moment. A rewind could otherwise hand an old draft to it.
+        return await files.unchanged_content(request, player, asked.file_id, since_at=asked.asked_at)
 
     return [
         ocs.route(keys, "POST", "/apps/dav/api/v1/direct", issue_address, "FileService/GetFileMetadata"),

@@ -16,6 +16,7 @@ from cloudgrpc.api.http import conditional, parameters
 from cloudgrpc.api.http.content_headers import content_headers
 from cloudgrpc.api.http.streamed_response import StreamedResponse
 from cloudgrpc.core.transfers.preconditions import NO_HISTORY, Validators, file_etags
+from cloudgrpc.errors import Missing
 
 if TYPE_CHECKING:
     from starlette.requests import Request
@@ -60,6 +61,14 @@ class FileDownload:
         if version and file.media and response.status_code < HTTPStatus.BAD_REQUEST:
             response.headers.update(conditional.KEPT)
         return response
+
+    async def unchanged_content(self, request: Request, person: Person, file_id: str, *, since_at: int) -> Response:
+        """Do as `content`, unless the file has got another content since a moment. Raises: Missing."""
+        opened = await self._downloads.open(person, file_id, 0)
+        file = opened.file
+        if file.modified_at > since_at:
+            raise Missing(what="This address")
+        return await self.answer(request, opened, file_etags(file.digest, file.version_id), file.modified_at // 10**6)
 
     async def answer(self, request: Request, opened: Opened, etags: tuple[str, ...], modified_s: int) -> Response:
         """Return an opened file as `content` does, with these entity tags and this time of change."""
