@@ -184,11 +184,11 @@ def mail_ranks() -> str:
         total_limit, *caps = budget.limits(rank)
         own_limit = ""
         for cap in caps:
-            own_limit = f"{cap.max_mails}" if cap.lowest is rank else f"{cap.max_mails}, with all rows below"
-        rows.append((rule.mails, f"{rule.leaves_percent} %", f"{total_limit.max_mails}", own_limit))
-    return _table(
-        ("mails", "share of the reserve that they leave", "stop after so many of all mails", "or of their own"), rows
-    )
+            own_limit = f"{cap.max_mails} of this row"
+            if cap.lowest is not rank:
+                own_limit += " and the rows below it"
+        rows.append((rule.mails, f"{total_limit.max_mails}", own_limit))
+    return _table(("mails", "stop when this many mails have left in 24 hours", "also stop after"), rows)
 
 
 def exit_codes() -> str:

@@ -14,6 +14,7 @@ from cloudgrpc.errors import MailBudgetSpent
 from cloudgrpc.meta.accounts import mail_budget, notice_lists, notices
 from cloudgrpc.meta.accounts.mail_budget import Grant
 from cloudgrpc.meta.accounts.models import Account, MailedCode
+from cloudgrpc.meta.jobs import queue
 from cloudgrpc.meta.models import new_id
 from cloudgrpc.meta.sharing import sharing
 from support.metadata.meta_database import HOUR, Meta
@@ -131,6 +132,25 @@ def test_a_share_is_mailed_at_once_while_an_announcement_waits_for_the_budget(da
     for table, column in (("mailed_code", "sent_at"), ("job", "due_at")):
         database.age(table, column, 25 * HOUR)
     assert [one.kind for one in mailed(database, budget)] == ["shared", "announced", "announced"]
+
+
+def test_a_warning_that_is_tried_again_does_not_wait_for_the_budget_of_a_later_notice(database: Meta) -> None:
+    person = paying(database)
+    mailed(database)
+    without_news = MailBudget(per_day=10, reserve_percent=100)
+    ending = kinds.PlanEnding(bytes=1, until_at=1)
+    for _ in range(notices.USUAL_PER_DAY):
+        database.run(notices.add, person.email, ending)
+    digest = database.run(notices.take, 1, without_news, UTC)
+    database.run(queue.fail, digest.attempt, "mail_failed", is_fault=False)
+    database.run(notices.failed, digest)
+
+    # This one ranks as news, for which this budget has nothing.
+    database.run(notices.add, person.email, ending)
+    sent = mailed(database, without_news)
+    database.age("job", "due_at", HOUR)
+    sent += mailed(database, without_news)
+    assert [len(mail.notices) for mail in sent] == [notices.USUAL_PER_DAY + 1]
 
 
 def test_each_account_keeps_the_ten_latest_announcements(database: Meta) -> None:

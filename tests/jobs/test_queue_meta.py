@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from contextlib import suppress
+from dataclasses import asdict
 from datetime import UTC
 from functools import partial
 
@@ -12,11 +13,12 @@ import pytest
 from cloudgrpc.actions.jobs import Jobs
 from cloudgrpc.core import jobs
 from cloudgrpc.core.accounts.notices import PlanEnding, Shared
-from cloudgrpc.core.clock import DAY_US
+from cloudgrpc.core.clock import DAY_US, ClockState
 from cloudgrpc.core.jobs import HOUR_US, MAIL, MINUTE_US, PREVIEW, VIDEO_COPY
 from cloudgrpc.errors import CloudError, CopiesUnreachable, DataLost
 from cloudgrpc.meta.accounts import closed_accounts, notice_lists, notices, sms
 from cloudgrpc.meta.accounts.models import Account
+from cloudgrpc.meta.clock.models import Clock
 from cloudgrpc.meta.clock.moments import Moments, Spans
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.jobs import queue
@@ -140,6 +142,27 @@ def test_a_lease_from_a_clock_that_was_ahead_lasts_no_longer_than_any_other(data
     assert take(database)
 
 
+def test_work_from_a_clock_that_was_hours_ahead_is_due_once_the_clock_is_right(database, alice):
+    def correct_moments():
+        database.run(lambda: Moments(Spans(*[DAY_US] * 8)).limit(now(), is_confirmed=False))
+
+    # This job is older than the wrong clock, but is scheduled again by it.
+    database.run(queue.add, jobs.REWIND, SUBJECT)
+    pass_time(database, DAY_US)
+    database.run(lambda: queue.schedule(jobs.REWIND, SUBJECT, now() + MINUTE_US, account_id=alice.account_id))
+    database.run(queue.add, VIDEO_COPY, SUBJECT)
+    buy(database, alice)
+    pass_time(database, -20 * HOUR_US)
+    correct_moments()
+    assert take_mail(database).kind == "receipt"
+    assert take(database, jobs.REWIND)
+
+    # Later corrections leave the backoff alone.
+    assert attempt_with(database, CopiesUnreachable(name="a"))
+    correct_moments()
+    assert take(database) is None
+
+
 @pytest.mark.parametrize("database", ["sqlite"], indirect=True)
 def test_finding_the_next_job_and_a_round_of_upkeep_take_no_longer_in_a_long_queue(database):
     moments = Moments(Spans(*[DAY_US] * 8))
@@ -242,6 +265,13 @@ def test_accounts_take_turns_for_the_days_sms_and_these_use_no_mail_of_the_budge
     pass_time(database, 2 * DAY_US)
     assert database.run(sms.take, 3, UTC) is None
     assert warnings(database) == ["Background jobs were given up in the last 24 hours: 1 sms (expired)."]
+
+
+def test_an_sms_is_not_given_up_while_the_clock_is_in_doubt(database):
+    customer_with_sms(database)
+    database.age("listed_notice", "created_at", 3 * DAY_US)
+    database.run(lambda: Clock.create(name="clock", **asdict(ClockState(now(), is_confirmed=False))))
+    assert database.run(sms.take, 3, UTC)
 
 
 def test_erasing_an_account_deletes_its_jobs_and_no_others(database):

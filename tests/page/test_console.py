@@ -107,6 +107,19 @@ def test_warnings_and_the_problem_of_a_node_are_shown_in_both_languages(make_clu
     expect(tab.page.get_by_text(re.compile(f"^{problem}")).first).to_be_visible()
 
 
+def test_jobs_that_were_given_up_are_shown_in_both_languages(make_cluster, console):
+    cluster = make_cluster(nodes=1, web_port=free_port(), **CALM)
+    cluster.change(
+        "INSERT INTO job (kind, subject, created_at, reason, given_up_at)"
+        " SELECT 'video_copy', 'film', created_at, 'data_lost', created_at FROM cluster"
+    )
+    for how, words in ((("desktop", "en"), "were given up"), (("phone", "fr"), "ont été abandonnées")):
+        tab = console(cluster, "", *how)
+        warning = tab.page.locator("b", has_text=words)
+        expect(warning).to_contain_text("1 video_copy (data_lost)")
+        expect(tab.page.get_by_text("cloudgrpc admin retry-previews")).to_be_visible()
+
+
 def test_an_operator_publishes_terms_and_writes_to_all_and_nobody_is_locked_out(make_cluster, visit, console):
     def change(setting, label, text):
         row = operator.page.get_by_role("listitem").filter(has_text=operator.say(setting))

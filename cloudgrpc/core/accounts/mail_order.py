@@ -65,14 +65,14 @@ RULES = {
     Rank.MONEY: Rule("receipts, reminders and warnings of paying accounts", 12),
     Rank.OLD: Rule("codes and warnings of accounts older than 30 days", 24),
     Rank.FIRST: Rule(
-        "two codes a day for each network, once newcomers get no others",
+        "a network's first two codes of the day, after the codes for anybody have stopped",
         24,
         Cap(Fraction(1, 12), Fraction(1, 12), counts_lower_ranks=False),
     ),
-    Rank.YOUNG: Rule("codes and warnings of younger accounts", 48, Cap(Fraction(1), Fraction(1, 4))),
+    Rank.YOUNG: Rule("codes and warnings of accounts younger than 30 days", 48, Cap(Fraction(1), Fraction(1, 4))),
     Rank.NEWCOMER: Rule("codes for anybody", 50, Cap(Fraction(1))),
     Rank.NEWS: Rule("shares, arrived files, invitations and announcements", 52, Cap(Fraction(1, 2))),
-    Rank.STRANGER: Rule("shares from younger accounts", 60, Cap(Fraction(1, 8))),
+    Rank.STRANGER: Rule("shares from unpaid accounts younger than 30 days", 60, Cap(Fraction(1, 8))),
 }
 
 

@@ -133,7 +133,9 @@ def take(every_us: int, budget: MailBudget | None, default_zone: tzinfo) -> Dige
     _add_job(oldest_id, now())
     attempt = queue.take(MAIL, oldest_id, is_urgent=True)
     mail_id = new_id()
-    may_leave = attempt is not None and _count_or_postpone(attempt, due_notice, mail_id, every_us, budget)
+    # A mail has the rank of its most important notice, so a further notice never holds it back.
+    most_important = min(lines, key=lambda line: line.rank)
+    may_leave = attempt is not None and _count_or_postpone(attempt, most_important, mail_id, every_us, budget)
     queue.follow(MAIL, oldest_id, _notice_ids(email, kind))
     if attempt is None or not may_leave:
         return None

@@ -18,7 +18,7 @@ from cloudgrpc.core.jobs import EXPIRED, SMS
 from cloudgrpc.meta import named_locks
 from cloudgrpc.meta.accounts import locales, rate_limits
 from cloudgrpc.meta.accounts.models import ListedNotice, SentSms
-from cloudgrpc.meta.clock.confirmed import earliest_now
+from cloudgrpc.meta.clock.confirmed import confirmed_now, earliest_now
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.jobs import queue
 from cloudgrpc.meta.jobs.models import Job
@@ -75,7 +75,7 @@ def take(limit_per_day: int, default_zone: tzinfo, after_account_id: str = "") -
     if listed is None or listed.is_read or not sealed_phone or not listed.account.wants_sms:
         queue.remove(SMS, attempt.subject)
         return None
-    if listed.created_at < now() - GIVE_UP_US:
+    if listed.created_at < confirmed_now() - GIVE_UP_US:
         queue.give_up(SMS, attempt.subject, EXPIRED)
         return None
     if wait_us := _count(account_id, limit_per_day):

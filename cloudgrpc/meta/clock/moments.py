@@ -17,7 +17,6 @@ do. A test checks that this file names every column that holds a moment. These n
     DisplacedEntry.trashed_at, DisplacedEntry.restored_at let a restored entry follow its folder for longer.
     Cluster.backup_made_at      changes which days are compared with Campay after a restore
     Payment.completed_at        counts the revenue on another day
-    Job.created_at              changes the order of an account's jobs, and shortens a postponement
     Payment.from_at, Payment.until_at are what the receipt said.
     Plan.until_at, Plan.ended_at, Plan.settled_at are derived again at Plan.check_at.
     NodeBackup.began_at         makes the next backup due
@@ -120,6 +119,18 @@ class Limit:
         self.column.model.update({self.column: value}).where(self.beyond(now + SLACK_US)).execute()
 
 
+@dataclass(frozen=True, eq=False)
+class JobsFromTheFuture(Limit):
+    """Make the jobs due at once that were added in the future, and so cannot have waited for a real reason."""
+
+    def beyond(self, latest: Any) -> Any:
+        # The condition on `due_at` lets the database use its index.
+        return (Job.due_at > latest) & (Job.created_at > latest) & self.rows
+
+    def enforce(self, now: int) -> None:
+        Job.update(created_at=now, due_at=now).where(self.beyond(now + SLACK_US)).execute()
+
+
 class Moments:
     """Corrects stored moments. Call its methods inside a transaction."""
 
@@ -196,7 +207,9 @@ def _waits(spans: Spans) -> list[Limit]:
         Limit(MailedCode.sent_at),
         # The budget of SMS would stay used up.
         Limit(SentSms.sent_at),
-        # A job would be held back.
+        # A receipt, a preview or an abandoned rewind would wait until the clock reaches the wrong time.
+        JobsFromTheFuture(Job.created_at, rows=Job.kind.in_(list(jobs.KINDS)) & Job.lease_id.is_null()),
+        # An older job would be held back.
         Limit(Job.due_at, jobs.MAX_DELAY_US, Job.kind.in_(list(jobs.KINDS)), ends=True),
         # A dead gateway would keep its lease.
         Limit(Job.due_at, jobs.MAX_LEASE_US, Job.lease_id.is_null(False)),

@@ -26,6 +26,7 @@ class Job(Table):
     version = ForeignKeyField(Version, null=True, on_delete="CASCADE")
     # Among the due jobs of one kind and account, the lowest number runs first, and then the oldest job.
     priority = BigIntegerField(default=0)
+    # When the job was added, or scheduled again.
     created_at = BigIntegerField()
     due_at = BigIntegerField(null=True)
     lease_id = TextField(null=True)

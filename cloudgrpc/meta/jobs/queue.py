@@ -236,7 +236,9 @@ def fail(attempt: Attempt, reason: str, *, is_fault: bool, delay_us: int | None 
 
 def postpone_alike(kind: JobKind, subject: str, delay_us: int) -> None:
     """Postpone all due jobs with the account and the priority of this one, because they wait for the same thing."""
-    model = Job.get(_is(kind.name, subject))
+    model = Job.get_or_none(_is(kind.name, subject))
+    if model is None:
+        return
     is_alike = (Job.kind == kind.name) & (Job.account_id == model.account_id) & (Job.priority == model.priority)
     moment = now()
     due_at = moment + min(delay_us, jobs.MAX_DELAY_US)
@@ -346,7 +348,14 @@ def _insert_unless_present(
 @prepared.change
 def _schedule(kind: str, subject: str, *, account_id: str, moment: int, due_at: int) -> Any:
     insertion = Job.insert(kind=kind, subject=subject, account_id=account_id, created_at=moment, due_at=due_at)
-    restarted = {Job.due_at: due_at, Job.lease_id: None, Job.given_up_at: None, Job.failed_attempts: 0, Job.faults: 0}
+    restarted = {
+        Job.created_at: moment,
+        Job.due_at: due_at,
+        Job.lease_id: None,
+        Job.given_up_at: None,
+        Job.failed_attempts: 0,
+        Job.faults: 0,
+    }
     return insertion.on_conflict(conflict_target=[Job.kind, Job.subject], update=restarted)
 
 
