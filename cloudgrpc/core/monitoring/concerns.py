@@ -276,7 +276,7 @@ class JobsGivenUp(Concern):
 
     code = "jobs_given_up"
     words = "Background jobs were given up in the last 24 hours: {details}."
-    hint = "The gateway's log has the errors. Try previews and videos again with: cloudgrpc admin retry-previews"
+    hint = "See Monitoring in the manual. Retry previews and videos with: cloudgrpc admin retry-previews"
     count: int
     details: str
 

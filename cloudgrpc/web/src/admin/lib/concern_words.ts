@@ -55,7 +55,8 @@ export const frenchConcerns: Words<Concerns> = {
   mail_near: `${CODES} : le budget s’épuise\nAugmentez [limits] codes_per_day si votre messagerie le permet.`,
   mail_waiting: `Le plus ancien e-mail attend depuis {hours} h. Avis en attente : {count}${BUDGET}`,
   jobs_given_up: "Des tâches de fond ont été abandonnées ces dernières 24 heures : {details}\n" +
-    "Le journal de la passerelle donne les erreurs. Pour les aperçus et les vidéos : cloudgrpc admin retry-previews",
+    "La page « Monitoring » du manuel explique ces codes. Pour relancer les aperçus et les vidéos : " +
+    "cloudgrpc admin retry-previews",
   sms_waiting: "Le plus ancien SMS attend depuis {hours} h\nVoyez [sms] per_day et le journal de la passerelle.",
   mail: "La messagerie est en panne : personne ne peut se connecter\n{error}. Vérifiez avec : cloudgrpc doctor",
   campay: "Campay est en panne : personne ne peut acheter\n{error} Vérifiez avec : cloudgrpc doctor",
