@@ -22,7 +22,7 @@ from cloudgrpc.meta.links.models import Report, TakenDown
 from cloudgrpc.meta.nodes import certificates
 from cloudgrpc.meta.nodes.models import Certificate
 from cloudgrpc.meta.payments import vouchers
-from cloudgrpc.meta.sharing import sharing
+from cloudgrpc.meta.sharing import contacts, sharing
 from support.metadata.backups import another, back_up, faults_of, restore
 from support.metadata.meta_database import LIMITS, visitor
 from support.metadata.payments import PLENTY
@@ -184,6 +184,18 @@ def test_a_link_is_suspended_if_the_restore_brings_back_what_was_taken_out_of_it
         restored.run(links.change, alice, link_ids["trashed"], {}, POLICY)
         restored.run(revocation_replay.replay, records)
         assert suspended_cases() == exposing[1:]
+
+
+def test_a_person_who_was_blocked_or_unblocked_after_the_backup_stays_so(database, restored_from):
+    alice, pest, forgiven = (database.enroll() for _ in range(3))
+    database.run(sharing.answer, alice, forgiven.email, "block")
+    data = back_up_on_nodes(database)
+    database.run(sharing.answer, alice, pest.email, "block")
+    database.run(sharing.answer, alice, forgiven.email, "unblock")
+    records = journal_of(database)
+    with restored_from(data) as restored:
+        restored.run(revocation_replay.replay, records)
+        assert restored.read(contacts.blocked, alice.email) == [pest.email]
 
 
 def test_a_decision_after_the_restore_is_not_undone_by_a_node_that_comes_late(database, restored_from):

@@ -91,4 +91,4 @@ def _decide(client: AdminClient, args: argparse.Namespace) -> None:
     print(reply.url or "Done.")
     if args.decision == "take_down" and reply.blocked_count:
         print(f"The owner can no longer link {render.count(reply.blocked_count, 'content')}, under any name.")
-        print("To block other files of this link instead, repeat the command with --file NAME.")
+        print("To spare innocent files or to block others, repeat the command with --file NAME for each file to block.")

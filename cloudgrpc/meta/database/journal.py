@@ -11,6 +11,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.core.database.backup_format import Header
+from cloudgrpc.core.sharing.consent import BLOCKED
 from cloudgrpc.meta import schema
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.database import backup, restoring
@@ -19,7 +20,7 @@ from cloudgrpc.meta.links.models import Link, Report, TakenDown
 from cloudgrpc.meta.models import Cluster
 from cloudgrpc.meta.nodes.models import Certificate
 from cloudgrpc.meta.payments.models import Payment, Plan, StorageGrant, Voucher
-from cloudgrpc.meta.sharing.models import Share
+from cloudgrpc.meta.sharing.models import Contact, Share
 
 if TYPE_CHECKING:
     from typing import BinaryIO
@@ -43,6 +44,7 @@ KEY_COLUMNS: dict[type[Table], tuple[str, ...]] = {
     Revocation: ("kind", "subject"),
     Link: ("link_id",),
     Share: ("share_id",),
+    Contact: ("email", "other_email"),
     Report: ("link_id",),
     TakenDown: ("link_id", "size_bytes", "digest"),
     Certificate: ("serial",),
@@ -68,6 +70,7 @@ def write(file: BinaryIO, program: str) -> backup.Made:
     changed = JournalChange.select(JournalChange.subject)
     buyers = Payment.select(Payment.account_id).where(Payment.payment_id.in_(changed))
     purchases = Payment.select(Payment.payment_id).where(Payment.account_id.in_(buyers))
+    changed_emails = Account.select(Account.email).where(Account.account_id.in_(changed))
     conditions: dict[type[Table], Any] = {
         Account: Account.account_id.in_(buyers) | Account.account_id.in_(changed),
         Plan: Plan.account.in_(buyers),
@@ -77,6 +80,7 @@ def write(file: BinaryIO, program: str) -> backup.Made:
         Revocation: Revocation.subject.in_(changed),
         Link: Link.link_id.in_(changed),
         Share: Share.share_id.in_(changed),
+        Contact: Contact.email.in_(changed_emails) & (Contact.consent == BLOCKED),
         Report: Report.link_id.in_(changed),
         TakenDown: TakenDown.link_id.in_(changed),
         Certificate: Certificate.serial.in_(changed),

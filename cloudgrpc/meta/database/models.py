@@ -60,8 +60,8 @@ class JournalChange(Table):
 class Revocation(Table):
     """When the access of a link, key, account or the like was last ended or changed. It outlives its subject."""
 
-    # The subject's ID. For a takedown it is that of the link, and for an invitation its address.
-    # `links.withdrawals` defines the subject for a linked file.
+    # The subject's ID. For a takedown it is that of the link, for a block list that of its account, and for an
+    # invitation its address. `links.withdrawals` defines the subject for a linked file.
     subject = TextField()
     # One of `core.database.revocations.Kind`.
     kind = TextField()

@@ -20,6 +20,7 @@ from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.accounts.notices import LinkNeedsCheck
 from cloudgrpc.core.database.revocations import Kind, earlier_end, stricter_permission, stricter_terms
 from cloudgrpc.core.files.link_terms import LinkTerms
+from cloudgrpc.core.sharing.consent import BLOCKED, WAITING
 from cloudgrpc.errors import BackupUnreadable
 from cloudgrpc.meta.accounts import addresses, invitations, notices, overcommit, users
 from cloudgrpc.meta.accounts.models import AccessKey, Account, Passkey, Session
@@ -32,7 +33,8 @@ from cloudgrpc.meta.links import albums, links, takedowns, withdrawals
 from cloudgrpc.meta.links.models import AlbumMember, Link, Report, TakenDown
 from cloudgrpc.meta.models import DATABASE
 from cloudgrpc.meta.nodes.models import Certificate
-from cloudgrpc.meta.sharing.models import Share
+from cloudgrpc.meta.sharing import contacts
+from cloudgrpc.meta.sharing.models import Contact, Share
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -199,6 +201,21 @@ def _apply_to_share(share_id: str, records: Records) -> bool:
     return bool(permission != share.permission or until_at != share.until_at)
 
 
+def _apply_to_block_list(account_id: str, records: Records) -> bool:
+    account = Account.get_or_none(Account.account_id == account_id, users.IS_NOT_REMOVED)
+    later = records.rows[Account].get(account_id)
+    if account is None or later is None or not later["root_id"]:
+        return False
+    answers = [row for row in records.rows[Contact].values() if row["email"] == later["email"]]
+    later_emails = {row["other_email"] for row in answers if row["consent"] == BLOCKED}
+    restored_emails = set(contacts.blocked(account.email))
+    for email in later_emails - restored_emails:
+        contacts.set_consent(account.email, email, BLOCKED)
+    for email in restored_emails - later_emails:
+        contacts.set_consent(account.email, email, WAITING)
+    return later_emails != restored_emails
+
+
 def _remove_album_member(member_id: str, _records: Records) -> bool:
     return bool(AlbumMember.delete().where(AlbumMember.member_id == member_id).execute())
 
@@ -232,6 +249,7 @@ APPLY: dict[Kind, Callable[[str, Records], bool]] = {
     Kind.LINK: _apply_to_link,
     Kind.LINKED_FILE: _suspend_link,
     Kind.SHARE: _apply_to_share,
+    Kind.BLOCK_LIST: _apply_to_block_list,
     Kind.ALBUM_MEMBER: _remove_album_member,
     Kind.ACCESS_KEY: _end_access_key,
     Kind.PASSKEY: _remove_passkey,

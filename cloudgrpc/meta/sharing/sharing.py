@@ -222,6 +222,8 @@ def answer(person: Person, owner_email: str, verb: str) -> None:
         contacts.set_consent(person.email, owner_email, BLOCKED)
     elif verb == "accept" or (verb, before) == ("unblock", BLOCKED):
         contacts.set_consent(person.email, owner_email, ACCEPTED if verb == "accept" else WAITING)
+    if (contacts.consent(person.email, owner_email) == BLOCKED) != (before == BLOCKED):
+        revocations.note(Kind.BLOCK_LIST, person.account_id)
 
 
 def ended(person: Person) -> list[Ended]:
