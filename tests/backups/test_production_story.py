@@ -36,13 +36,13 @@ def test_a_restored_backup_serves_its_files_and_is_read_only_at_first(production
 
 def test_a_recovery_from_the_nodes_publishes_neither_a_takedown_nor_a_deleted_file(production):
     def statuses():
-        return [requests.get(f"{link.url}?download=1").status_code for link in (phishing, papers)]
+        return [requests.get(f"{link.url}?download=1").status_code for link in (phishing, of_folder)]
 
     alice = production.enroll("alice@example.org")
     phishing = alice.link(alice.upload("bank.html", b"Enter your PIN").file_id)
-    folder = alice.mkdir("papers")
+    folder = alice.mkdir("documents")
     passport_id = alice.upload("passport", b"private", folder=folder).file_id
-    papers = alice.link(folder)
+    of_folder = alice.link(folder)
     admin(production, "backups", "--now")
     admin(production, "reports", "take-down", phishing.link_id, "--reason", "phishing")
     alice.delete(passport_id)
@@ -60,5 +60,5 @@ def test_a_recovery_from_the_nodes_publishes_neither_a_takedown_nor_a_deleted_fi
     alice = production.login(alice.email)
     assert alice.names(folder) == ["passport"]
     alice.delete(passport_id)
-    alice.change_link(papers.link_id)
+    alice.change_link(of_folder.link_id)
     assert statuses() == [404, 200]
