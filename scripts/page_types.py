@@ -116,9 +116,11 @@ def _unary(service: str) -> list[MethodDescriptor]:
 
 
 def _collect(message: Descriptor, into: dict[str, Descriptor]) -> None:
-    if message.name in into or message.GetOptions().map_entry:
+    if message.name in into:
         return
-    into[message.name] = message
+    # A map becomes a Record, so its entry needs no type. The message of its values does.
+    if not message.GetOptions().map_entry:
+        into[message.name] = message
     for field in message.fields:
         if field.message_type:
             _collect(field.message_type, into)

@@ -831,6 +831,11 @@ export interface RewindChange {
   source?: string;
 }
 
+export interface RewindAmount {
+  files?: number;
+  bytes?: string;
+}
+
 export interface RewindRequest {
   folderId?: string;
   moment?: string;
