@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
 PAGE = 500
 
-# This timeout is for calls that the dashboard and similar views repeat often.
+# This timeout is for calls that the gateway answers at once, including those that the dashboard repeats often.
 VIEW_TIMEOUT_S = 5.0
 
 # This timeout is for calls that count rows for the whole cluster.
@@ -115,7 +115,7 @@ class AdminClient:
         return self._gateway.stream(self._admin.StreamSystemEvents, request)
 
     def last_events(self, kinds: Kinds, limit: int) -> list[pb.SystemEvent]:
-        """Return the newest events of these kinds, oldest first. `limit`: their highest number."""
+        """Return the newest `limit` events of these kinds, oldest first."""
         newest = self.status().last_event_id
         back = limit
         while True:
@@ -204,7 +204,7 @@ class AdminClient:
     # Accounts
 
     def users(self, search: str = "", limit: int = 0) -> Iterator[pb.UserInfo]:
-        """Yield accounts whose e-mail address or name contains `search`. `limit`: the highest number; 0 for all."""
+        """Yield up to `limit` accounts whose e-mail address or name contains `search`. A limit of 0 yields all."""
         return islice(self._users(search, min(limit or PAGE, PAGE)), limit or None)
 
     def _users(self, search: str, page_size: int) -> Iterator[pb.UserInfo]:
@@ -279,7 +279,7 @@ class AdminClient:
     # Payments
 
     def payments(self, wanted: PaymentFilter, limit: int = 0) -> Iterator[pb.PaymentRecord]:
-        """Yield payments, newest first. `limit`: the highest number; 0 for all."""
+        """Yield up to `limit` payments, newest first. A limit of 0 yields all."""
         return islice(self._payments(wanted, min(limit or PAGE, PAGE)), limit or None)
 
     def _payments(self, wanted: PaymentFilter, page_size: int) -> Iterator[pb.PaymentRecord]:

@@ -76,7 +76,8 @@ class RemoteStore:
     `current_tls`: returns our key and certificate and the trusted authorities. None means plaintext.
     `expected`: the name in the node's certificate.
     `watch`: is called after each call, with None or with the node's failure.
-    `carriers`: as for TcpCounters, if the address leads into tunnels.
+    `carriers`: if the address leads into tunnels, returns their peers. The bytes on those connections then show whether
+    a call makes progress.
     """
 
     def __init__(
@@ -102,6 +103,7 @@ class RemoteStore:
         self._channel, self._bypass = (
             ClusterChannel(host, port, _Calls, current_tls=current_tls, expected=expected) for _ in range(2)
         )
+        # The line watches the bytes that move to and from the node, to tell a slow call from a stalled one.
         self.line = Line(host, port, self._answers, carriers)
         self._closed = False
         self._batcher = PutBatcher(self._put_batch)

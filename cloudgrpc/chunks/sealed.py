@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 INLINE_BYTES = 64 << 10
 
 
-def closed(
+def build_chunk(
     seal: Seal | None, chunk_id: str, position: int, parts: Sequence[bytes | memoryview], *, compress: bool = False
 ) -> Chunk:
     """Return the chunk, ready to send. Without a seal it is not compressed, as nothing would authenticate that."""

@@ -121,7 +121,7 @@ def _check_web_host(config: Config) -> Iterator[Finding]:
 
 def _judge_user(config: Config, host: str, port: int, flag: str, *, is_ours: bool) -> Finding:
     """Judge a port that is in use. If it is the page's default port, a gateway runs without the page."""
-    if is_ours and (flag != WEB_FLAG or holder(port) == holder(config.gateway.port)):
+    if is_ours and (flag != WEB_FLAG or listening_program(port) == listening_program(config.gateway.port)):
         return ok(PORTS, f"{rpc.address(host, port)} is also used by the gateway")
     found = _port_in_use(host, port, flag)
     if (flag, port) == (WEB_FLAG, Web().port):
@@ -182,12 +182,12 @@ def _call_gateway(config: Config, address: str) -> Finding:
 
 
 def _port_in_use(host: str, port: int, flag: str) -> Finding:
-    by = holder(port)
+    by = listening_program(port)
     words = f"{rpc.address(host, port)} is in use by {by or 'another program'}, which is not a CloudGrpc gateway"
     return wrong(PORTS, words, f"Stop that program, or choose another port with {flag}")
 
 
-def holder(port: int) -> str:
+def listening_program(port: int) -> str:
     """Return the name of the program that listens on a port of this machine, or "" if it is unknown."""
     sockets = {f"socket:[{inode}]" for inode in _inodes(port)}
     for process in Path("/proc").glob("[0-9]*") if sockets else ():

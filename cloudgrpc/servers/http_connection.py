@@ -44,7 +44,8 @@ EVENTS_PER_TURN = 64
 SKIPPED_PIECES = 256
 PIECE_COST_BYTES = 256
 
-# At most so much of a refused body is read. Android would send all of it at each attempt, and it retries after a reset.
+# If Android's app has more than this left to send of a refused body, the connection is cut. The app would send all of
+# the body at each attempt, and it retries after a reset.
 PHONE_SKIPPED_BYTES = 64 << 10
 
 PHRASES = {status.value: status.phrase.encode() for status in HTTPStatus}

@@ -58,10 +58,8 @@ REASONS = (
     ("UNSUPPORTED_PROTOCOL", "the client supports only an older TLS version"),
     ("ALERT_CERTIFICATE_EXPIRED", "the client reports that our certificate has expired"),
     ("ALERT", "the client does not accept our certificate"),
-    (
-        "BAD_PACKET_LENGTH",
-        "the client does not accept our certificate",
-    ),  # the error that arrives from a client with OpenSSL and TLS 1.3
+    # The refusal arrives as this error from a client with OpenSSL and TLS 1.3.
+    ("BAD_PACKET_LENGTH", "the client does not accept our certificate"),
 )
 CODE = re.compile(r"OPENSSL_internal:(\w+)")
 

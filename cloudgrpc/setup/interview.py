@@ -15,7 +15,7 @@ import msgspec
 from cloudgrpc.core.accounts.site import EXAMPLE_TIERS
 from cloudgrpc.core.database import database_url
 from cloudgrpc.doctor import checks_database, checks_integrations
-from cloudgrpc.doctor.checks_ports import holder
+from cloudgrpc.doctor.checks_ports import listening_program
 from cloudgrpc.doctor.findings import CheckStatus
 from cloudgrpc.errors import CloudError, SetupFailed
 from cloudgrpc.integrations import alert_hooks
@@ -267,7 +267,7 @@ class Interview:
 def check_ports() -> None:
     """Check that the proxy can have its ports. Raises: SetupFailed."""
     for port in (80, 443):
-        program = holder(port)
+        program = listening_program(port)
         if program and not program.startswith("caddy "):
             raise SetupFailed(reason=f"{program} uses port {port}; stop it, or follow the manual's Deployment by hand")
 

@@ -19,7 +19,7 @@ from dotenv import dotenv_values
 from cloudgrpc.config import GIB
 from cloudgrpc.core.nodes import join_code
 from cloudgrpc.core.nodes.node_registration import NODE_ID
-from cloudgrpc.doctor.checks_ports import holder
+from cloudgrpc.doctor.checks_ports import listening_program
 from cloudgrpc.errors import JoinCodeUnreadable, SetupFailed
 from cloudgrpc.servers.node import joining
 from cloudgrpc.setup import machine, settings_file
@@ -136,7 +136,7 @@ def _start(node_id: str, port: int) -> str:
     machine.start(
         service := _service(node_id), settings_file.PATH, _options(node_id), _drop_in(node_id), machine.UNITS / UNIT
     )
-    if not machine.wait_for("the service", lambda: holder(port), JOIN_S):
+    if not machine.wait_for("the service", lambda: listening_program(port), JOIN_S):
         return f"{node_id} does not start as a service; read why with: journalctl -u {service}"
     print(f"\n{node_id} runs, also after a restart. It needs no open port.")
     return ""

@@ -8,7 +8,7 @@ from __future__ import annotations
 from functools import partial
 from pathlib import Path
 
-from cloudgrpc.doctor.checks_ports import holder
+from cloudgrpc.doctor.checks_ports import listening_program
 from cloudgrpc.errors import SetupFailed
 from cloudgrpc.setup import gateways, machine
 from cloudgrpc.setup.service_user import HOME, RECORDS
@@ -27,7 +27,7 @@ def check() -> None:
 
 def has_nginx() -> bool:
     """Return whether nginx serves the drive, as it does after the manual's steps for a setup by hand."""
-    return NGINX_SITE.exists() and holder(443).startswith("nginx ")
+    return NGINX_SITE.exists() and listening_program(443).startswith("nginx ")
 
 
 def replace_nginx(plan: machine.Plan) -> bool:

@@ -29,7 +29,7 @@ from typing import TYPE_CHECKING, Any
 from cloudgrpc.admin.commands import backup_file
 from cloudgrpc.core.clock import SECOND_US
 from cloudgrpc.core.database.node_backups import retention_s
-from cloudgrpc.doctor.checks_ports import holder
+from cloudgrpc.doctor.checks_ports import listening_program
 from cloudgrpc.errors import CloudError, DatabaseInUse, SetupFailed, UpgradeUndone
 from cloudgrpc.meta import schema
 from cloudgrpc.meta.database import resetting, snapshots
@@ -250,7 +250,7 @@ def _carry_out(switch: Switch) -> None:
         with as_user():
             BACKUPS.mkdir(mode=0o700, exist_ok=True)
         machine.own("admin", "backup", "--force", str(switch.new_backup))
-    running_nodes = [service for service, port in machine.nodes().items() if holder(port)]
+    running_nodes = [service for service, port in machine.nodes().items() if listening_program(port)]
 
     try:
         _start_guard()
@@ -329,7 +329,7 @@ def _try(switch: Switch, baseline: Baseline) -> None:
     for service, port in machine.nodes().items():
         if service not in baseline.running_nodes:
             print(f"{service} did not run before, so it is not checked.")
-        elif not machine.wait_for_service(service, partial(holder, port), node.JOIN_S):
+        elif not machine.wait_for_service(service, partial(listening_program, port), node.JOIN_S):
             raise SetupFailed(reason=f"{service} does not start; read why with: journalctl -u {service}")
 
 

@@ -81,7 +81,7 @@ class Authority:
         self._folder = folder
         self._days = days
         self._clock = clock
-        self._mark: object = None
+        self._file_state: object = None
         self._logged = ""
         self._trusted: list[Certificate] = []
         self._keys: dict[str, EllipticCurvePrivateKey] = {}
@@ -253,7 +253,7 @@ class Authority:
         path = self._folder / CA_FILE
         key_path = self._folder / KEY_FILE
         mark = (private_files.mark_of(path), private_files.mark_of(key_path))
-        if mark == self._mark:
+        if mark == self._file_state:
             return
         private_files.check_folder(self._folder)
         keys = private_files.read(key_path)
@@ -266,7 +266,7 @@ class Authority:
         except ValueError as error:
             raise SettingsWrong(faults=f"{path}: is damaged: {error}") from error
         self._keys = _keys_in(key_path, keys)
-        self._mark = mark
+        self._file_state = mark
 
     def _self_signed(self, key: EllipticCurvePrivateKey) -> Certificate:
         from cryptography import x509

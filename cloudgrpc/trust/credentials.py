@@ -59,7 +59,8 @@ class Credentials:
         self._next_key = folder / f"{identity.name}.next.key"
         self._certificate = folder / f"{identity.name}.crt"
         self._trusted = folder / CA_FILE
-        self._mark: object = None
+        # The files are read again when their state on the disk differs from this one.
+        self._file_state: object = None
         self._snapshot: _Snapshot | None = None
 
     @classmethod
@@ -71,7 +72,7 @@ class Credentials:
         credentials = cls(folder, identity)
         if not credentials.is_certified:
             return None
-        credentials._snapshot, credentials._mark = credentials._read()
+        credentials._snapshot, credentials._file_state = credentials._read()
         return credentials
 
     @property
@@ -211,18 +212,18 @@ class Credentials:
 
     def _current(self) -> _Snapshot:
         """Return the current credentials. Raises: SettingsWrong if no valid ones were ever read."""
-        mark = self._newest_mark()
+        file_state = self._current_file_state()
         if self._snapshot is None:
-            self._snapshot, self._mark = self._read()
-        elif mark != self._mark:
-            self._mark = mark
+            self._snapshot, self._file_state = self._read()
+        elif file_state != self._file_state:
+            self._file_state = file_state
             try:
-                self._snapshot, self._mark = self._read()
+                self._snapshot, self._file_state = self._read()
             except CloudError as error:
                 log.warning("%s (the previous version stays in use)", error)
         return self._snapshot
 
-    def _newest_mark(self) -> object:
+    def _current_file_state(self) -> object:
         return tuple(map(private_files.mark_of, (self._key, self._next_key, self._certificate, self._trusted)))
 
     def _read(self) -> tuple[_Snapshot, object]:
@@ -231,11 +232,11 @@ class Credentials:
         Raises: SettingsWrong, LocalFile.
         """
         while True:
-            mark = self._newest_mark()
+            file_state = self._current_file_state()
             try:
-                return self._read_once(), mark
+                return self._read_once(), file_state
             except SettingsWrong:
-                if self._newest_mark() == mark:
+                if self._current_file_state() == file_state:
                     raise
                 # Another process replaced the files in between, so that the key did not match the certificate. Read
                 # them again.

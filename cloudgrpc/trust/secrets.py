@@ -151,6 +151,7 @@ def _text(config: Config, section_key: Key, make: Callable[[], str] | None) -> s
     if content is None:
         raise LocalFile(path=path, reason="no longer exists")
     try:
+        # The digest key keeps a byte-order mark, because existing sessions were digested with it.
         return text_files.decode_digest_key(content) if section_key == DIGEST else text_files.decode(content)
     except ValueError:
         # The caller reports an empty text as a damaged secret.

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from cloudgrpc.chunks.sealed import closed
+from cloudgrpc.chunks.sealed import build_chunk
 from cloudgrpc.core.encryption.rotation import MasterKeys
 from cloudgrpc.core.encryption.sealing import SEALED, TAG_BYTES, Seal
 from cloudgrpc.errors import MasterKeyMissing
@@ -103,7 +103,7 @@ def file_of(database: Meta, person: Caller, file_id: str, version: int = 0) -> d
 def mark(seal: Seal | None) -> bytes:
     """Return bytes that are equal for two seals only if they have the same key."""
     assert seal is not None
-    return bytes(closed(seal, "00" * 16, 0, [b"mark"]).data)
+    return bytes(build_chunk(seal, "00" * 16, 0, [b"mark"]).data)
 
 
 def raw_digests(database: Meta) -> set[str]:

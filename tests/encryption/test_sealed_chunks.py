@@ -12,7 +12,7 @@ import tracemalloc
 import pytest
 
 from cloudgrpc.chunks.base import Chunk, checksum_of, expected
-from cloudgrpc.chunks.sealed import INLINE_BYTES, closed, decrypted
+from cloudgrpc.chunks.sealed import INLINE_BYTES, build_chunk, decrypted
 from cloudgrpc.core.encryption.sealing import KEY_BYTES, TAG_BYTES, Seal
 from cloudgrpc.core.transfers.compression import MIN_BYTES, compressed, decompressed
 from cloudgrpc.errors import ChunkCorrupt
@@ -34,7 +34,7 @@ def opened(chunk: Chunk, position: int = 1, length: int | None = None) -> bytes:
 @pytest.mark.parametrize("size", [0, 1, INLINE_BYTES - 1, INLINE_BYTES, 4 << 20])
 def test_what_is_sealed_opens_again_and_shows_nothing(size: int) -> None:
     data = os.urandom(size)
-    sealed = closed(SEAL, ONE, 1, [data])
+    sealed = build_chunk(SEAL, ONE, 1, [data])
     assert opened(sealed) == data
     assert len(sealed.data) == size + TAG_BYTES
     assert size < 8 or data[:8] not in bytes(sealed.data)
@@ -42,7 +42,7 @@ def test_what_is_sealed_opens_again_and_shows_nothing(size: int) -> None:
 
 
 def test_chunks_that_changed_places_are_corrupt() -> None:
-    one, other = (closed(SEAL, chunk_id, 1, [chunk_id.encode()]) for chunk_id in (ONE, OTHER))
+    one, other = (build_chunk(SEAL, chunk_id, 1, [chunk_id.encode()]) for chunk_id in (ONE, OTHER))
     with pytest.raises(ChunkCorrupt):
         opened(chunk_of(bytes(other.data), ONE))
     with pytest.raises(ChunkCorrupt):
@@ -60,7 +60,9 @@ def test_other_bytes_are_corrupt_however_well_they_verify() -> None:
 def test_text_is_compressed_in_whatever_parts_it_arrives(size: int) -> None:
     data = prose(size)
     for step in (1000, PIECE_BYTES):
-        sealed = closed(SEAL, ONE, 1, [data[start : start + step] for start in range(0, size, step)], compress=True)
+        sealed = build_chunk(
+            SEAL, ONE, 1, [data[start : start + step] for start in range(0, size, step)], compress=True
+        )
         assert len(sealed.data) < 0.6 * size
         assert opened(sealed, length=size) == data
 
@@ -71,25 +73,25 @@ def test_text_is_compressed_in_whatever_parts_it_arrives(size: int) -> None:
     ids=["shorter than a block", "a twentieth", "a photo"],
 )
 def test_what_saves_less_than_a_tenth_is_stored_as_it_is(data: bytes) -> None:
-    assert len(closed(SEAL, ONE, 1, [data], compress=True).data) == len(data) + TAG_BYTES
+    assert len(build_chunk(SEAL, ONE, 1, [data], compress=True).data) == len(data) + TAG_BYTES
 
 
 def test_a_document_that_begins_with_a_photo_is_compressed() -> None:
-    assert len(closed(SEAL, ONE, 1, [content(1 << 20), prose(1 << 20)], compress=True).data) < 1.7 * (1 << 20)
+    assert len(build_chunk(SEAL, ONE, 1, [content(1 << 20), prose(1 << 20)], compress=True).data) < 1.7 * (1 << 20)
 
 
 def test_a_chunk_without_encryption_is_not_compressed() -> None:
-    assert closed(None, ONE, 1, [prose(9000)], compress=True).data == prose(9000)
+    assert build_chunk(None, ONE, 1, [prose(9000)], compress=True).data == prose(9000)
 
 
 def test_no_wrong_length_in_the_database_changes_the_codec_or_the_content() -> None:
     data = prose(9000)
-    packed = closed(SEAL, ONE, 1, [data], compress=True)
+    packed = build_chunk(SEAL, ONE, 1, [data], compress=True)
     for length in (len(packed.data) - TAG_BYTES, len(data) - 1, len(data) + 1, 5):
         with pytest.raises(ChunkCorrupt):
             opened(packed, length=length)
     with pytest.raises(ChunkCorrupt):  # a file that is a zstd frame itself
-        opened(closed(SEAL, ONE, 1, [compressed([data])]), length=len(data))
+        opened(build_chunk(SEAL, ONE, 1, [compressed([data])]), length=len(data))
 
 
 def test_a_frame_is_unpacked_no_further_than_its_length() -> None:

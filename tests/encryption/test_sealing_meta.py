@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from cloudgrpc.chunks.sealed import closed
+from cloudgrpc.chunks.sealed import build_chunk
 from cloudgrpc.core.encryption.rotation import MasterKeys
 from cloudgrpc.core.encryption.sealing import TAG_BYTES, Seal, master_id
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
@@ -78,7 +78,7 @@ def file_of(database: Meta, person: Caller, file_id: str) -> descriptions.File:
 def mark(seal: Seal | None) -> bytes:
     """Return bytes that are equal for two seals only if they have the same key."""
     assert seal is not None
-    return bytes(closed(seal, "00" * 16, 0, [b"mark"]).data)
+    return bytes(build_chunk(seal, "00" * 16, 0, [b"mark"]).data)
 
 
 def remove(database: Meta, person: Caller) -> None:

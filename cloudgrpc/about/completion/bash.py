@@ -6,7 +6,7 @@ from string import Template
 from typing import TYPE_CHECKING
 
 from cloudgrpc import __version__
-from cloudgrpc.about.completion.script_text import is_flag, path_of, told, values_by_key
+from cloudgrpc.about.completion.script_text import encode_values, is_flag, path_of, values_by_key
 
 if TYPE_CHECKING:
     from cloudgrpc.about.command_tree import Word
@@ -114,6 +114,6 @@ def _tables(word: Word) -> str:
     }
     assignments = [f"{name}='{value}'" for name, value in variables.items() if value]
     if word.arguments:
-        array = " ".join(f"'{told(argument.values)}'" for argument in word.arguments)
+        array = " ".join(f"'{encode_values(argument.values)}'" for argument in word.arguments)
         assignments.append(f"arguments=({array})")
     return " ".join(assignments)

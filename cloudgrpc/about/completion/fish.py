@@ -6,7 +6,7 @@ from string import Template
 from typing import TYPE_CHECKING
 
 from cloudgrpc import __version__
-from cloudgrpc.about.completion.script_text import in_one_line, is_flag, path_of, told, values_by_key
+from cloudgrpc.about.completion.script_text import encode_values, in_one_line, is_flag, path_of, values_by_key
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
@@ -126,7 +126,7 @@ def _tables(word: Word) -> Iterator[str]:
         "flags": _options(word, are_flags=True),
         "valued": _options(word, are_flags=False),
         "many": ["1"] if any(argument.is_many for argument in word.arguments[-1:]) else [],
-        "arguments": [told(argument.values) for argument in word.arguments],
+        "arguments": [encode_values(argument.values) for argument in word.arguments],
     }
     for name, entries in tables.items():
         if entries:

@@ -22,7 +22,7 @@ def is_flag(option: Option) -> bool:
     return not option.metavar or option.may_lack
 
 
-def told(values: Values) -> str:
+def encode_values(values: Values) -> str:
     """Return the possible values as the scripts store them.
 
     This is the word `choice` with the values, or else FILE, FOLDER or NOTHING.
@@ -38,8 +38,10 @@ def values_by_key(root: Word) -> Iterator[tuple[str, list[str]]]:
     found: dict[str, list[str]] = {}
     for word in root.all():
         for option in word.options:
-            if option.metavar and told(option.values) != NOTHING:
-                found.setdefault(told(option.values), []).extend(f"{path_of(word)} {name}" for name in option.names)
+            if option.metavar and encode_values(option.values) != NOTHING:
+                found.setdefault(encode_values(option.values), []).extend(
+                    f"{path_of(word)} {name}" for name in option.names
+                )
     yield from found.items()
 
 

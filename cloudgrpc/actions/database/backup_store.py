@@ -169,7 +169,9 @@ class BackupStore:
         for position in range(count):
             data = await asyncio.to_thread(file.read, CHUNK_BYTES) if position else msgspec.json.encode(manifest)
             piece = Piece(self._prefix, name, count, position)
-            await store.put(await asyncio.to_thread(sealed.closed, piece.seal(key), piece.chunk_id, position, [data]))
+            await store.put(
+                await asyncio.to_thread(sealed.build_chunk, piece.seal(key), piece.chunk_id, position, [data])
+            )
 
     async def _listings(self) -> list[tuple[ChunkStore, list[Piece]]]:
         stores = [self._nodes.store(node) for node in (await self._nodes.view()).values() if node.is_online]

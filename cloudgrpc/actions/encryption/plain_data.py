@@ -17,7 +17,7 @@ from cloudgrpc.actions.nodes.nodes import Placing
 from cloudgrpc.actions.replication.chunk_copier import AT_ONCE, Throttle
 from cloudgrpc.chunks.base import expected
 from cloudgrpc.chunks.replicated import ReplicatedStore, first_whole
-from cloudgrpc.chunks.sealed import closed
+from cloudgrpc.chunks.sealed import build_chunk
 from cloudgrpc.core.encryption.sealing import Seal
 from cloudgrpc.core.nodes.health import AMPLE_SHARE
 from cloudgrpc.core.replication import placement
@@ -233,7 +233,7 @@ class Sealer:
 
         chunk = await first_whole(map(self._nodes.store, online), plain.chunk_id, get, self._nodes.report)
         return await asyncio.to_thread(
-            closed, Seal(plain.data_key), secrets.token_hex(16), plain.position, [chunk.data]
+            build_chunk, Seal(plain.data_key), secrets.token_hex(16), plain.position, [chunk.data]
         )
 
     async def _place(self, length: int) -> Placing | None:

@@ -118,7 +118,7 @@ class Rewinds:
             await self._work_on(job)
 
     async def _work_on(self, job: Job) -> tuple[int, bool]:
-        """Plan and take steps until a plan is carried out to its end. Return the same as `rewind`."""
+        """Plan and take steps, up to the limit of one call. Return how many are left, and whether the job has ended."""
         work = _Work()
         left_count = 0
         is_complete = False
@@ -127,6 +127,7 @@ class Rewinds:
                 plan = await self._db.read(rewinding.plan, job, work.failed_ids)
                 left_count = await self._carry_out(plan, work)
                 if left_count == 0 or work.is_superseded:
+                    # A plan withholds the changes that would show something new to a share or link.
                     is_complete = not plan.withholds and not work.failed_ids
                     break
                 if work.taken_count >= STEPS_PER_CALL:

@@ -24,7 +24,7 @@ class GatewayList:
         self.others: list[str] = []
         self._db = database
         self._address = address
-        # This is a time of the monotonic clock.
+        # Until this monotonic time, a gateway of an older release may run. Before the first round, that is assumed.
         self._older_until = math.inf if address else 0.0
 
     @property
@@ -34,7 +34,8 @@ class GatewayList:
 
     async def run(self, round_s: float, lease_us: int) -> None:
         """Keep this gateway in the list and read the others, until cancelled."""
-        # This outlasts a round, because one round may miss an older gateway that has the same address.
+        # A gateway of an older release cannot read compressed chunks, so `all_read_zstd` is false while one runs. It is
+        # remembered for a whole lease, because one round may miss an older gateway that has the same address.
         older_until = 0.0
         while self._address:
             try:

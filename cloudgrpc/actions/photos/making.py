@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.actions.transfers.downloads import Chunks
 from cloudgrpc.actions.transfers.readability import check_readable
 from cloudgrpc.chunks.cache import Priority
-from cloudgrpc.chunks.sealed import closed
+from cloudgrpc.chunks.sealed import build_chunk
 from cloudgrpc.core.photos import media
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, chunk_count
 from cloudgrpc.decoder import programs
@@ -110,8 +110,13 @@ class Making:
                         yield piece
 
     async def store(self, seal: Seal | None, made: dict[int, bytes], cached: dict[int, Priority]) -> list[Picture]:
-        """Put new chunks on the nodes, and some also into the cache. Both are given by their positions."""
-        chunks = {position: closed(seal, secrets.token_hex(16), position, [data]) for position, data in made.items()}
+        """Store each picture as a chunk on the nodes, and those named in `cached` also in the cache.
+
+        The keys of `made` and `cached` are the positions of the chunks, which tell a version's pictures apart.
+        """
+        chunks = {
+            position: build_chunk(seal, secrets.token_hex(16), position, [data]) for position, data in made.items()
+        }
         planned = [(chunk.chunk_id, len(chunk.data)) for chunk in chunks.values()]
         await self._db.run(functools.partial(backlog.plan, is_sealed=seal is not None), planned)
         pictures = []
@@ -120,6 +125,7 @@ class Making:
             pictures.append(
                 Picture(position, len(made[position]), Sealed(chunk.chunk_id, chunk.checksum, stored.node_ids))
             )
+            # The cache takes only encrypted chunks, because it relies on decryption to detect damage.
             if seal and position in cached:
                 self._cache.put(chunk, cached[position])
         return pictures

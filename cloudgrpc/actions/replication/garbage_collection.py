@@ -55,7 +55,7 @@ class Inventory:
     unknown: int = 0
     missing: int = 0
 
-    def is_of(self, node: NodeState) -> bool:
+    def is_still_valid_for(self, node: NodeState) -> bool:
         """Return False if the node has another folder now, or if another gateway has made an inventory since."""
         return (self.node.instance_id, self.node.inventory_at) == (node.instance_id, node.inventory_at)
 
@@ -109,7 +109,7 @@ class GarbageCollector:
 
     async def _continue_inventory(self, node: NodeState) -> None:
         inventory = self._inventories.get(node.node_id)
-        if inventory is None or not inventory.is_of(node):
+        if inventory is None or not inventory.is_still_valid_for(node):
             inventory = Inventory(node, await self._db.read(now))
             self._inventories[node.node_id] = inventory
         enough = inventory.files + self._files_per_round(node, inventory)

@@ -42,6 +42,8 @@ class Reclaiming:
         self._nodes = nodes
         self._collector = collector
         self._trash = trash
+        # An unused chunk is kept for transfers that are ending, for downloads that began before background encryption
+        # replaced it, and for backups that refer to it.
         self._holds = Holds(
             transfer_us=int(config.drive.silence_s * 1_000_000),
             unsealed_us=int(config.drive.upload_lease_s * 1_000_000) if config.encryption.at_rest else 0,
@@ -52,12 +54,14 @@ class Reclaiming:
         self._settled_us = int((config.upkeep.inventory_s + config.drive.upload_lease_s) * 1_000_000)
         # For each node, this holds its last heartbeat from before it deleted chunks.
         self._outdated: dict[str, int] = {}
+        # Within this time, a node has reported its freed space, and the gateway's cached view of the nodes shows it.
         self._report_s = REPORT_HEARTBEATS * config.cluster.heartbeat_s + VIEW_S
         # The space of an unused chunk can be used again after this time at the latest.
         self.longest_wait_s = config.drive.silence_s + 2 * self._report_s
         self._freeing = asyncio.Lock()
-        self._is_freeing = False
-        self._fresh_until = 0.0
+        # Waiting uploads share the answer that full nodes will soon have space, until this monotonic time.
+        self._is_space_coming = False
+        self._answer_valid_until = 0.0
 
     async def relieve(self) -> None:
         """Delete the oldest unused chunks from nodes that are nearly full. Upkeep calls this every round."""
@@ -71,14 +75,14 @@ class Reclaiming:
     async def free_space(self) -> bool:
         """Relieve full nodes now, and return whether an upload that found them full has reason to wait."""
         async with self._freeing:
-            if not self._is_freeing or clock.monotonic() >= self._fresh_until:
+            if not self._is_space_coming or clock.monotonic() >= self._answer_valid_until:
                 await self._trash.sweep()
                 await self.relieve()
                 within_us = self._holds.transfer_us
                 report_us = int(self._report_s * 1_000_000)
-                self._is_freeing = await self._db.read(reclaiming.is_freeing, self._holds, within_us, report_us)
-                self._fresh_until = clock.monotonic() + FRESH_S
-            return self._is_freeing
+                self._is_space_coming = await self._db.read(reclaiming.is_freeing, self._holds, within_us, report_us)
+                self._answer_valid_until = clock.monotonic() + FRESH_S
+            return self._is_space_coming
 
     async def trim(self, account_id: str, quota_bytes: int) -> bool:
         """Delete an account's unused chunks and their rows beyond its limits. Return False if some must stay."""

@@ -78,7 +78,8 @@ class Archiving:
     ) -> AsyncGenerator[tuple[Member, Content]]:
         """Yield the entries with all that is in them, each folder before its contents.
 
-        The access is checked after each look-up, so the archive holds no name and no version from after its end.
+        The person's access is checked after each look-up. So the archive holds no name and no version that was created
+        after that access had ended.
         Raises: Missing, and as `access.check_person`.
         """
         async for batch in _batches(self._members(person, selected)):

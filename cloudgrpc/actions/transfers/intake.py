@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.actions.transfers.arriving_chunk import ArrivingChunk
 from cloudgrpc.chunks.cache import ChunkCache, Priority
-from cloudgrpc.chunks.sealed import INLINE_BYTES, closed, saved_bytes
+from cloudgrpc.chunks.sealed import INLINE_BYTES, build_chunk, saved_bytes
 from cloudgrpc.core.nodes.peers import VISITOR
 from cloudgrpc.core.photos.media import CHUNKS_READ
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, DIRECT_BYTES, chunk_count
@@ -81,7 +81,7 @@ class ChunkRange:
     """The chunks of an upload that arrive in one stream."""
 
     upload_id: str
-    # This is the sender's account.
+    # This is the sender's account. For a guest, it is the account of the link's owner.
     account_id: str
     # This is the size of the whole file.
     size_bytes: int
@@ -343,7 +343,7 @@ class Intake:
         if self._content is not None:
             self._content.add(planned.chunk_id, parts)
         position = planned.position - self._range.shift
-        return closed(self._seal, planned.chunk_id, position, parts, compress=self._compresses)
+        return build_chunk(self._seal, planned.chunk_id, position, parts, compress=self._compresses)
 
     async def _send(self, chunk: Chunk, length: int, share: Share) -> None:
         storing = self._store(chunk, length)

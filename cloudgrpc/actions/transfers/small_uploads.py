@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.actions.files.files import limits_of
 from cloudgrpc.actions.transfers import refused_overwrites
 from cloudgrpc.chunks.cache import Priority
-from cloudgrpc.chunks.sealed import INLINE_BYTES, closed, saved_bytes
+from cloudgrpc.chunks.sealed import INLINE_BYTES, build_chunk, saved_bytes
 from cloudgrpc.core.photos.media import kind_of
 from cloudgrpc.core.transfers.checksums import for_upload
 from cloudgrpc.core.transfers.chunking import chunk_count
@@ -62,7 +62,7 @@ class _Upload:
     """The upload of one small file. `opened` is set once it is begun, `outcome` once it has ended."""
 
     file: SmallFile
-    wanted: PlannedUpload
+    plan: PlannedUpload
     opened: Opened | None = None
     outcome: Answer | CloudError | None = None
     chunks: list[Chunk] = field(default_factory=list)
@@ -95,10 +95,11 @@ class _Upload:
     def seal(self, *, compress: bool) -> None:
         request = self.file.request
         content = Content(for_upload(request.size_bytes, request.stated_checksums))
-        for one in self.wanted.planned:
+        # A small file has one chunk, or none if it is empty.
+        for one in self.plan.planned:
             parts = [self.file.content]
             content.add(one.chunk_id, parts)
-            self.chunks.append(closed(self.key, one.chunk_id, one.position, parts, compress=compress))
+            self.chunks.append(build_chunk(self.key, one.chunk_id, one.position, parts, compress=compress))
         self.digest = content.digest
         self.checksums = content.checksums
         try:
@@ -187,17 +188,17 @@ class SmallUploads:
         unsent_chunk_ids = []
         for upload in lost:
             if not upload.is_admitted:
-                unsent_chunk_ids += [chunk.chunk_id for chunk in upload.wanted.planned]
-        await self._parts.db.run(abandon_all, [upload.wanted.upload_id for upload in lost], unsent_chunk_ids)
+                unsent_chunk_ids += [chunk.chunk_id for chunk in upload.plan.planned]
+        await self._parts.db.run(abandon_all, [upload.plan.upload_id for upload in lost], unsent_chunk_ids)
 
     async def _begin(self, uploads: Sequence[_Upload]) -> None:
-        wanted = [upload.wanted for upload in uploads]
+        wanted = [upload.plan for upload in uploads]
         begun = await self._parts.db.run(beginning.begin_all, wanted, self._lease_us, self._limits)
         for upload, one in zip(uploads, begun, strict=True):
             upload.note(one)
 
     async def _admit(self, uploads: Sequence[_Upload]) -> None:
-        by_chunk = {one.chunk_id: upload for upload in uploads for one in upload.wanted.planned}
+        by_chunk = {one.chunk_id: upload for upload in uploads for one in upload.plan.planned}
         lengths = {chunk_id: len(upload.file.content) for chunk_id, upload in by_chunk.items()}
         admitted = await self._parts.storing.admit(lengths)
         for chunk_id, upload in by_chunk.items():
@@ -232,7 +233,7 @@ class SmallUploads:
 
     async def _commit(self, uploads: Sequence[_Upload]) -> None:
         sent = [
-            Sent(one.wanted.upload_id, one.stored, one.digest, one.quorum, checksums=one.checksums) for one in uploads
+            Sent(one.plan.upload_id, one.stored, one.digest, one.quorum, checksums=one.checksums) for one in uploads
         ]
         for upload, outcome in zip(
             uploads, await self._parts.db.run(committing.commit_all, sent, self._keep), strict=True

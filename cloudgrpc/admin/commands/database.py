@@ -291,7 +291,9 @@ def _payment_words(reply: pb.ReconcileClusterResponse) -> str:
 def _reconcile_facts(reply: pb.ReconcileClusterResponse) -> dict[str, object]:
     """Return the progress of `admin reconcile` as JSON data. Times are in UTC.
 
+    is_open: the drive accepts writes again.
     files: some of the lost files, with owner and path.
+    later_chunks: chunks on the nodes that belong to files stored after the backup.
     payments_unknown: payments that Campay has, and whose account or tier is unknown.
     """
     return {

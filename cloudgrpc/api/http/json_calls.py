@@ -74,7 +74,7 @@ class JsonCall:
         self._answer = answer
         self._name = name_of(method)
         self._request: type[Message] = GetMessageClass(method.input_type)
-        self._has_token = TOKEN in method.input_type.fields_by_name
+        self._takes_session_token = TOKEN in method.input_type.fields_by_name
 
     def route(self) -> Route:
         return self._calls.route(f"/api/{self._name}", self.respond, self._name, ["POST"])
@@ -83,7 +83,7 @@ class JsonCall:
         message = await message_in(request, self._request, await self._max_bytes(request))
         if getattr(message, TOKEN, "") or is_access_key(getattr(getattr(message, "metadata", None), TOKEN, "")):
             raise InvalidField(field="sessionToken", reason="is not allowed here, because the session is in a cookie")
-        if self._has_token:
+        if self._takes_session_token:
             setattr(message, TOKEN, self._calls.cookie.token_in(request))
         answer = await self._answered(message)
         token = getattr(answer, TOKEN, "")
@@ -105,7 +105,7 @@ class JsonCall:
             is_large = "transfer-encoding" in request.headers and bool(self._calls.cookie.token_in(request))
         else:
             is_large = length > UNCHECKED_BYTES
-        if not (is_large and self._has_token):
+        if not (is_large and self._takes_session_token):
             return UNCHECKED_BYTES
         if (length or 0) <= MAX_BYTES:
             await self._calls.check_session(request)

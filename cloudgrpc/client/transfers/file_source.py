@@ -146,7 +146,7 @@ class Source:
 
     def check_unchanged(self) -> None:
         """Check, after everything was read, that the file had this content at one moment. Raises: FileChanged."""
-        if self._has_grown() and self._on_grown:
+        if self._check_for_change() and self._on_grown:
             # A database grows as well, but unlike a log it also changes what was already read.
             if self.whole_checksum() != self.checksum:
                 raise FileChanged(path=self.path)
@@ -157,8 +157,8 @@ class Source:
         state = os.fstat(self._handle)
         return (state.st_size, state.st_mtime_ns) == (self.size, self.state.st_mtime_ns)
 
-    def _has_grown(self) -> bool:
-        """Return whether the file has grown and may do so. Raises: FileChanged after any other change."""
+    def _check_for_change(self) -> bool:
+        """Raise FileChanged if the file has changed, unless it has only grown and may do so. Return whether it grew."""
         state = os.fstat(self._handle)
         if (state.st_size, state.st_mtime_ns) == (self.size, self.state.st_mtime_ns):
             return False
@@ -177,7 +177,7 @@ class Source:
                 break
             length += more
         # Checked after each read, so that an upload never mixes old and new content.
-        self._has_grown()
+        self._check_for_change()
         if length < len(buffer):
             raise FileChanged(path=self.path)
 

@@ -210,6 +210,7 @@ class TreeDownload:
             return False
         if fault := found.link_fault(link):
             raise LocalFile(path=link.path, reason=fault)
+        # A link that another person made may lead only to something that this download has written.
         if link.is_foreign and not foreign_links.leads_to_download(link, found.listed, self._written):
             raise LocalFile(path=link.path, reason=STRAY)
         place_link(link.path, self._attributes_of(link))

@@ -91,8 +91,10 @@ class ZipWriter:
         self._utc_offset_s = utc_offset_s
         self._offset = 0
         self._count = 0
-        self._added_bytes = 0
-        self._listed_bytes = 0
+        # So much of the file that is being streamed has been added.
+        self._streamed_bytes = 0
+        # This is the length of the central directory, which is the list of contents at the archive's end.
+        self._directory_bytes = 0
         # The list of contents waits compressed, because each entry repeats its folder's path of up to 4 KiB.
         self._packer = zlib.compressobj(memLevel=4)
         self._directory: list[bytes] = []
@@ -110,18 +112,18 @@ class ZipWriter:
         # Padding avoids this one length, because readers disagree whether it needs zip64.
         padding = _block(0) if stored_bytes == _MAX_32 else b""
         self._streamed = _Record(entry, self._offset, size_bytes, stored_bytes + len(padding), is_streamed=True)
-        self._added_bytes = 0
+        self._streamed_bytes = 0
         return self._joined(self._header(self._streamed), padding)
 
     def add(self, piece: memoryview) -> bytes:
         self._streamed.crc = zlib.crc32(piece, self._streamed.crc)
         parts: list[bytes | memoryview] = []
         while piece:
-            filled = self._added_bytes % BLOCK_BYTES
+            filled = self._streamed_bytes % BLOCK_BYTES
             if not filled:
-                parts.append(_block(min(BLOCK_BYTES, self._streamed.size_bytes - self._added_bytes)))
+                parts.append(_block(min(BLOCK_BYTES, self._streamed.size_bytes - self._streamed_bytes)))
             parts.append(piece[: BLOCK_BYTES - filled])
-            self._added_bytes += len(parts[-1])
+            self._streamed_bytes += len(parts[-1])
             piece = piece[len(parts[-1]) :]
         return self._joined(*parts)
 
@@ -140,7 +142,7 @@ class ZipWriter:
                 yield piece
                 packed = unpacker.unconsumed_tail  # noqa: PLW2901 - the rest of it
         count = self._count
-        length = self._listed_bytes
+        length = self._directory_bytes
         start = self._offset
         if count >= _MAX_16 or max(length, start) >= _MAX_32:
             rest = _END_64.size - 12
@@ -172,7 +174,7 @@ class ZipWriter:
         listed = b"PK\x01\x02" + bytes([_VERSION_64, record.entry.system]) + facts + place + names
         if packed := self._packer.compress(listed):
             self._directory.append(packed)
-        self._listed_bytes += len(listed)
+        self._directory_bytes += len(listed)
         self._count += 1
 
     def _described(self, record: _Record, stored_bytes: int, size_bytes: int, wide: list[int]) -> tuple[bytes, bytes]:

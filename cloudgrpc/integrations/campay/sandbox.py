@@ -66,8 +66,10 @@ class Sandbox:
         tell: Callable[[str], None] = lambda _: None,
     ) -> None:
         self.requests: Counter[str] = Counter()
+        # The webhook is called with this HTTP method.
         self.ring_method = "GET"
         self.token_s = TOKEN_S
+        # A scenario with a late reply holds back its HTTP response for this long.
         self.late_s = LATE_S * pace
         self.webhook_url = webhook_url
         self._credentials = (username, password)

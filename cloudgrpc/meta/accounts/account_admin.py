@@ -39,7 +39,7 @@ def create(
     email: str, full_name: str, policy: OvercommitPolicy, operator: str, visitor: Visitor, *, notify: bool
 ) -> str:
     """Create an account, and return its ID. Raises: EmailTaken, PoolPromised."""
-    overcommit.take_turn()
+    overcommit.lock_quotas()
     addresses.check_free(email)
     # A drive that is sold out must still pass the trial of an upgrade, whose account exists only for a moment.
     if not is_trial_address(email):
@@ -56,7 +56,7 @@ def rename(user: str, full_name: str, email: str, operator: str, visitor: Visito
 
     Raises: UserUnknown, EmailTaken.
     """
-    overcommit.take_turn()
+    overcommit.lock_quotas()
     account = _locked(user)
     cause = _cause(operator, visitor)
     if full_name not in {"", account.full_name}:
@@ -74,7 +74,7 @@ def rename(user: str, full_name: str, email: str, operator: str, visitor: Visito
 def remove(user: str, confirmation: str, operator: str, visitor: Visitor) -> None:
     """Remove an account and the shares that it received. Raises: UserUnknown, InvalidField, PaymentOpen."""
     # While this lock is held, no payment begins.
-    overcommit.take_turn()
+    overcommit.lock_quotas()
     account = _locked(user)
     if confirmation.strip().lower() != account.email:
         raise InvalidField(field="confirmation", reason=faults.NotConfirmed())

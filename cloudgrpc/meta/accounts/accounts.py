@@ -268,7 +268,11 @@ def use_link(email: str, link_digest: str, proof_digest: str, visitor: Visitor) 
 
 
 def _accept(email: str, subject: str, proof_digest: str, visitor: Visitor) -> None:
-    """Replace a code and its link by the proof that the address was verified."""
+    """Replace a code and its link by the proof that the address was verified.
+
+    `subject` is the key of the code, from `parties.subject`. For a shorter time, the connection that sent the code may
+    use the proof without its token.
+    """
     moment = now()
     _forget_code(subject)
     # The owner may need the next code at once, for a second device.
@@ -306,7 +310,7 @@ def enroll(
     Raises: ProofMissing, AccountDisabled, AlreadyEnrolled, NotInvited, PoolPromised.
     """
     use_proof(email, proof, session.visitor)
-    overcommit.take_turn()
+    overcommit.lock_quotas()
     existing = _account(email)
     if existing is not None:
         check_enabled(*existing)

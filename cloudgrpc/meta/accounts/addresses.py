@@ -36,7 +36,7 @@ def change_own(caller: Caller, email: str, proofs: tuple[str, str], configured: 
     use_proof(caller.email, proofs[0], visitor)
     # The proof is checked first, so that only its owner learns whether the address has an account.
     use_proof(email, proofs[1], visitor)
-    overcommit.take_turn()
+    overcommit.lock_quotas()
     is_unmoved = (Account.account_id == caller.account_id) & (Account.email == caller.email)
     account = locked(Account.select().where(is_unmoved)).first()
     if account is None:
@@ -52,7 +52,7 @@ def change_own(caller: Caller, email: str, proofs: tuple[str, str], configured: 
 
 
 def check_free(email: str) -> None:
-    """Check that no account has this address. The caller must have called `take_turn`. Raises: EmailTaken."""
+    """Check that no account has this address. The caller must have called `lock_quotas`. Raises: EmailTaken."""
     if Account.select().where(Account.email == email).exists():
         raise EmailTaken(email=email)
 

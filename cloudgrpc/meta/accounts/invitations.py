@@ -29,7 +29,7 @@ def check_admitted(email: str, configured: SiteSettings) -> None:
 
 def invite(emails: Sequence[str], configured: SiteSettings, operator: str, *, notify: bool) -> list[str]:
     """Invite those addresses that have no account, and return them. Raises: JoiningClosed."""
-    overcommit.take_turn()
+    overcommit.lock_quotas()
     settings = site.current(configured)
     if settings.join == CLOSED:
         raise JoiningClosed
@@ -50,7 +50,7 @@ def page(after: str, limit: int) -> list[Invitation]:
 
 def revoke(email: str, operator: str) -> None:
     """Withdraw an invitation. Raises: Missing."""
-    overcommit.take_turn()
+    overcommit.lock_quotas()
     if not discard(email):
         raise Missing(what=f"An invitation of {email}")
     revocations.note(Kind.INVITATION, email)

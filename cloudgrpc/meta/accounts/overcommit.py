@@ -35,8 +35,8 @@ class OvercommitPolicy:
 
 
 @prepared.exists
-def take_turn() -> Any:
-    """Let only one transaction at a time raise quotas. Otherwise two could both take the last available storage."""
+def lock_quotas() -> Any:
+    """Take the lock under which quotas are raised. Otherwise two transactions could both take the last storage."""
     return locked(Cluster.select(Cluster.cluster_id))
 
 
@@ -45,7 +45,7 @@ def check(needed: int, policy: OvercommitPolicy, refusal: type[PoolPromised | So
 
     Raises: an error of the type `refusal`, which contains the sizes.
     """
-    take_turn()
+    lock_quotas()
     limit = limit_bytes(policy)
     promised = promised_bytes()
     if promised + needed > limit:
@@ -57,7 +57,7 @@ def check_sale(account_id: str, quota_bytes: int, policy: OvercommitPolicy) -> N
 
     Free accounts that are empty or idle count only with what they store, so that they keep no buyer out.
     """
-    take_turn()
+    lock_quotas()
     is_dormant = is_free(policy.new_account_bytes) & ((Account.used_bytes == 0) | is_idle(now() - IDLE_US))
     unused = Account.select(fn.SUM(Account.quota_bytes - Account.used_bytes))
     unused = unused.where(is_dormant, Account.quota_bytes > Account.used_bytes, Account.account_id != account_id)

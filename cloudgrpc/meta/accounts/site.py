@@ -42,7 +42,7 @@ def change(configured: SiteSettings, values: Mapping[str, Any], reset: Sequence[
     Raises: InvalidField.
     """
     # Enrolling takes this lock too, so nobody joins by the old rule afterwards.
-    overcommit.take_turn()
+    overcommit.lock_quotas()
     before = overrides()
     picture = values.get("logo", b"")
     after = {name: value for name, value in before.items() if name not in reset} | dict(values)

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 def compare(source: Source, heading: Heading) -> Iterator[int]:
     """Compare a table batch by batch, and yield the number of equal rows in each. Raises: RowDiffers."""
     batch = copy_target.batch_rows(heading)
-    with copy_target.told(), DATABASE.obj.atomic():
+    with copy_target.converting_errors(), DATABASE.obj.atomic():
         copied = copy_target.in_order(heading, batch)
         sqlite_rows: list[Row]
         postgres_rows: list[Row]

@@ -77,7 +77,7 @@ def opened(settings: config.Database) -> Iterator[None]:
     engine = peewee.PostgresqlDatabase(settings.name, **connection.parameters(settings, "migrate-database"))
     DATABASE.initialize(engine)
     try:
-        with told():
+        with converting_errors():
             engine.connect()
             _do(f"SET lock_timeout = '{TURN_WAIT}'")
             try:
@@ -99,7 +99,7 @@ def begin(source: Source, database: str, *, anew: bool) -> Begun:
 
     Raises: DatabaseNotEmpty, DatabaseUnfit, SchemaNewer.
     """
-    with told(), DATABASE.obj.atomic():
+    with converting_errors(), DATABASE.obj.atomic():
         _check_encoding(database)
         if DATABASE.obj.table_exists(schema.COPYING):
             before = _ask(f"SELECT words FROM {schema.COPYING} WHERE kind = %s", SOURCE)[0][0]  # noqa: S608 - our own tables
@@ -121,7 +121,7 @@ def batch_rows(heading: Heading) -> int:
 
 def fill(source: Source, heading: Heading) -> int:
     """Copy the next rows of a table, and return how many there were, 0 at the end. Raises: RowNotCopied."""
-    with told(), DATABASE.obj.atomic():
+    with converting_errors(), DATABASE.obj.atomic():
         ((rowid,),) = _ask(f"SELECT rowid FROM {schema.COPYING} WHERE kind = %s AND words = %s", TABLE, heading.table)  # noqa: S608 - our own tables
         rows, last = source.after(heading, rowid, batch_rows(heading))
         if rows:
@@ -136,7 +136,7 @@ def fill(source: Source, heading: Heading) -> int:
 
 def finish(source: Source) -> None:
     """Add indexes, foreign keys and sequences. Gateways can use the database afterwards. Raises: DatabaseUnfit."""
-    with told(), DATABASE.obj.atomic():
+    with converting_errors(), DATABASE.obj.atomic():
         for (statement,) in _ask(f"SELECT words FROM {schema.COPYING} WHERE kind = %s ORDER BY rowid", LATER):  # noqa: S608 - our own tables
             try:
                 _do(statement)
@@ -147,7 +147,7 @@ def finish(source: Source) -> None:
         for heading in source.headings:
             _set_sequences(heading)
         _do(f"DROP TABLE {schema.COPYING}")
-    with told():
+    with converting_errors():
         # PostgreSQL needs these statistics to plan its queries.
         for heading in source.headings:
             _do(f"ANALYZE {heading.table}")
@@ -165,7 +165,7 @@ def in_order(heading: Heading, batch: int) -> Iterator[list[Row]]:
 
 
 @contextmanager
-def told() -> Iterator[None]:
+def converting_errors() -> Iterator[None]:
     """Convert errors of PostgreSQL to errors of CloudGrpc. Raises: DatabaseUnavailable, DatabaseUnfit."""
     try:
         yield

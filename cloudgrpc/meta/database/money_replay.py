@@ -39,7 +39,7 @@ class _Progress(NamedTuple):
 def replay(records: Records) -> None:
     """Take over the payments and vouchers that are further along than this database's. Raises: BackupUnreadable."""
     lift_timeouts()
-    overcommit.take_turn()
+    overcommit.lock_quotas()
     if not journal.is_of_this_cluster(records):
         return
     try:

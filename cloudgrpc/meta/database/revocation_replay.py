@@ -48,7 +48,7 @@ MOVED = "its address was changed after the backup that was restored"
 def replay(records: Records) -> None:
     """Apply the revocations that are later than this database's. Raises: BackupUnreadable."""
     lift_timeouts()
-    overcommit.take_turn()
+    overcommit.lock_quotas()
     if not journal.is_of_this_cluster(records):
         return
 

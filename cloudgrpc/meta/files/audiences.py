@@ -26,7 +26,7 @@ def of_drive(account_id: str) -> dict[str, int]:
 
 
 def of_entries(entry_ids: Sequence[str]) -> dict[str, int]:
-    """Return the same as `of_drive` for some entries, which are usually those of a path."""
+    """Return the audiences of some entries, usually those of a path, in the form that `of_drive` describes."""
     return _newest(_at_entries(entry_ids, now()))
 
 

@@ -121,7 +121,7 @@ class Reached:
     is_key_read_only: bool = False
     # That share has this name in the person's paths.
     share_name: str = ""
-    # These are the IDs of the entries in `owner_names`.
+    # These are the IDs of the entries on that path, ending with this entry. They are not IDs of accounts.
     owner_ids: tuple[str, ...] = ()
 
     @property

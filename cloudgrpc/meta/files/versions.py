@@ -356,7 +356,11 @@ def _reach_to_change(person: Person, file_id: str) -> Reached:
 
 
 def _unpublished_numbers(file: Reached) -> set[int]:
-    """Return the numbers of the versions that were replaced before one of the file's audiences could open it."""
+    """Return the numbers of the versions that were replaced before one of the file's audiences could open it.
+
+    An audience is the people with one share or link. Restoring such a version would show it to them for the first time,
+    so the owner's list of versions marks it.
+    """
     its_audiences = audiences.of_entries(file.owner_ids)
     if not its_audiences:
         return set()

@@ -49,7 +49,7 @@ def candidates(days: Mapping[str, float], free_bytes: int) -> list[tuple[str, st
 def advance(account_id: str, kind: str, days: float, free_bytes: int) -> bool:
     """Take the next step if it is due. Return whether there is more to delete at once."""
     # While this lock is held, no payment begins or completes.
-    overcommit.take_turn()
+    overcommit.lock_quotas()
     tree.lock([account_id])
     if not (moment := confirmed_now()):
         return False

@@ -18,7 +18,7 @@ from cloudgrpc.meta.payments.payment_changes import change
 def complete(payment_id: str, account_id: str) -> bool:
     """Return False if the storage was added before, or if the account was deleted."""
     # This lock is needed to give the receipt its number.
-    overcommit.take_turn()
+    overcommit.lock_quotas()
     # Lock the account, so that it cannot be removed between the changes of the payment and of the quota.
     account = locked(Account.select().where(Account.account_id == account_id, Account.root_id != "")).first()
     if account is None or not change(

@@ -70,7 +70,7 @@ def begin(
 
     Raises: RequestIdReused, InvalidField, TooManyPayments, SoldOut.
     """
-    overcommit.take_turn()
+    overcommit.lock_quotas()
     if known := _repeated(caller, order):
         return known, False
     if known := _open(caller, order):

@@ -60,7 +60,7 @@ def add(listed: Listed, mode: str) -> bool:
 
 def complete(payment_id: str, configured: SiteSettings) -> bool:
     """Credit a confirmed payment to the buyer whom its ID names. Return False if buyer or tier is not found."""
-    overcommit.take_turn()
+    overcommit.lock_quotas()
     payment = Payment.get_by_id(payment_id)
     if payment.account_id or payment.state not in CREDITABLE:
         return crediting.complete(payment_id, payment.account_id)

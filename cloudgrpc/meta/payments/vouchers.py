@@ -56,7 +56,7 @@ def page(after: tuple[int, str] | None, limit: int) -> list[Voucher]:
 
 def revoke(voucher_id: str, operator: str) -> None:
     """End an unused voucher, by the beginning of its digest. Raises: VoucherUnknown, VoucherUsed."""
-    overcommit.take_turn()
+    overcommit.lock_quotas()
     voucher = Voucher.get_or_none(Voucher.digest.between(voucher_id, f"{voucher_id}g"), ~Voucher.is_revoked)
     if voucher is None:
         raise VoucherUnknown
@@ -72,7 +72,7 @@ def redeem(caller: Caller, digest: str, promise: OvercommitPolicy, seller: str) 
 
     Raises: VoucherUnknown, VoucherUsed; SoldOut, and then the voucher stays valid.
     """
-    overcommit.take_turn()
+    overcommit.lock_quotas()
     voucher = _usable(caller, digest)
     if voucher.payment_id:
         return payments.known(voucher.payment_id)

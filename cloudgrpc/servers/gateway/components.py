@@ -366,7 +366,8 @@ class TransferComponents:
             database, drive, nodes, is_here=built.cluster.is_here, is_key_unsaved=built.is_key_unsaved
         )
         self.ordered_uploads = OrderedUploads(parts, self.sessions)
-        groups = UploadGroups(SmallUploads(parts, drive, refused=lambda _: None))  # each request reports its own
+        # Each request reports its own refusal.
+        groups = UploadGroups(SmallUploads(parts, drive, refused=lambda _: None))
         self.path_uploads = PathUploads(database, self.uploads, groups, drive, config.data_folder)
         self.part_uploads = PartUploads(
             MultipartUploads(parts, self.sessions, self.downloads, drive), self.path_uploads

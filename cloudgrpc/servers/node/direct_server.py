@@ -43,6 +43,7 @@ class DirectServer:
         tls: Callable[[], rpc.Tls] | None,
         limits: DirectLimits = LIMITS,
     ) -> None:
+        # These connections pass uploaded chunks on to the next node.
         self._onward = Onward(tls, limits.onward_s)
         self._requests = None
         if isinstance(store, DiskStore):

@@ -44,7 +44,10 @@ class UploadWords:
         else:
             target = self._places.folder(".")
         paths = [path for word in words for path in self._matches(word) or [word]]
-        return list(dict.fromkeys(paths)), self._places.folder(target.path) if target.is_shared_list else target
+        if target.is_shared_list:
+            # A list of shares cannot hold files, so this raises UsageWrong.
+            target = self._places.folder(target.path)
+        return list(dict.fromkeys(paths)), target
 
     def _last_word(self, words: Sequence[str]) -> RemotePlace | None:
         """Return the target that the last word names, or None if it is one more local path."""

@@ -166,6 +166,11 @@ def found_entry(found: Found) -> pb.FoundEntry:
 
 
 def shared_file(share: WithMe) -> pb.SharedFileEntry:
+    """Describe a share to its recipient. The API calls a share's ID its token.
+
+    `share_name` is the name in the recipient's paths, which stays when the owner renames the entry. A waiting share is
+    one that the recipient has not accepted yet.
+    """
     return pb.SharedFileEntry(
         file_id=share.entry_id,
         filename=share.name,
