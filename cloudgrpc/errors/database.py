@@ -88,7 +88,7 @@ class DatabaseUnfit(NotNow):
 class DatabasePrecious(NotNow):
     code = "database_precious"
     words = "{database} seems to be in production use: {reason}. Nothing was changed."
-    hint = "To undo an upgrade, use: cloudgrpc upgrade --back   To delete all of its data anyway, add --force."
+    hint = "To delete all of its data anyway, add --force. To undo an upgrade, use: cloudgrpc upgrade --back"
     database: str
     reason: Cause
 

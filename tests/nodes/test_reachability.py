@@ -126,21 +126,24 @@ def test_a_gateway_that_is_cut_off_from_a_node_fails_none_of_its_proofs(database
     assert database.rows("SELECT DISTINCT state FROM copy") == [("good",)]
 
 
-def test_a_node_whose_line_is_down_whenever_it_is_asked_fails_no_proof(database: Meta) -> None:
+@pytest.mark.parametrize(("attempts", "state"), [(2 * MAX_STALLS, "good"), (288, "bad")])
+def test_a_node_whose_line_is_down_whenever_it_is_asked_fails_a_proof_only_after_a_day_online(
+    database: Meta, attempts: int, state: str
+) -> None:
     database.add_node("pool")
-    database.put(database.enroll(1000), "a", 10, 10)
+    database.put(database.enroll(1000), "a", 10)
     database.sql("UPDATE node SET inventory_at = 1, proved_at = 1")
 
     async def run() -> None:
         closed = RemoteStore("pool", HOST, free_port(), Secret(), 5)
         known = Nodes(database.database, Settings(proof_s=1e-9), "", NodeWatch(), lambda _: closed)
         scrub = Scrub(database.database, known, Upkeep(), lambda: 0, Meters())
-        for _ in range(2 * MAX_STALLS):
+        for _ in range(attempts):
             await scrub.prove()
         await known.close()
 
     asyncio.run(run())
-    assert database.rows("SELECT DISTINCT state FROM copy") == [("good",)]
+    assert database.rows("SELECT DISTINCT state FROM copy") == [(state,)]
     assert not database.events("node.distrusted")
 
 

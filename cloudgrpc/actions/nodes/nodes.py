@@ -332,23 +332,29 @@ class Nodes:
         return placings
 
     def lack_of_nodes(self, length: int, usable: int, quorum: int, chosen: set[str]) -> CloudError:
-        """Return the error for a chunk that only `usable` of the `chosen` nodes can take.
+        """Return the error that says why a chunk of `length` bytes cannot get `quorum` copies.
 
-        The pool is full only if the other nodes with free storage would not be enough either. Otherwise the error says
-        why those take no chunks.
+        `chosen`: the nodes that placement has already considered. `usable`: how many of them can take the chunk.
+
+        The other nodes with free storage are added in groups, beginning with the cause that passes soonest. The error
+        names the group that would complete the quorum. The pool is full only if all of them together would not.
         """
         others = [node for node in self._view.values() if node.node_id not in chosen and node.draining_at is None]
-        spacious = [node for node in others if self._free_bytes(node) >= max(length, 1)]
-        unbarred = [node for node in spacious if not _strict_bar(node)]
-        away = [node for node in unbarred if not node.is_online or self.health(node).is_unwell]
-        distrusted = [node for node in spacious if isinstance(_strict_bar(node), problems.Distrusted)]
-        broken = [node for node in spacious if isinstance(_strict_bar(node), problems.UNWRITABLE)]
+        with_storage = [node for node in others if self._free_bytes(node) >= max(length, 1)]
 
-        possible = usable
-        for error, absent in ((NodesTooFew, away), (NodesDistrusted, distrusted), (NodesUnwritable, broken)):
-            possible += len(absent)
-            if possible >= quorum:
-                return error(online=usable, quorum=quorum)
+        unbarred = [node for node in with_storage if not _strict_bar(node)]
+        away = [node for node in unbarred if not node.is_online or self.health(node).is_unwell]
+        if usable + len(away) >= quorum:
+            return NodesTooFew(online=usable, quorum=quorum)
+
+        distrusted = [node for node in with_storage if isinstance(_strict_bar(node), problems.Distrusted)]
+        if usable + len(away) + len(distrusted) >= quorum:
+            return NodesDistrusted(online=usable, quorum=quorum)
+
+        unwritable = [node for node in with_storage if isinstance(_strict_bar(node), problems.UNWRITABLE)]
+        if usable + len(away) + len(distrusted) + len(unwritable) >= quorum:
+            return NodesUnwritable(online=usable, quorum=quorum)
+
         return PoolFull(candidates=usable, quorum=quorum)
 
     async def copies(self) -> tuple[int, int]:

@@ -50,6 +50,10 @@ PROOF_TIMEOUT_S = 600.0
 # many attempts between which it was never offline. An attempt does not count if its line was down.
 MAX_STALLS = 12
 
+# A node could feign a broken line whenever it is asked. So it also fails after so many attempts of any kind between
+# which it was never offline. They take a day at the default rate.
+MAX_ATTEMPTS = 288
+
 
 @dataclass
 class _Proving:
@@ -58,7 +62,13 @@ class _Proving:
     not_before: float = 0.0
     # The node has yet to deliver this chunk.
     stalled_id: str = ""
+    # The node has failed to deliver it so many times. The stalls are the attempts during which its line was up.
+    attempts: int = 0
     stalls: int = 0
+
+    def forget_attempts(self) -> None:
+        self.attempts = 0
+        self.stalls = 0
 
 
 class Scrub:
@@ -92,7 +102,7 @@ class Scrub:
             # A stall is forgiven while the node is offline or cut off from this gateway, because it is then not the
             # node's fault.
             if not node.is_online or node.node_id in cut_off:
-                self._proving[node.node_id].stalls = 0
+                self._proving[node.node_id].forget_attempts()
         due = [node for node in view.values() if self._is_proof_due(node)]
         await self._limits.refresh({node.node_id for node in due})
         await asyncio.gather(*(self._prove(node) for node in due if not self._limits.of(node.node_id).is_paused))
@@ -118,13 +128,14 @@ class Scrub:
         self._rest(node.node_id, claim.length)
         if result is ProofResult.STALLED:
             state.stalled_id = claim.chunk_id
+            state.attempts += 1
             if await self._answers(node):
                 state.stalls += 1
-            if state.stalls < MAX_STALLS:
+            if state.stalls < MAX_STALLS and state.attempts < MAX_ATTEMPTS:
                 return
 
         state.stalled_id = ""
-        state.stalls = 0
+        state.forget_attempts()
         if await self._db.run(scrubs.note_proof, node.node_id, claim.chunk_id, result, reason):
             log.warning("%s failed a proof: %s", node.node_id, reason)
             self._meters.scrub_bad_copies.inc()
@@ -140,7 +151,7 @@ class Scrub:
         self._proving[node_id].not_before = clock.monotonic() + max(rest_s, shortest_rest_s)
 
     async def _answers(self, node: NodeState) -> bool:
-        """Return whether the node answers a small call. If it does not, its line is down, and it withholds nothing."""
+        """Return whether the node answers a small call. If it does not, its line is probably down."""
         try:
             await self._nodes.store(node).page(LAST_ID, 1)
         except CloudError as error:

@@ -129,25 +129,42 @@ def lacking(holders: Collection[str], members: Mapping[str, Member], wanted: int
 
     Return None too if no other node can take a copy, or if none of the holders is online.
     """
-    there = [members[node_id] for node_id in holders if node_id in members]
-    takers = [member for member in members.values() if member.takes and member.node_id not in holders]
-    if not any(member.is_online for member in there):
+    holding = [members[node_id] for node_id in holders if node_id in members]
+    if not any(member.is_online for member in holding):
         return None
+
+    counted = [member for member in holding if member.counts]
+    covered_zones = {member.zone for member in counted}
+    missing_copies = max(0, wanted - len(counted))
+
+    targets = [member for member in members.values() if member.takes and member.node_id not in holders]
     too_full: frozenset[str] = frozenset()
-    if _is_whole_after_return(there, wanted):
-        too_full = frozenset(member.node_id for member in takers if member.fullness >= MAKE_EXTRAS_BELOW)
-        takers = [member for member in takers if member.node_id not in too_full]
-    counted = [member for member in there if member.counts]
-    zones = {member.zone for member in counted}
-    copies = max(0, wanted - len(counted))
-    if not copies:
-        takers = [member for member in takers if member.zone not in zones]
-    more_zones = max(0, min(wanted, len(zones | {member.zone for member in takers})) - len(zones))
-    if not takers or not copies + more_zones:
+    if _is_whole_after_return(holding, wanted):
+        # The copy would only bridge a usual absence, so it must not take storage that customers may need.
+        too_full = frozenset(member.node_id for member in targets if member.fullness >= MAKE_EXTRAS_BELOW)
+        targets = [member for member in targets if member.node_id not in too_full]
+    if not missing_copies:
+        # The chunk has enough copies, so a further one is only useful in another zone.
+        targets = [member for member in targets if member.zone not in covered_zones]
+    if not targets:
         return None
-    readable = sum((member.is_online and member.is_trusted) or member.counts for member in there)
-    max_free_bytes = max(member.free_bytes for member in takers)
-    return Lack(len(counted), copies, more_zones, max_free_bytes, is_urgent=readable < wanted, too_full=too_full)
+
+    possible_zones = covered_zones | {member.zone for member in targets}
+    wanted_zones = min(wanted, len(possible_zones))
+    missing_zones = max(0, wanted_zones - len(covered_zones))
+    if not missing_copies and not missing_zones:
+        return None
+
+    # A copy on a draining node does not count, but it can still be read.
+    readable = [member for member in holding if member.counts or (member.is_online and member.is_trusted)]
+    return Lack(
+        counted=len(counted),
+        copies=missing_copies,
+        zones=missing_zones,
+        max_free_bytes=max(member.free_bytes for member in targets),
+        is_urgent=len(readable) < wanted,
+        too_full=too_full,
+    )
 
 
 def _is_whole_after_return(holders: Sequence[Member], wanted: int) -> bool:
