@@ -170,3 +170,23 @@ def test_a_distrusted_node_without_chunks_is_put_on_probation_after_a_day(databa
 
     database.run(scrubs.note_loss, "box")
     assert database.events("node.distrusted") == 2
+
+
+@pytest.mark.parametrize("is_disk_empty", [False, True])
+def test_a_distrusted_node_with_a_new_folder_is_trusted_only_when_none_of_its_old_copies_counts(
+    database: Any, is_disk_empty: bool
+) -> None:
+    database.add_node("pool")
+    database.put(database.enroll(100_000), "a", *[1] * (nodes.COPIES_AT_ONCE + 1))
+    for _ in range(2):
+        database.run(scrubs.note_loss, "pool")
+    database.set_offline("pool")
+
+    database.run(nodes.register, introduction("pool", "another folder"))
+    assert not database.events("node.trusted")
+
+    # An inventory marks the copies that the node does not list. A liar lists them all.
+    if is_disk_empty:
+        database.sql("UPDATE copy SET state = 'bad'")
+    database.run(nodes.note_inventory, "pool", is_collecting=True, files=0, unknown=0)
+    assert database.read(nodes.all_nodes)[0].trust.is_distrusted is not is_disk_empty

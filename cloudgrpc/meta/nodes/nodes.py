@@ -293,6 +293,9 @@ def note_inventory(
         raise NodeUnknown(node_id=node_id)
     if instance_id and instance_id != before[1]:
         return
+    is_first = Node.select().where(Node.node_id == node_id, Node.inventory_at.is_null()).exists()
+    if is_first:
+        _end_distrust_if_empty(node_id)
     update_row(Node.node_id, node_id, inventory_at=began_at or now(), is_collecting=is_collecting)
     if before[0] != is_collecting:
         kind = kinds.CollectingResumed if is_collecting else kinds.CollectingStopped
@@ -376,13 +379,25 @@ def _forget_folder(node: Node) -> None:
         scrub_asked_at=None,
         scrub_bad=0,
         proofs=0,
-        proofs_owed=0,
-        proofs_lost=0,
         proved_at=now(),
-        distrusted_at=None,
     ).where(Node.node_id == node_id).execute()
     events.record(kinds.NodeReplaced(node_id=node_id))
-    if node.distrusted_at is not None:
+    if node.distrusted_at is None:
+        update_row(Node.node_id, node_id, proofs_owed=0, proofs_lost=0)
+    else:
+        _end_distrust_if_empty(node_id)
+
+
+def _end_distrust_if_empty(node_id: str) -> None:
+    """Trust a distrusted node like a new one, unless it is still recorded as having a good copy.
+
+    A liar can claim a new data folder and go on listing its old chunks. If those counted again, the copies that repair
+    has made on honest nodes would be deleted as surplus.
+    """
+    if Copy.select().where(Copy.node == node_id, Copy.state == "good").exists():
+        return
+    trusted = Node.update(proofs=0, proofs_owed=0, proofs_lost=0, distrusted_at=None)
+    if trusted.where(Node.node_id == node_id, Node.distrusted_at.is_null(False)).execute():
         events.record(kinds.NodeTrusted(node_id=node_id))
 
 
