@@ -413,8 +413,8 @@ def player_address(app, path):
 def test_the_address_for_a_player_gives_no_draft_that_a_rewind_brings_back(owner):
     app = App(owner, for_device=True)
     owner.upload("song.mp3", b"a draft")
-    owner.mkdir("later")
-    ((moment,),) = owner.cluster.rows("SELECT created_at FROM entry WHERE name = 'later'")
+    later_id = owner.mkdir("later")
+    ((moment,),) = owner.cluster.rows(f"SELECT created_at FROM entry WHERE entry_id = '{later_id}'")
     owner.upload("song.mp3", b"the song")
     address = player_address(app, "/song.mp3")
     assert requests.get(address).content == b"the song"

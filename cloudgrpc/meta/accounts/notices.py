@@ -134,8 +134,8 @@ def take(every_us: int, budget: MailBudget | None, default_zone: tzinfo) -> Dige
     attempt = queue.take(MAIL, oldest_id, is_urgent=True)
     mail_id = new_id()
     # A mail has the rank of its most important notice, so a further notice never holds it back.
-    most_important = min(lines, key=lambda line: line.rank)
-    may_leave = attempt is not None and _count_or_postpone(attempt, most_important, mail_id, every_us, budget)
+    top_ranked = min(lines, key=lambda line: line.rank)
+    may_leave = attempt is not None and _count_or_postpone(attempt, top_ranked, mail_id, every_us, budget)
     queue.follow(MAIL, oldest_id, _notice_ids(email, kind))
     if attempt is None or not may_leave:
         return None
