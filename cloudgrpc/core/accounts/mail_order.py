@@ -7,6 +7,7 @@ and `route_of` says how a request for a code is answered.
 
 from __future__ import annotations
 
+import math
 from dataclasses import dataclass
 from enum import Enum, IntEnum, auto
 from fractions import Fraction
@@ -47,6 +48,12 @@ class Cap:
     of_open_part: Fraction
     of_reserve: Fraction = Fraction(0)
     counts_lower_ranks: bool = True
+    # With this, even the smallest reserve has one mail for the rank.
+    rounds_up: bool = False
+
+    def max_mails(self, open_part: int, reserve: int) -> int:
+        share = self.of_open_part * open_part + self.of_reserve * reserve
+        return math.ceil(share) if self.rounds_up else math.floor(share)
 
 
 @dataclass(frozen=True)
@@ -69,7 +76,9 @@ RULES = {
         24,
         Cap(Fraction(1, 12), Fraction(1, 12), counts_lower_ranks=False),
     ),
-    Rank.YOUNG: Rule("codes and warnings of accounts younger than 30 days", 48, Cap(Fraction(1), Fraction(1, 4))),
+    Rank.YOUNG: Rule(
+        "codes and warnings of accounts younger than 30 days", 48, Cap(Fraction(1), Fraction(1, 4), rounds_up=True)
+    ),
     Rank.NEWCOMER: Rule("codes for anybody", 50, Cap(Fraction(1))),
     Rank.NEWS: Rule("shares, arrived files, invitations and announcements", 52, Cap(Fraction(1, 2))),
     Rank.STRANGER: Rule("shares from unpaid accounts younger than 30 days", 60, Cap(Fraction(1, 8))),
@@ -140,7 +149,7 @@ class MailBudget:
         cap = RULES[rank].cap
         if cap is None:
             return [self.total_limit(rank)]
-        max_mails = int(cap.of_open_part * self.open_part + cap.of_reserve * self.reserve)
+        max_mails = cap.max_mails(self.open_part, self.reserve)
         lowest = max(Rank) if cap.counts_lower_ranks else rank
         return [self.total_limit(rank), Limit(rank, lowest, max_mails)]
 
