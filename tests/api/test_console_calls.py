@@ -93,7 +93,8 @@ def test_a_key_that_only_views_changes_nothing_and_ends_when_it_is_revoked(calm,
     assert not viewer.session.cookies
 
 
-def test_a_downloaded_backup_is_restored_only_if_it_is_complete(gateway):
+def test_a_downloaded_backup_is_restored_only_if_it_is_complete(make_cluster):
+    gateway = make_cluster(nodes=0, web_port=free_port(), **CALM)
     empty = Console(gateway, admin_key(gateway))
     backup = empty.post("BackupMetadata", json={}).content
     assert empty.post("RestoreMetadata", data=backup[:-1]).json()["error"] == "backup_unreadable"

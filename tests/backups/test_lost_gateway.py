@@ -144,7 +144,7 @@ def test_a_gateway_that_is_killed_in_a_restore_has_all_of_the_backup_or_nothing(
     cluster.start_gateway(FAULTS / "crash_launcher.py")
     try:
         fresh = cluster.rows("SELECT * FROM cluster")
-        for moment in ("after _put 2" if engine == "sqlite" else "after _begin_anew 1", "after restore 1"):
+        for moment in ("after _put 2" if engine == "sqlite" else "after _begin_anew 1", "after restore_and_revoke 1"):
             assert cluster.rows("SELECT * FROM cluster") == fresh, "it takes a backup, as any new one"
             orders.write_text(moment)
             admin(cluster, "restore", backup, "--yes", exit_code=Exit.UNAVAILABLE)

@@ -8,9 +8,9 @@ after the second call of `put` since the file was written. Without the file, the
     put_one                         storing a chunk on one of its nodes
     claim collected complete        transactions of a payment
     collect                         the request to Campay to collect money
-    restore                         the transaction that restores a backup
+    restore_and_revoke              the transaction that restores a backup
     _write _add_version             steps within a commit: the rows of all its files, and those of one
-    _put _begin_anew                steps within `restore`: inserting some rows, and what follows after all rows
+    _put _begin_anew                steps within a restore: inserting some rows, and what follows after all rows
 """
 
 from __future__ import annotations
