@@ -20,13 +20,15 @@ from hypothesis.internal.conjecture import providers
 from cloudgrpc.system import clock as program_clock
 from support import tiers
 from support.clients.file_transfers import someone
-from support.cluster import CACHED, CALM, Cluster
+from support.cluster import Cluster
 from support.moved_clock import MovedClock
-from support.program import DISK, clean_environment, free_port
+from support.processes.environment import clean_environment
+from support.program import DISK, free_port
 from support.reaper import Reaper
 from support.servers.campay_sandbox import SandboxServer
 from support.servers.postgres import Postgres
 from support.servers.s3 import S3Server
+from support.settings import CACHED, CALM
 from support.shared_clusters import SharedCluster
 
 if TYPE_CHECKING:

@@ -10,12 +10,14 @@ import pytest
 
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.grpc_user import CALL_S
-from support.cluster import CALM, Cluster
 from support.every_rpc import RPCS, Needs, Person, admin_key, call, names, ruled, settle, with_fields
+from support.settings import CALM
 from support.snapshots import check_refused
 
 if TYPE_CHECKING:
     from collections.abc import Callable
+
+    from support.cluster import Cluster
 
 pytestmark = pytest.mark.slow
 

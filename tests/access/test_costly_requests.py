@@ -18,14 +18,16 @@ import pytest
 from cloudgrpc.api.message_limits import MAX_TEXT_BYTES
 from support.clients.dav_client import Dav
 from support.clients.json_client import WebClient
-from support.cluster import CALM, Cluster
 from support.every_rpc import METHODS, RPCS, Needs, admin_key, call, names, settle
 from support.program import HOST, PATIENCE_S, free_port
+from support.settings import CALM
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
     from google.protobuf.descriptor import Descriptor
+
+    from support.cluster import Cluster
 
 pytestmark = [pytest.mark.slow, pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")]
 

@@ -26,7 +26,7 @@ from cloudgrpc.errors import CATALOGUE, Status
 from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.grpc_user import upload_messages
-from support.cluster import UNHURRIED, Cluster
+from support.cluster import Cluster
 from support.every_rpc import (
     CONTENT,
     FREE,
@@ -44,6 +44,7 @@ from support.every_rpc import (
     settle,
     sign_in_again,
 )
+from support.settings import UNHURRIED
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence

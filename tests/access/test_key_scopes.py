@@ -10,8 +10,9 @@ import pytest
 
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.file_transfers import someone
-from support.cluster import CALM, Cluster
+from support.cluster import Cluster
 from support.every_rpc import CONTENT, RPCS, UNLIMITED, Needs, call, names, ruled, settle, with_fields
+from support.settings import CALM
 from support.snapshots import Watch, check_refused, check_told_nothing, with_id
 
 READS = ruled("SESSION_OR_KEY", "ANY_SESSION_OR_KEY", effect="READS")

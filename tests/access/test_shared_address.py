@@ -21,9 +21,9 @@ from cloudgrpc.pb import cloud_storage_pb2_grpc as stubs
 from support.clients.admin_cli import admin_key
 from support.clients.file_transfers import content, someone
 from support.clients.json_client import CALL_S, WebClient
-from support.cluster import CALM
 from support.program import HOST, free_port
 from support.servers.smtp import Certificate, MailServer
+from support.settings import CALM
 
 pytestmark = pytest.mark.slow
 

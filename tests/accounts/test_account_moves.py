@@ -9,8 +9,8 @@ from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin, admin_key
 from support.clients.file_transfers import someone
 from support.clients.grpc_user import refused
-from support.cluster import PATIENT
 from support.servers.smtp import Certificate, MailServer
+from support.settings import PATIENT
 
 pytestmark = pytest.mark.slow
 

@@ -14,10 +14,12 @@ import pytest
 from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.grpc_user import CALL_S, User, refused
-from support.cluster import CALM, PATIENT, Cluster
+from support.settings import CALM, PATIENT
 
 if TYPE_CHECKING:
     from collections.abc import Callable
+
+    from support.cluster import Cluster
 
 pytestmark = pytest.mark.slow
 

@@ -17,8 +17,9 @@ from cloudgrpc.shell.commands.account import _check_target
 from cloudgrpc.shell.commands.sessions import _named
 from support.clients.grpc_user import CALL_S, refused
 from support.clients.shell_user import Person, Terminal, other_than
-from support.cluster import CALM, Cluster
+from support.cluster import Cluster
 from support.program import HOST, free_port
+from support.settings import CALM
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator

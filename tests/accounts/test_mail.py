@@ -24,9 +24,9 @@ from cloudgrpc.integrations.mail import Mailer, compose
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin
 from support.clients.grpc_user import CALL_S, User, refused
-from support.cluster import PATIENT
 from support.program import HOST, PATIENCE_S, free_port
 from support.servers.smtp import PASSWORD, USER, Certificate, MailServer
+from support.settings import PATIENT
 from support.waiting import until, wait_until
 
 if TYPE_CHECKING:

@@ -15,10 +15,10 @@ from cloudgrpc.integrations.sms import send_sms
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.app_client import App
 from support.clients.grpc_user import CALL_S, User, refused
-from support.cluster import PATIENT
 from support.program import free_port
 from support.servers.campay_sandbox import SandboxServer
 from support.servers.smtp import Certificate, MailServer
+from support.settings import PATIENT
 
 NOTIFICATIONS = "/apps/notifications/api/v2/notifications"
 EMAIL, OPERATOR, PHONE = "aicha@example.org", "operator@example.org", "237670000001"

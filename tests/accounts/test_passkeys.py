@@ -13,8 +13,8 @@ from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.authenticator import FLAG, PAGE, Authenticator, add, challenge_in, listed, log_in
 from support.clients.file_transfers import someone
 from support.clients.grpc_user import CALL_S, refused
-from support.cluster import CALM
 from support.every_rpc import UNLIMITED, admin_key
+from support.settings import CALM
 
 
 @pytest.fixture(scope="module", params=["sqlite", "postgres"])

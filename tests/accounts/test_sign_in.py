@@ -18,11 +18,13 @@ from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb.cloud_storage_pb2_grpc import AuthServiceStub
 from support.clients.grpc_user import CALL_S, refused
-from support.cluster import CALM, PATIENT, Cluster
 from support.every_rpc import METHODS, Needs, names
+from support.settings import CALM, PATIENT
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
+
+    from support.cluster import Cluster
 
 LATER = names(Needs.LATER)
 NODE_CALLS = [name for name in METHODS if name.startswith("NodeService/")]

@@ -10,9 +10,9 @@ import pytest
 
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.grpc_user import CALL_S, refused
-from support.cluster import CALM
 from support.program import free_port
 from support.servers.smtp import Certificate, MailServer
+from support.settings import CALM
 
 PAGE = "https://drive.example.org"
 _numbers = itertools.count(1)

@@ -18,7 +18,7 @@ from support.clients.admin_cli import admin
 from support.clients.file_transfers import someone
 from support.clients.grpc_user import refused
 from support.clients.shell_user import Person
-from support.cluster import CALM
+from support.settings import CALM
 
 SITE = SiteSettings(server_countries="Cameroun", seller_name="Ndi {title} [SARL]", contact_email="aide@example.org")
 

@@ -22,7 +22,8 @@ from cloudgrpc.errors import BackupUnreadable, Exit, QuotaMoved
 from support.clients.admin_cli import admin, admin_json, admin_key, admin_words
 from support.clients.grpc_user import refused
 from support.clients.shell_user import Terminal
-from support.cluster import PATIENT, UNHURRIED, Cluster
+from support.cluster import Cluster
+from support.settings import PATIENT, UNHURRIED
 
 if TYPE_CHECKING:
     from collections.abc import Callable

@@ -25,8 +25,8 @@ from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin_key, admin_words
 from support.clients.shell_user import Terminal
 from support.clients.terminal_screen import Screen
-from support.cluster import UNHURRIED, Cluster
 from support.program import PATIENCE_S
+from support.settings import UNHURRIED
 from support.waiting import until
 
 if TYPE_CHECKING:
@@ -37,6 +37,7 @@ if TYPE_CHECKING:
 
     from cloudgrpc.errors import CloudError
     from support.clients.grpc_user import User
+    from support.cluster import Cluster
 
 pytestmark = pytest.mark.slow
 

@@ -11,13 +11,14 @@ from cloudgrpc import __version__
 from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.grpc_user import CALL_S, upload_messages
-from support.cluster import PATIENT, Cluster
 from support.every_rpc import admin_key
+from support.settings import PATIENT
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
     from support.clients.grpc_user import User
+    from support.cluster import Cluster
 
 GB = 1 << 30
 

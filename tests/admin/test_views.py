@@ -14,14 +14,15 @@ import pytest
 
 from cloudgrpc.errors import Exit
 from support.clients.admin_cli import admin, admin_json, admin_words, exit_code_of
-from support.cluster import PATIENT, UNHURRIED, Cluster
 from support.program import PATIENCE_S
+from support.settings import PATIENT, UNHURRIED
 
 if TYPE_CHECKING:
     from collections.abc import Callable
     from pathlib import Path
 
     from support.clients.grpc_user import User
+    from support.cluster import Cluster
 
 pytestmark = pytest.mark.slow
 

@@ -11,8 +11,9 @@ import requests
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin_key
 from support.clients.json_client import CALL_S, WebClient
-from support.cluster import CALM, Cluster
+from support.cluster import Cluster
 from support.program import free_port
+from support.settings import CALM
 
 pytestmark = pytest.mark.slow
 

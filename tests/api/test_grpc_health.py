@@ -17,11 +17,13 @@ from grpc_reflection.v1alpha.proto_reflection_descriptor_database import ProtoRe
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb import cloud_storage_pb2_grpc as stubs
 from support.clients.grpc_user import CALL_S
-from support.cluster import PATIENT, Cluster
 from support.program import HOST
+from support.settings import PATIENT
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
+
+    from support.cluster import Cluster
 
 OURS = {f"cloudstorage.{name}" for name in pb.DESCRIPTOR.services_by_name}
 WRITING = {"cloudstorage.FileService", "cloudstorage.UploadService"}

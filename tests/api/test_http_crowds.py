@@ -13,8 +13,8 @@ import requests
 from cloudgrpc.servers.http_listener import MAX_CONNECTIONS
 from cloudgrpc.servers.process import allow_many_files
 from support.clients.dav_client import Dav
-from support.cluster import CALM
 from support.program import HOST, PATIENCE_S, free_port
+from support.settings import CALM
 from support.tls_cluster import TlsCluster
 
 if TYPE_CHECKING:

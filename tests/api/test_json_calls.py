@@ -11,9 +11,10 @@ import requests
 from cloudgrpc.actions.accounts.rate_limiter import BURST_S
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.json_client import CALL_S, WebClient
-from support.cluster import CALM, Cluster
+from support.cluster import Cluster
 from support.every_rpc import ruled
 from support.program import HOST, free_port
+from support.settings import CALM
 
 if TYPE_CHECKING:
     from collections.abc import Callable

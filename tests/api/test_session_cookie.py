@@ -9,11 +9,13 @@ from typing import TYPE_CHECKING
 import pytest
 
 from support.clients.json_client import WebClient
-from support.cluster import CALM, Cluster
 from support.program import free_port
+from support.settings import CALM
 
 if TYPE_CHECKING:
     from collections.abc import Callable
+
+    from support.cluster import Cluster
 
 pytestmark = pytest.mark.slow
 

@@ -23,9 +23,10 @@ from cloudgrpc.trust.identity import THE_GATEWAY
 from support.clients.cookie_client import Browser
 from support.clients.file_transfers import MIB, content, someone
 from support.clients.json_client import CALL_S, WebClient
-from support.cluster import CALM, Cluster
+from support.cluster import Cluster
 from support.program import HOST, PATIENCE_S, free_port
 from support.servers.campay_sandbox import serving
+from support.settings import CALM
 from support.tls_cluster import TlsCluster
 from support.waiting import wait_until
 

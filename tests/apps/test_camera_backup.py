@@ -15,10 +15,10 @@ from support.clients.admin_cli import admin, admin_json
 from support.clients.android import AGENT, FOLDER, PART_BYTES, Android, Shot
 from support.clients.app_client import App
 from support.clients.file_transfers import MIB, someone
-from support.cluster import CALM
 from support.media_files import jpeg
 from support.program import free_port
 from support.servers import caddy
+from support.settings import CALM
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator

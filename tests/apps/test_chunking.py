@@ -14,8 +14,8 @@ import pytest
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.app_client import App
 from support.clients.file_transfers import CHUNK, content, nothing_kept, someone, versions_of
-from support.cluster import CALM
 from support.program import free_port
+from support.settings import CALM
 
 if TYPE_CHECKING:
     from collections.abc import Callable

@@ -15,9 +15,9 @@ from support.clients.android import AGENT
 from support.clients.app_client import App
 from support.clients.file_transfers import someone
 from support.clients.grpc_user import refused
-from support.cluster import CALM
 from support.faults import backdating
 from support.program import free_port
+from support.settings import CALM
 
 if TYPE_CHECKING:
     from collections.abc import Callable

@@ -17,9 +17,9 @@ from cloudgrpc.api.apps.empty_answers import ANSWERS
 from support.clients.android import AGENT
 from support.clients.app_client import PROPERTIES, SPACES, App
 from support.clients.file_transfers import someone
-from support.cluster import CALM
 from support.media_files import CAMERA_GRAIN, jpeg
 from support.program import free_port
+from support.settings import CALM
 
 if TYPE_CHECKING:
     from support.cluster import Cluster

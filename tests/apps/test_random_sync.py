@@ -25,8 +25,8 @@ from support.acknowledged_files import dice
 from support.clients.admin_cli import admin, admin_json
 from support.clients.file_transfers import MIB
 from support.clients.sync_folder import SyncFolder, each_app
-from support.cluster import UNHURRIED
 from support.program import HOST, free_port
+from support.settings import UNHURRIED
 
 if TYPE_CHECKING:
     import random

@@ -10,8 +10,8 @@ import pytest
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.file_transfers import limit_quota, someone
 from support.clients.sync_folder import SyncFolder, each_app
-from support.cluster import UNHURRIED
 from support.program import free_port
+from support.settings import UNHURRIED
 
 if TYPE_CHECKING:
     from collections.abc import Callable

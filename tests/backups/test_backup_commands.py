@@ -11,8 +11,9 @@ import pytest
 
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.grpc_user import CALL_S, refused
-from support.cluster import CALM, PATIENT, Cluster
+from support.cluster import Cluster
 from support.every_rpc import RPCS, Needs, admin_key, call, names, ruled, settle
+from support.settings import CALM, PATIENT
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator

@@ -10,9 +10,9 @@ from contextlib import closing
 import pytest
 
 from cloudgrpc import cli
-from support.cluster import UNHURRIED
 from support.manual import PAGES, blocks
 from support.program import HOST
+from support.settings import UNHURRIED
 from support.tls_cluster import TlsCluster
 
 pytestmark = pytest.mark.slow

@@ -12,8 +12,9 @@ from cloudgrpc.errors import Exit
 from support.acknowledged_files import Traffic, Truth, check_whole, dice
 from support.clients.admin_cli import admin, admin_json
 from support.clients.grpc_user import refused
-from support.cluster import PATIENT, Cluster
+from support.cluster import Cluster
 from support.program import FAULTS
+from support.settings import PATIENT
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator

@@ -15,8 +15,8 @@ from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.acknowledged_files import dice
 from support.clients.admin_cli import admin, admin_json, warning_codes
 from support.clients.grpc_user import CALL_S, refused
-from support.cluster import UNHURRIED
 from support.servers.campay_sandbox import SandboxServer
+from support.settings import UNHURRIED
 
 pytestmark = pytest.mark.slow
 

@@ -19,10 +19,10 @@ from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.trust.join_record import read_joined
 from support.clients.admin_cli import admin, admin_json, warning_codes
 from support.clients.grpc_user import User, refused
-from support.cluster import UNHURRIED
 from support.program import HOST, PATIENCE_S
 from support.servers.campay_sandbox import SandboxServer
 from support.servers.tcp_proxy import Line
+from support.settings import UNHURRIED
 from support.tls_cluster import TlsCluster
 
 pytestmark = pytest.mark.slow

@@ -13,8 +13,8 @@ import pytest
 from support.clients.admin_cli import admin
 from support.clients.grpc_user import refused
 from support.clients.shell_user import Person
-from support.cluster import CALM
 from support.program import ROOT
+from support.settings import CALM
 
 pytestmark = pytest.mark.slow
 

@@ -18,8 +18,8 @@ from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin, admin_json, warning_codes
 from support.clients.authenticator import PAGE, Authenticator, listed
 from support.clients.grpc_user import User, refused
-from support.cluster import CALM, UNHURRIED
 from support.program import HOST, ROOT, free_port
+from support.settings import CALM, UNHURRIED
 
 pytestmark = pytest.mark.slow
 

@@ -17,7 +17,8 @@ import pytest
 
 from cloudgrpc import __version__, cli
 from cloudgrpc.errors import Exit
-from support.program import HOST, ROOT, clean_environment, free_port
+from support.processes.environment import clean_environment
+from support.program import HOST, ROOT, free_port
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator

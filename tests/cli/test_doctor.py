@@ -20,10 +20,10 @@ from cloudgrpc.trust.authority import DAY_S, Authority
 from cloudgrpc.trust.credentials import Credentials
 from cloudgrpc.trust.gateway_credentials import certify
 from cloudgrpc.trust.identity import THE_GATEWAY
-from support.cluster import PATIENT
 from support.program import HOST, free_port
 from support.servers.campay_sandbox import SandboxServer
 from support.servers.smtp import Certificate, MailServer
+from support.settings import PATIENT
 
 if TYPE_CHECKING:
     from collections.abc import Callable

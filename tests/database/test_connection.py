@@ -19,15 +19,17 @@ from cloudgrpc.errors import DatabaseUnavailable, SettingsWrong
 from cloudgrpc.meta import db
 from cloudgrpc.meta.database import inspection
 from support.clients.admin_cli import admin
-from support.cluster import CALM, Cluster
 from support.metadata.meta_database import opened, settings_of
 from support.program import HOST
 from support.servers.postgres import Database, Postgres
 from support.servers.smtp import Certificate
+from support.settings import CALM
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
     from pathlib import Path
+
+    from support.cluster import Cluster
 
 pytestmark = [pytest.mark.quick, pytest.mark.usefixtures("keyring")]
 

@@ -19,7 +19,7 @@ from cloudgrpc import cli
 from cloudgrpc.errors import Exit
 from cloudgrpc.meta.database import copy_target
 from cloudgrpc.meta.models import DATABASE
-from support.cluster import CALM
+from support.settings import CALM
 from support.waiting import wait_until
 from upgrades.kept import unpack
 from upgrades.test_upgrades import KEPT

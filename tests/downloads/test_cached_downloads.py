@@ -16,11 +16,11 @@ from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin_key
 from support.clients.cookie_client import Browser
 from support.clients.file_transfers import content, someone
-from support.cluster import CACHED, UNHURRIED
 from support.faults.backdating import wait_collected
 from support.installed import installed
 from support.media_files import is_upright, jpeg, video
 from support.program import free_port
+from support.settings import CACHED, UNHURRIED
 
 KEPT = "private, max-age=604800, immutable"
 

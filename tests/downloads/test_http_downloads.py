@@ -19,8 +19,8 @@ from cloudgrpc import config
 from cloudgrpc.servers.http_listener import HttpListener
 from support.clients.cookie_client import Browser
 from support.clients.file_transfers import CHUNK, MIB, content, digest, someone
-from support.cluster import CALM, PATIENT
 from support.program import HOST, PATIENCE_S, free_port
+from support.settings import CALM, PATIENT
 
 if TYPE_CHECKING:
     import socket

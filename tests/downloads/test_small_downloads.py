@@ -20,7 +20,7 @@ from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.file_transfers import content, digest, someone
 from support.clients.grpc_user import CALL_S, User, refused, small_file
-from support.cluster import CALM
+from support.settings import CALM
 
 if TYPE_CHECKING:
     from collections.abc import Callable

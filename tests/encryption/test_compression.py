@@ -26,7 +26,7 @@ from support.clients.cookie_client import Browser
 from support.clients.dav_client import Dav
 from support.clients.file_transfers import CHUNK, MIB, Unfinished, content, digest, prose, someone
 from support.clients.grpc_user import CALL_S, small_file
-from support.cluster import CALM, PATIENT
+from support.settings import CALM, PATIENT
 from uploads.test_http_uploads import Upload
 
 if TYPE_CHECKING:

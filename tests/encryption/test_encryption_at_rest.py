@@ -16,12 +16,14 @@ from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.file_transfers import CHUNK, Unfinished, content, digest, someone
 from support.clients.grpc_user import CALL_S, User
-from support.cluster import CALM, Cluster
+from support.settings import CALM
 from uploads.test_upload_sessions import fresh_channel
 
 if TYPE_CHECKING:
     from collections.abc import Callable
     from pathlib import Path
+
+    from support.cluster import Cluster
 
 NODES = ["node1", "node2"]
 MARKER = b"a sentence that nobody but its owner may read; "

@@ -19,15 +19,16 @@ from cloudgrpc.errors import Exit
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin, admin_json
 from support.clients.grpc_user import CALL_S
-from support.cluster import PATIENT, Cluster
 from support.faults.backdating import end_leases, wait_collected
 from support.program import PATIENCE_S
+from support.settings import PATIENT
 
 if TYPE_CHECKING:
     from collections.abc import Callable
     from pathlib import Path
 
     from support.clients.grpc_user import User
+    from support.cluster import Cluster
 
 pytestmark = [
     pytest.mark.slow,

@@ -17,9 +17,10 @@ import pytest
 from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.grpc_user import CALL_S
-from support.cluster import CALM, Cluster
+from support.cluster import Cluster
 from support.every_rpc import admin_key
 from support.program import FAULTS
+from support.settings import CALM
 
 if TYPE_CHECKING:
     from collections.abc import Callable

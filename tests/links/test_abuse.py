@@ -25,9 +25,9 @@ from support.clients.app_client import App
 from support.clients.cookie_client import Browser
 from support.clients.file_transfers import content, someone
 from support.clients.grpc_user import refused, small_file
-from support.cluster import CALM
 from support.media_files import heic, jpeg
 from support.program import free_port
+from support.settings import CALM
 
 MB, DAY_S = 1 << 20, 86400
 BAD, LARGE = b"Enter your PIN here", content(2 * MB)

@@ -23,9 +23,9 @@ from support.clients.admin_cli import admin, admin_json
 from support.clients.file_transfers import content, someone
 from support.clients.grpc_user import refused
 from support.clients.shell_user import Person
-from support.cluster import CALM
 from support.program import free_port
 from support.servers.smtp import Certificate, MailServer
+from support.settings import CALM
 
 DATA = content(5000)
 ENDED = "This link no longer works"

@@ -20,11 +20,11 @@ from cloudgrpc.integrations import alert_hooks
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin_json
 from support.clients.grpc_user import CALL_S
-from support.cluster import PATIENT
 from support.installed import installed
 from support.program import HOST, free_port
 from support.servers.smtp import Certificate, MailServer
 from support.servers.tcp_proxy import Line
+from support.settings import PATIENT
 
 pytestmark = pytest.mark.slow
 

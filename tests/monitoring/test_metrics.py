@@ -32,10 +32,11 @@ from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.system.meters import Meters
 from support.clients.file_transfers import content
 from support.clients.grpc_user import CALL_S
-from support.cluster import PATIENT, Cluster
+from support.cluster import Cluster
 from support.every_rpc import admin_key
 from support.manual import PAGES
 from support.program import HOST, free_port
+from support.settings import PATIENT
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -14,11 +14,13 @@ from cloudgrpc.client.session import Gateway
 from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin_key
-from support.cluster import CALM, Cluster
 from support.program import HOST
+from support.settings import CALM
 
 if TYPE_CHECKING:
     from collections.abc import Callable
+
+    from support.cluster import Cluster
 
 pytestmark = pytest.mark.slow
 

@@ -15,8 +15,8 @@ from cloudgrpc.meta.accounts import overcommit
 from cloudgrpc.meta.nodes import nodes
 from cloudgrpc.meta.replication import scrubs
 from support.clients.admin_cli import admin, admin_json
-from support.cluster import CALM, PATIENT
 from support.metadata.meta_database import introduction
+from support.settings import CALM, PATIENT
 from support.tls_cluster import TlsCluster
 
 if TYPE_CHECKING:

@@ -43,14 +43,16 @@ from cloudgrpc.trust.secrets import CLUSTER, shared_secret
 from support.certificates import identity_of_pem
 from support.clients.admin_cli import admin_key
 from support.clients.grpc_user import CALL_S
-from support.cluster import UNHURRIED, Cluster
 from support.every_rpc import call, cluster_secret
 from support.program import HOST, free_port
+from support.settings import UNHURRIED
 from support.tls_cluster import TlsCluster, tls_channel
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
     from pathlib import Path
+
+    from support.cluster import Cluster
 
 pytestmark = pytest.mark.slow
 

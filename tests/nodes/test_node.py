@@ -41,7 +41,8 @@ from cloudgrpc.pb.cloud_storage_pb2_grpc import (
     add_NodeServiceServicer_to_server,
 )
 from cloudgrpc.trust.secrets import Secret
-from support.program import PATIENCE_S, ROOT, clean_environment, free_port
+from support.processes.environment import clean_environment
+from support.program import PATIENCE_S, ROOT, free_port
 from support.servers.chunk_stores import (
     KNOWN,
     SECRET,

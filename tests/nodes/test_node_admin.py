@@ -16,14 +16,15 @@ import pytest
 from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.grpc_user import CALL_S
-from support.cluster import PATIENT, Cluster
 from support.every_rpc import admin_key
+from support.settings import PATIENT
 
 if TYPE_CHECKING:
     from collections.abc import Callable
     from pathlib import Path
 
     from support.clients.grpc_user import User
+    from support.cluster import Cluster
 
 # The files are small compared with the difference at which nodes are rebalanced. Rebalancing never moves a chunk that
 # would make the target fuller than the average, so large chunks could stay unevenly distributed.

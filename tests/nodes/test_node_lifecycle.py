@@ -20,14 +20,16 @@ from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.acknowledged_files import Traffic, Truth, Watch, check_whole, dice, good_copies, holders, wait_until_spread
 from support.clients.admin_cli import admin, admin_json, admin_key
 from support.clients.grpc_user import CALL_S, refused
-from support.cluster import PATIENT, Cluster
 from support.faults.backdating import wait_collected, wait_offline
 from support.faults.lying_nodes import distrusted, keeping_nothing
+from support.settings import PATIENT
 
 if TYPE_CHECKING:
     import random
     from collections.abc import Callable
     from pathlib import Path
+
+    from support.cluster import Cluster
 
 pytestmark = pytest.mark.slow
 

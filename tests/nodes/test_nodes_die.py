@@ -11,12 +11,14 @@ import pytest
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin_key
 from support.clients.grpc_user import CALL_S
-from support.cluster import PATIENT, Cluster
 from support.faults.backdating import end_leases, execute, wait_offline
 from support.faults.failing_nodes import CHUNK, SMALL, copies_made_at, told
+from support.settings import PATIENT
 
 if TYPE_CHECKING:
     from collections.abc import Callable
+
+    from support.cluster import Cluster
 
 pytestmark = pytest.mark.slow
 

@@ -21,10 +21,10 @@ from cloudgrpc.meta.accounts import overcommit
 from cloudgrpc.meta.nodes import nodes
 from cloudgrpc.servers.data_folder import ON_TRIAL
 from cloudgrpc.system.meters import Meters
-from support.cluster import PATIENT
 from support.faults.backdating import execute
 from support.metadata.meta_database import GB, introduction
 from support.program import HOST, free_port
+from support.settings import PATIENT
 
 if TYPE_CHECKING:
     from collections.abc import Callable

@@ -25,10 +25,11 @@ from support.acknowledged_files import Truth, dice, wait_until_spread
 from support.clients import direct_client
 from support.clients.admin_cli import admin, admin_json, admin_key
 from support.clients.grpc_user import CALL_S
-from support.cluster import PATIENT, Cluster
+from support.cluster import Cluster
 from support.program import HOST, PATIENCE_S, free_port
 from support.servers.chunk_stores import KNOWN, open_disk, random_chunk, serving, tunnel_to
 from support.servers.tcp_proxy import Line
+from support.settings import PATIENT
 from support.tls_cluster import TlsCluster, tls_channel
 
 if TYPE_CHECKING:

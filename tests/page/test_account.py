@@ -13,10 +13,10 @@ from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin
 from support.clients.dav_client import Dav
 from support.clients.file_transfers import someone
-from support.cluster import CALM
 from support.program import ROOT, free_port
 from support.servers.campay_sandbox import SandboxServer
 from support.servers.smtp import Certificate, MailServer
+from support.settings import CALM
 
 pytestmark = pytest.mark.slow
 

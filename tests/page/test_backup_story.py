@@ -9,11 +9,11 @@ import pytest
 from playwright.sync_api import expect
 
 from support.clients.file_transfers import someone
-from support.cluster import CALM
 from support.media_files import jpeg
 from support.program import HOST, free_port
 from support.servers.campay_sandbox import SandboxServer
 from support.servers.remote_nodes import back_up_later, save_kit, start_remote_node
+from support.settings import CALM
 
 pytestmark = pytest.mark.slow
 

@@ -10,9 +10,9 @@ from playwright.sync_api import expect
 
 from support.clients.file_transfers import delete_on_one_day, someone
 from support.clients.grpc_user import refused, small_file
-from support.cluster import CALM
 from support.large_folder import fill
 from support.program import free_port
+from support.settings import CALM
 
 pytestmark = pytest.mark.slow
 

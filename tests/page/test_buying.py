@@ -12,10 +12,10 @@ from cloudgrpc.integrations.campay.sandbox_scenarios import PLAYS
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.file_transfers import MIB, content, someone
 from support.clients.grpc_user import CALL_S
-from support.cluster import CALM
 from support.every_rpc import admin_key
 from support.program import FAULTS, HOST, free_port
 from support.servers.campay_sandbox import SandboxServer
+from support.settings import CALM
 
 pytestmark = pytest.mark.slow
 

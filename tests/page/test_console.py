@@ -15,9 +15,10 @@ from playwright.sync_api import expect
 from support.clients.admin_cli import admin_key
 from support.clients.browser_tab import FRENCH, Tab, french_in
 from support.clients.grpc_user import refused
-from support.cluster import CALM, PATIENT, Cluster
+from support.cluster import Cluster
 from support.program import free_port
 from support.servers.campay_sandbox import SandboxServer
+from support.settings import CALM, PATIENT
 from support.tls_cluster import TlsCluster
 
 pytestmark = pytest.mark.slow

@@ -9,8 +9,8 @@ from playwright.sync_api import expect
 
 from support.clients.dav_client import Dav
 from support.clients.file_transfers import limit_quota, someone, versions_of
-from support.cluster import UNHURRIED
 from support.program import free_port
+from support.settings import UNHURRIED
 from trash.test_retention import discard, save, trash
 
 pytestmark = pytest.mark.slow

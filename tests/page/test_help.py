@@ -9,8 +9,8 @@ from playwright.sync_api import expect
 
 from support.clients.admin_cli import admin
 from support.clients.browser_tab import FRENCH, SOURCES
-from support.cluster import CALM
 from support.program import free_port
+from support.settings import CALM
 
 pytestmark = pytest.mark.slow
 

@@ -9,10 +9,10 @@ from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.app_client import App
 from support.clients.file_transfers import someone
 from support.clients.grpc_user import CALL_S
-from support.cluster import CALM
 from support.every_rpc import UNLIMITED
 from support.program import free_port
 from support.servers.campay_sandbox import SandboxServer
+from support.settings import CALM
 
 pytestmark = pytest.mark.slow
 

@@ -11,8 +11,8 @@ from apps.test_chunking import Parts
 from support.clients.app_client import App
 from support.clients.file_transfers import limit_quota, someone
 from support.clients.shell_user import Person
-from support.cluster import UNHURRIED
 from support.program import free_port
+from support.settings import UNHURRIED
 from trash.test_retention import discard
 
 pytestmark = pytest.mark.slow

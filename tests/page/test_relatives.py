@@ -9,11 +9,11 @@ from playwright.sync_api import expect
 
 from support.clients.file_transfers import someone
 from support.clients.other_browsers import firefox
-from support.cluster import CALM
 from support.installed import installed
 from support.media_files import heic, is_upright, video
 from support.program import PATIENCE_S, free_port
 from support.servers.tcp_proxy import Line
+from support.settings import CALM
 
 pytestmark = pytest.mark.slow
 

@@ -9,9 +9,9 @@ from playwright.sync_api import expect
 
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.grpc_user import CALL_S
-from support.cluster import CALM
 from support.program import free_port
 from support.servers.smtp import Certificate, MailServer
+from support.settings import CALM
 
 pytestmark = pytest.mark.slow
 

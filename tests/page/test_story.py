@@ -12,9 +12,9 @@ import pytest
 from playwright.sync_api import expect
 
 from support.clients.file_transfers import CHUNK, content
-from support.cluster import CALM
 from support.installed import installed
 from support.program import HOST, ROOT, free_port
+from support.settings import CALM
 
 pytestmark = pytest.mark.slow
 

@@ -6,8 +6,8 @@ import pytest
 from playwright.sync_api import expect
 
 from support.clients.admin_cli import admin
-from support.cluster import CALM
 from support.program import free_port
+from support.settings import CALM
 
 pytestmark = pytest.mark.slow
 

@@ -12,7 +12,8 @@ import pytest
 from cloudgrpc.config import Campay as Settings
 from cloudgrpc.integrations.campay.client import Campay, Unclear
 from cloudgrpc.integrations.campay.sandbox_scenarios import table
-from support.program import Program, clean_environment, free_port
+from support.processes.environment import clean_environment
+from support.program import Program, free_port
 from support.waiting import wait_until
 
 if TYPE_CHECKING:

@@ -15,13 +15,14 @@ from cloudgrpc import cli
 from cloudgrpc.errors import Exit
 from cloudgrpc.integrations.campay.sandbox_ledger import Transaction
 from support.clients.shell_user import Person, Terminal
-from support.cluster import PATIENT, Cluster
+from support.settings import PATIENT
 
 if TYPE_CHECKING:
     from collections.abc import Callable
     from pathlib import Path
 
     from support.clients.grpc_user import User
+    from support.cluster import Cluster
     from support.servers.campay_sandbox import SandboxServer
 
 pytestmark = pytest.mark.slow

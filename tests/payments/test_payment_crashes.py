@@ -11,13 +11,15 @@ from typing import TYPE_CHECKING
 import grpc
 import pytest
 
-from support.cluster import PATIENT, Cluster
 from support.faults.backdating import end_leases, execute
 from support.program import FAULTS
 from support.servers.campay_sandbox import SandboxServer
+from support.settings import PATIENT
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
+
+    from support.cluster import Cluster
 
 pytestmark = pytest.mark.slow
 

@@ -12,10 +12,11 @@ from cloudgrpc.config import MIB
 from cloudgrpc.integrations.campay.webhook import signature_of
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.grpc_user import CALL_S, refused
-from support.cluster import CALM, Cluster
+from support.cluster import Cluster
 from support.every_rpc import admin_key
 from support.program import HOST, free_port
 from support.servers.campay_sandbox import WEBHOOK_KEY, SandboxServer
+from support.settings import CALM
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

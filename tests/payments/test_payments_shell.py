@@ -23,8 +23,8 @@ from cloudgrpc.shell.shell import Shell
 from cloudgrpc.terminal.terminal import AtStdin
 from support.clients.admin_cli import admin, admin_json
 from support.clients.shell_user import Person
-from support.cluster import CALM, Cluster
 from support.program import HOST
+from support.settings import CALM
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -32,6 +32,7 @@ if TYPE_CHECKING:
 
     from support.clients.grpc_user import User
     from support.clients.shell_user import Terminal
+    from support.cluster import Cluster
     from support.servers.campay_sandbox import SandboxServer
 
 pytestmark = pytest.mark.slow

@@ -13,9 +13,9 @@ from support.clients.admin_cli import admin, admin_json
 from support.clients.dav_client import Dav
 from support.clients.file_transfers import MIB, content
 from support.clients.shell_user import Person
-from support.cluster import CALM
 from support.program import free_port
 from support.servers.campay_sandbox import SandboxServer
+from support.settings import CALM
 
 pytestmark = pytest.mark.slow
 

@@ -13,9 +13,9 @@ from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin
 from support.clients.cookie_client import Browser
 from support.clients.file_transfers import someone
-from support.cluster import CALM
 from support.media_files import bare_video, box, encoded, heic, jpeg, live_video, scene
 from support.program import free_port
+from support.settings import CALM
 
 VALENTINE_S = 1_550_136_600  # 2019-02-14 at 9:30 UTC, which is 10:30 in Douala
 VALENTINE = "2019-02-14T10:30:00"

@@ -17,10 +17,10 @@ from cloudgrpc.decoder import confinement
 from support.clients.cookie_client import Browser
 from support.clients.file_transfers import someone
 from support.clients.grpc_user import small_file
-from support.cluster import CALM, PATIENT
 from support.installed import installed
 from support.media_files import bare_video, heic, is_upright, jpeg, video
 from support.program import free_port
+from support.settings import CALM, PATIENT
 
 pytestmark = pytest.mark.slow
 

@@ -13,11 +13,11 @@ from cloudgrpc.errors import Exit
 from support.clients.admin_cli import admin
 from support.clients.cookie_client import Browser
 from support.clients.file_transfers import someone
-from support.cluster import CALM
 from support.installed import installed
 from support.media_files import video
 from support.moved_clock import MovedClock
 from support.program import PATIENCE_S, free_port
+from support.settings import CALM
 
 pytestmark = [pytest.mark.slow, pytest.mark.skipif(sys.platform != "linux", reason="counts the bytes of read calls")]
 

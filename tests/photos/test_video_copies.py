@@ -22,10 +22,11 @@ from cloudgrpc.decoder.process import Decoder
 from support.clients.admin_cli import admin
 from support.clients.cookie_client import Browser
 from support.clients.file_transfers import limit_quota, someone
-from support.cluster import CALM, Cluster
+from support.cluster import Cluster
 from support.installed import installed
 from support.media_files import DOUALA, encoded, heic, is_upright, video
 from support.program import PATIENCE_S, free_port
+from support.settings import CALM
 
 pytestmark = pytest.mark.slow
 

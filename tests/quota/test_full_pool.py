@@ -15,13 +15,15 @@ from cloudgrpc.pb.cloud_storage_pb2_grpc import NodeServiceStub
 from support.clients.admin_cli import admin, admin_json, exit_code_of
 from support.clients.file_transfers import content
 from support.clients.grpc_user import CALL_S, refused
-from support.cluster import PATIENT, Cluster
 from support.faults.backdating import execute
 from support.faults.failing_nodes import CHUNK, told
 from support.faults.wrong_clock import AHEAD, wait_rounds
+from support.settings import PATIENT
 
 if TYPE_CHECKING:
     from collections.abc import Callable
+
+    from support.cluster import Cluster
 
 pytestmark = pytest.mark.slow
 

@@ -8,12 +8,14 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from support.clients.grpc_user import refused
-from support.cluster import PATIENT, Cluster
 from support.faults.backdating import wait_collected, wait_offline
 from support.faults.failing_nodes import CHUNK, NOTHING_MOVES, SMALL, cut, failures_of, told
+from support.settings import PATIENT
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
+
+    from support.cluster import Cluster
 
 pytestmark = pytest.mark.slow
 

@@ -28,8 +28,8 @@ from support.clients.dav_client import LOCK, Dav
 from support.clients.direct_client import ask, call, deliver, wait_for_direct_nodes
 from support.clients.file_transfers import CHUNK, MIB, Unfinished, digest, someone
 from support.clients.grpc_user import CALL_S, small_file
-from support.cluster import UNHURRIED
 from support.program import free_port
+from support.settings import UNHURRIED
 from uploads.test_http_uploads import Upload
 
 if TYPE_CHECKING:

@@ -14,9 +14,9 @@ from cloudgrpc.chunks.base import checksum_of
 from cloudgrpc.chunks.disk import HEADER
 from cloudgrpc.chunks.lanes import LAGGED_S
 from cloudgrpc.network import rpc
-from support.cluster import PATIENT, Cluster
 from support.faults.backdating import wait_offline
 from support.program import PATIENCE_S
+from support.settings import PATIENT
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -24,6 +24,7 @@ if TYPE_CHECKING:
 
     from cloudgrpc.errors import CloudError
     from support.clients.grpc_user import User
+    from support.cluster import Cluster
 
 pytestmark = pytest.mark.slow
 

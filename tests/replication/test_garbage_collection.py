@@ -19,15 +19,16 @@ from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb import cloud_storage_pb2_grpc as stubs
 from support.clients.grpc_user import refused
-from support.cluster import PATIENT, Cluster
 from support.faults.backdating import YEAR_US, end_graces, turn, wait_collected, wait_offline
 from support.program import HOST, Program, free_port
+from support.settings import PATIENT
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
     from pathlib import Path
 
     from support.clients.grpc_user import User
+    from support.cluster import Cluster
 
 pytestmark = pytest.mark.slow
 

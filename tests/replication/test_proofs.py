@@ -12,11 +12,13 @@ from cloudgrpc.actions.replication.scrub import MAX_STALLS
 from support.acknowledged_files import Truth, dice, good_copies
 from support.clients.admin_cli import admin, admin_json
 from support.clients.grpc_user import refused
-from support.cluster import CALM, PATIENT, Cluster
 from support.faults.lying_nodes import distrusted, plant
+from support.settings import CALM, PATIENT
 
 if TYPE_CHECKING:
     from collections.abc import Callable
+
+    from support.cluster import Cluster
 
 pytestmark = pytest.mark.slow
 

@@ -22,8 +22,9 @@ from support.clients.cookie_client import Browser
 from support.clients.dav_client import Dav
 from support.clients.direct_client import ask, call, connected, deliver, wait_for_direct_nodes
 from support.clients.grpc_user import CALL_S, refused, small_file
-from support.cluster import CALM, Cluster
+from support.cluster import Cluster
 from support.program import free_port
+from support.settings import CALM
 from uploads.test_http_uploads import Upload
 
 if TYPE_CHECKING:

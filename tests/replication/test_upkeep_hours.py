@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from support.cluster import PATIENT
+from support.settings import PATIENT
 
 if TYPE_CHECKING:
     from collections.abc import Callable

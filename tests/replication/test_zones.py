@@ -9,13 +9,14 @@ import pytest
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.acknowledged_files import Truth, dice
 from support.clients.grpc_user import CALL_S
-from support.cluster import PATIENT, Cluster
 from support.program import FAULTS
+from support.settings import PATIENT
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
     from support.clients.grpc_user import User
+    from support.cluster import Cluster
 
 pytestmark = pytest.mark.slow
 

@@ -6,9 +6,9 @@ from datetime import timedelta
 import pytest
 
 from support.clients.admin_cli import admin
-from support.cluster import CALM
 from support.faults import backdating
 from support.processes.forked import ForkedProcess
+from support.settings import CALM
 from support.shared_clusters import SharedCluster
 
 

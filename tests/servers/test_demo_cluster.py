@@ -19,7 +19,8 @@ import requests
 
 from cloudgrpc.config import Web
 from cloudgrpc.errors import Exit
-from support.program import HOST, PATIENCE_S, clean_environment, free_port, free_ports
+from support.processes.environment import clean_environment
+from support.program import HOST, PATIENCE_S, free_port, free_ports
 from support.waiting import wait_until
 
 if TYPE_CHECKING:

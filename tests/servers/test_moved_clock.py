@@ -11,8 +11,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from support.clients.admin_cli import admin_json
-from support.cluster import CALM
 from support.moved_clock import MovedClock
+from support.settings import CALM
 
 DAY_S = 86_400
 

@@ -30,10 +30,10 @@ from cloudgrpc.meta.transfers.models import Upload
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.dav_client import Dav
 from support.clients.grpc_user import CALL_S
-from support.cluster import CALM
 from support.every_rpc import admin_key
 from support.metadata import transfers
 from support.program import HOST, free_port
+from support.settings import CALM
 from support.waiting import until
 
 if TYPE_CHECKING:

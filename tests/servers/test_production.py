@@ -17,13 +17,13 @@ import requests
 from cloudgrpc import Drive, cli
 from cloudgrpc.doctor.checks_recovery import judge_space, judge_standbys
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from support.cluster import CALM
 from support.faults.namespaces import Internet
 from support.installed import installed
 from support.manual import ROOT
 from support.program import HOST, _is_heard, free_port
 from support.servers.campay_sandbox import SandboxServer
 from support.servers.smtp import Certificate
+from support.settings import CALM
 from support.tls_cluster import TlsCluster
 
 pytestmark = pytest.mark.slow

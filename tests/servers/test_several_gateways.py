@@ -23,9 +23,10 @@ from support.clients import direct_client
 from support.clients.admin_cli import admin, admin_key
 from support.clients.grpc_user import CALL_S, refused
 from support.clients.json_client import WebClient
-from support.cluster import CALM, Cluster
+from support.cluster import Cluster
 from support.program import HOST, PATIENCE_S, free_port
 from support.servers.tcp_proxy import Line
+from support.settings import CALM
 from support.tls_cluster import TlsCluster
 
 if TYPE_CHECKING:

@@ -23,9 +23,9 @@ from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb import cloud_storage_pb2_grpc as stubs
 from support.clients.admin_cli import admin_key
 from support.clients.grpc_user import refused
-from support.cluster import CALM
 from support.program import Program, free_port, free_ports
 from support.servers import caddy
+from support.settings import CALM
 from support.tls_cluster import TlsCluster
 
 CALL_S = 90

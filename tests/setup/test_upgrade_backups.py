@@ -6,7 +6,7 @@ import pytest
 
 from cloudgrpc.errors import PoolPromised
 from support.clients.admin_cli import admin
-from support.cluster import CALM
+from support.settings import CALM
 
 DAY_S = 86_400
 

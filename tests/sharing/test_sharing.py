@@ -13,10 +13,12 @@ import pytest
 
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.grpc_user import CALL_S, User, refused, upload_messages
-from support.cluster import CALM, Cluster
+from support.settings import CALM
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
+
+    from support.cluster import Cluster
 
 _numbers = itertools.count(1)
 

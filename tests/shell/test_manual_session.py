@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from support.clients.shell_user import Person
 from support.clients.terminal_screen import Screen
-from support.cluster import CALM
+from support.settings import CALM
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator

@@ -18,13 +18,14 @@ from cloudgrpc.shell.files.listing import Listing, ListOptions
 from support.clients.grpc_user import CALL_S, upload_messages
 from support.clients.shell_user import Person
 from support.clients.terminal_screen import Screen
-from support.cluster import CALM, Cluster
+from support.settings import CALM
 
 if TYPE_CHECKING:
     from collections.abc import Callable
     from pathlib import Path
 
     from support.clients.grpc_user import User
+    from support.cluster import Cluster
 
 pytestmark = pytest.mark.slow
 

@@ -14,11 +14,13 @@ import pytest
 
 from cloudgrpc.errors import Exit
 from support.clients.shell_user import Person
-from support.cluster import CALM, Cluster
+from support.settings import CALM
 
 if TYPE_CHECKING:
     from collections.abc import Callable
     from pathlib import Path
+
+    from support.cluster import Cluster
 
 pytestmark = pytest.mark.slow
 

@@ -14,8 +14,8 @@ from cloudgrpc.client.session import SignIn
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
 from cloudgrpc.errors import Exit
 from support.clients.shell_user import Person
-from support.cluster import CALM, Cluster
 from support.servers.tcp_proxy import Line
+from support.settings import CALM
 
 if TYPE_CHECKING:
     import subprocess
@@ -23,6 +23,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from support.clients.grpc_user import User
+    from support.cluster import Cluster
 
 pytestmark = pytest.mark.slow
 

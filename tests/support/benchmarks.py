@@ -6,7 +6,8 @@ import subprocess
 import sys
 
 from support.installed import search_path
-from support.program import ROOT, clean_environment
+from support.processes.environment import clean_environment
+from support.program import ROOT
 
 TIMEOUT_S = 540
 

@@ -31,8 +31,9 @@ from support.clients.grpc_user import CALL_S, User
 from support.faults.backdating import move_postgres_clock, wait_offline
 from support.moved_clock import MovedClock
 from support.processes import forked, launcher, rounds
-from support.program import HOST, PATIENCE_S, ROOT, Program, answers, clean_environment, free_port, kill_all
-from support.settings import CACHED, CALM, PATIENT, QUICK, TRUSTING, UNHURRIED, UNLIMITED, unavoidable_changes  # noqa: F401
+from support.processes.environment import clean_environment
+from support.program import HOST, PATIENCE_S, ROOT, Program, answers, free_port, kill_all
+from support.settings import QUICK, TRUSTING, UNLIMITED, unavoidable_changes
 from support.waiting import wait_until
 
 if TYPE_CHECKING:

@@ -20,11 +20,12 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[2]))
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))  # tests/
 
 from support.clients.browser_tab import SOURCES, Tab, launched
-from support.cluster import CALM, Cluster
+from support.cluster import Cluster
 from support.media_files import jpeg
 from support.program import free_port
 from support.reaper import Reaper
 from support.servers.campay_sandbox import SandboxServer
+from support.settings import CALM
 
 if TYPE_CHECKING:
     from collections.abc import Callable

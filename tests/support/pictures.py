@@ -36,10 +36,11 @@ from cloudgrpc.client.session import Gateway
 from support.clients.admin_cli import admin, admin_key
 from support.clients.shell_user import Person
 from support.clients.terminal_screen import COLUMNS, Screen
-from support.cluster import CALM, PATIENT, Cluster
+from support.cluster import Cluster
 from support.program import ROOT
 from support.reaper import Reaper
 from support.servers.campay_sandbox import SandboxServer
+from support.settings import CALM, PATIENT
 from support.waiting import until
 
 if TYPE_CHECKING:

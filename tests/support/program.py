@@ -18,10 +18,7 @@ import grpc
 from cloudgrpc.network import rpc
 from support import moved_clock
 from support.processes import forked, launcher
-from support.processes.environment import (
-    ROOT,
-    clean_environment,  # noqa: F401 - tests import it from here
-)
+from support.processes.environment import ROOT
 from support.waiting import PATIENCE_S
 
 if TYPE_CHECKING:

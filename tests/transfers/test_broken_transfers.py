@@ -28,12 +28,13 @@ from support.clients.file_transfers import (
     wire_to,
 )
 from support.clients.grpc_user import CALL_S, User, refused, upload_messages
-from support.cluster import PATIENT, Cluster
+from support.settings import PATIENT
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
     from cloudgrpc.pb import cloud_storage_pb2 as pb
+    from support.cluster import Cluster
 
 pytestmark = pytest.mark.slow
 

@@ -35,10 +35,11 @@ from support.clients.direct_client import (
     wait_for_direct_nodes,
 )
 from support.clients.shell_user import Person
-from support.cluster import CALM, Cluster
+from support.cluster import Cluster
 from support.faults.failing_nodes import NOTHING_MOVES
 from support.program import FAULTS, HOST, PATIENCE_S, free_port
 from support.servers.tcp_proxy import Line
+from support.settings import CALM
 from support.tls_cluster import TlsCluster
 
 if TYPE_CHECKING:

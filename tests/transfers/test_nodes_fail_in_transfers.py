@@ -9,12 +9,14 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from support.cluster import UNHURRIED, Cluster
 from support.faults.backdating import wait_offline
 from support.faults.failing_nodes import CHUNK, NOTHING_MOVES, copies_made_at, cut, failures_of
+from support.settings import UNHURRIED
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
+
+    from support.cluster import Cluster
 
 pytestmark = pytest.mark.slow
 

@@ -20,10 +20,10 @@ from cloudgrpc.client.session import SignIn
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
 from cloudgrpc.errors import Exit
 from support.clients.shell_user import Person
-from support.cluster import PATIENT, UNHURRIED, Cluster
 from support.faults.backdating import wait_offline
 from support.program import HOST, free_port
 from support.servers.tcp_proxy import Line
+from support.settings import PATIENT, UNHURRIED
 
 if TYPE_CHECKING:
     import subprocess
@@ -31,6 +31,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from support.clients.grpc_user import User
+    from support.cluster import Cluster
     from support.servers.postgres import Database
 
 pytestmark = pytest.mark.slow

@@ -29,7 +29,7 @@ from support.clients.file_transfers import (
 )
 from support.clients.grpc_user import CALL_S, refused, small_file
 from support.clients.shell_user import Person
-from support.cluster import PATIENT
+from support.settings import PATIENT
 from uploads.test_http_uploads import Upload
 
 if TYPE_CHECKING:

@@ -15,7 +15,7 @@ from support import large_folder
 from support.clients.dav_client import Dav
 from support.clients.file_transfers import limit_quota, someone
 from support.clients.grpc_user import refused
-from support.cluster import UNHURRIED
+from support.settings import UNHURRIED
 from trash.test_retention import library_of, shell_of
 
 

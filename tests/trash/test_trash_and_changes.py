@@ -10,7 +10,7 @@ from cloudgrpc.actions.page_tokens import write_token
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.file_transfers import digest
 from support.clients.grpc_user import CALL_S, User, refused
-from support.cluster import CALM
+from support.settings import CALM
 
 if TYPE_CHECKING:
     from collections.abc import Callable

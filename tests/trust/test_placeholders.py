@@ -10,8 +10,9 @@ from cloudgrpc.errors import Exit
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin_key
 from support.clients.grpc_user import CALL_S
-from support.cluster import CALM, Cluster
+from support.cluster import Cluster
 from support.program import free_port
+from support.settings import CALM
 
 pytestmark = pytest.mark.slow
 

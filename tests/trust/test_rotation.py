@@ -20,14 +20,15 @@ from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb.cloud_storage_pb2_grpc import NodeServiceStub
 from support.clients.grpc_user import CALL_S
-from support.cluster import PATIENT, Cluster
 from support.program import HOST
+from support.settings import PATIENT
 
 if TYPE_CHECKING:
     from collections.abc import Callable
     from pathlib import Path
 
     from support.clients.grpc_user import User
+    from support.cluster import Cluster
 
 pytestmark = pytest.mark.slow
 

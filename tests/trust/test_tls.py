@@ -48,8 +48,8 @@ from cloudgrpc.trust.identity import THE_GATEWAY, Identity, node_identity
 from cloudgrpc.trust.secrets import Secret
 from support.clients.admin_cli import admin, admin_key
 from support.clients.grpc_user import CALL_S
-from support.cluster import PATIENT, UNHURRIED
 from support.program import HOST, PATIENCE_S
+from support.settings import PATIENT, UNHURRIED
 from support.tls_cluster import TlsCluster, tls_channel
 
 if TYPE_CHECKING:

@@ -12,7 +12,7 @@ from cloudgrpc.meta import schema
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin
 from support.clients.grpc_user import CALL_S, refused
-from support.cluster import CALM
+from support.settings import CALM
 from upgrades.kept import ENGINES, HERE, archive, unpack
 
 if TYPE_CHECKING:

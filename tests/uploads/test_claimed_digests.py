@@ -15,7 +15,7 @@ from support.clients.direct_client import DATA, upload_claiming
 from support.clients.file_transfers import digest, someone
 from support.clients.grpc_user import CALL_S
 from support.clients.shell_user import Person
-from support.cluster import UNHURRIED
+from support.settings import UNHURRIED
 
 if TYPE_CHECKING:
     from collections.abc import Callable

@@ -9,8 +9,8 @@ import pytest
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.file_transfers import digest, someone
 from support.clients.grpc_user import CALL_S
-from support.cluster import CALM
 from support.servers.remote_nodes import back_up_later, save_kit, start_remote_node
+from support.settings import CALM
 
 if TYPE_CHECKING:
     from collections.abc import Callable

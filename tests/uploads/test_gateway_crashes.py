@@ -14,9 +14,10 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from support.clients.grpc_user import User, refused
-from support.cluster import PATIENT, Cluster
+from support.cluster import Cluster
 from support.faults.backdating import end_leases, execute, wait_collected
 from support.program import FAULTS
+from support.settings import PATIENT
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

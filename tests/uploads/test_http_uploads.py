@@ -24,8 +24,8 @@ from support.clients.file_transfers import (
     someone,
     versions_of,
 )
-from support.cluster import CALM
 from support.program import free_port
+from support.settings import CALM
 
 if TYPE_CHECKING:
     import socket

@@ -15,7 +15,7 @@ from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb.cloud_storage_pb2_grpc import FileServiceStub
 from support.clients.file_transfers import content, digest, limit_quota, nothing_kept, someone, versions_of, wire_to
 from support.clients.grpc_user import CALL_S, User, refused, small_file
-from support.cluster import CALM
+from support.settings import CALM
 
 if TYPE_CHECKING:
     from collections.abc import Callable

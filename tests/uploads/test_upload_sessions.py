@@ -22,10 +22,12 @@ from support.clients.file_transfers import (
     wire_to,
 )
 from support.clients.grpc_user import CALL_S, User, refused
-from support.cluster import CALM, Cluster
+from support.settings import CALM
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
+
+    from support.cluster import Cluster
 
 FILM = content(2 * CHUNK + 5)  # three chunks
 FREE = "0" * 32

@@ -16,8 +16,8 @@ from support.clients.cookie_client import Browser
 from support.clients.dav_client import RCLONE_PROPFIND, Dav
 from support.clients.direct_client import DATA, upload_claiming
 from support.clients.file_transfers import CHUNK, Unfinished, content, digest, nothing_kept, someone
-from support.cluster import CALM, UNHURRIED
 from support.program import PATIENCE_S, free_port
+from support.settings import CALM, UNHURRIED
 
 if TYPE_CHECKING:
     from collections.abc import Callable

@@ -11,8 +11,9 @@ import requests
 from support.clients.dav_client import Dav
 from support.clients.file_transfers import content, someone
 from support.clients.grpc_user import CALL_S
-from support.cluster import CALM, Cluster
+from support.cluster import Cluster
 from support.program import HOST, PATIENCE_S, free_port
+from support.settings import CALM
 
 pytestmark = pytest.mark.slow
 

@@ -14,8 +14,8 @@ from cloudgrpc.errors import Exit
 from support.clients.admin_cli import admin_key
 from support.clients.file_transfers import content, someone
 from support.clients.windows_user import PACKAGES, WindowsUser, Wine, windows_path
-from support.cluster import CALM
 from support.program import ROOT
+from support.settings import CALM
 from support.tls_cluster import TlsCluster
 
 if TYPE_CHECKING:

@@ -29,9 +29,10 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[2]))
 from support.clients.dav_client import Dav
 from support.clients.file_transfers import someone
 from support.clients.mounts import davfs2, rclone_mount, rclone_options, run
-from support.cluster import CALM, Cluster
+from support.cluster import Cluster
 from support.program import HOST, free_port
 from support.reaper import Reaper
+from support.settings import CALM
 
 if TYPE_CHECKING:
     from collections.abc import Callable

@@ -12,7 +12,8 @@ import pytest
 from cloudgrpc.client.session import SessionStore, SignIn
 from cloudgrpc.errors import Exit
 from support.installed import installed
-from support.program import ROOT, clean_environment
+from support.processes.environment import clean_environment
+from support.program import ROOT
 
 if TYPE_CHECKING:
     from pathlib import Path
