@@ -58,8 +58,8 @@ class Runner:
                     if self.step_count < step_count:
                         self._run_history(drive, seed, first_seed)
                         seed += 1
+                        print(f"{self.step_count} steps without a finding; the next seed is {seed}", flush=True)
             shutil.rmtree(folder)
-            print(f"{self.step_count} steps without a finding; the next seed is {seed}", flush=True)
 
     def _run_history(self, drive: Drive, seed: int, first_seed: int) -> None:
         focus = sorted(self.topics)[seed % len(self.topics)]
