@@ -38,6 +38,8 @@ def invite(history: History) -> None:
     owner = entry.owner
     history.need(entry.is_folder and not history.model.accounts[owner].are_links_suspended)
     history.need(history.model.suspect.isdisjoint(one.content for one in history.model.below(entry)))
+    # An invitation makes no share for somebody who already sees the folder through one above it.
+    history.need(not any(map(history.model.is_open, history.model.shares_over(entry, member))))
     history.say(f"{member} joins {owner}'s {history.model.path(entry)} by an invitation link")
     invitation = history.users[owner].link(entry.entry_id, access="join_read")
     history.users[member].join(invitation.url)
