@@ -13,10 +13,10 @@ from cloudgrpc.errors import Exit
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support import large_folder
 from support.clients.dav_client import Dav
-from support.clients.file_transfers import limit_quota, someone
+from support.clients.file_transfers import limit_quota, someone, versions_of
 from support.clients.grpc_user import refused
 from support.settings import UNHURRIED
-from trash.test_retention import library_of, shell_of
+from trash.test_retention import library_of, save, shell_of
 
 
 def an_hour_ago() -> datetime:
@@ -157,3 +157,18 @@ def test_others_can_write_while_100_000_files_are_rewound(make_cluster):
     print(f"{len(waits)} writes, the slowest in {max(waits):.2f} s")
     assert (rewound.result().counts, good()) == ({"reverted": 100_000}, 100_000)
     assert max(waits) < 2
+
+
+def test_the_shell_asks_before_it_restores_a_version_that_a_link_has_never_shown(calm, tmp_path):
+    ada = someone(calm)
+    shell = shell_of(ada, tmp_path)
+    ada.link(save(ada, "plan", 1, 2))
+
+    asked = shell.terminal("versions", "restore", "plan", "1")
+    asked.expect_exact("will see version 1 for the first time. Restore? [y/N]")
+    asked.sendline("n")
+    assert asked.left() == Exit.OK
+    assert versions_of(ada, "plan") == 2
+
+    assert shell.terminal("versions", "restore", "plan", "1", "--yes").left() == Exit.OK
+    assert versions_of(ada, "plan") == 3

@@ -226,6 +226,33 @@ def test_a_file_is_not_restored_into_a_folder_that_has_entered_a_link_since(data
     assert database.run(trash.restore, alice, second, trash.RestoreTarget(trip), LIMITS) == "/public/trip/b"
 
 
+@pytest.mark.parametrize("deleted", ["the photo", "its folder"])
+@pytest.mark.parametrize("way", ["restore", "restore to a folder", "rewind with consent"])
+def test_a_photo_returns_to_an_album_that_was_linked_after_its_deletion_only_with_consent(
+    database: Meta, alice: Caller, deleted: str, way: str
+) -> None:
+    trip = database.mkdir(alice, "trip")
+    early = database.put(alice, "early", 1, parent_id=trip)
+    late = database.put(alice, "late", 1)
+    linked = database.run(albums.create, alice, "Linked", [early, late]).album_id
+    private = database.run(albums.create, alice, "Private", [early, late]).album_id
+    deleted_id = early if deleted == "the photo" else trip
+    moment = database.run(now)
+    database.run(changes.trash, alice, deleted_id)
+    link(database, alice, links.Subject(album_id=linked))
+    database.run(changes.trash, alice, late)
+
+    database.run(trash.restore, alice, late, ANYWHERE, LIMITS)
+    if way == "rewind with consent":
+        rewind(database, alice, "", moment, reveals=True)
+    else:
+        target = ANYWHERE if way == "restore" else trash.RestoreTarget("")
+        database.run(trash.restore, alice, deleted_id, target, LIMITS)
+
+    assert database.read(albums.find, alice, linked).file_count == (2 if way == "rewind with consent" else 1)
+    assert database.read(albums.find, alice, private).file_count == 2
+
+
 def test_the_owner_learns_which_versions_a_link_has_never_shown(database: Meta, alice: Caller) -> None:
     database.put(alice, "plan", 1)
     file_id = database.put(alice, "plan", 2)

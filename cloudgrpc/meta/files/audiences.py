@@ -42,6 +42,11 @@ def is_any_newer(audiences: Mapping[str, int], entry_id: str, moment: int) -> bo
     return not former_states.way_at(entry_id, moment).issuperset(audiences)
 
 
+def albums_linked_since(account_id: str, moment: int) -> set[str]:
+    """Return the IDs of a drive's albums with a link that could not yet open them at a moment."""
+    return set(_albums_linked_since(account_id, moment, now()))
+
+
 def last_added_at(account_id: str) -> tuple[int, int]:
     """Return when a drive got its newest share and its newest link. Unlike `of_drive`, this is always cheap."""
     return _last_share_at(account_id), _last_link_at(account_id)
@@ -58,10 +63,14 @@ def _later(one: Any, other: Any) -> Any:
     return Case(None, [(one > other, one)], other)
 
 
+def _is_link_open(moment: int) -> Any:
+    return (Link.access != "drop") & (Link.until_at.is_null() | (Link.until_at > moment))
+
+
 def _audiences(moment: int, *, shares: Any, links: Any, album_members: Any) -> Any:
     """Return a query for the entry and the beginning of each audience that meets the condition for its kind."""
     is_share_open = Share.until_at.is_null() | (Share.until_at > moment)
-    is_link_open = (Link.access != "drop") & (Link.until_at.is_null() | (Link.until_at > moment))
+    is_link_open = _is_link_open(moment)
     link_since_at = _later(Link.created_at, Link.reopened_at)
     of_shares = Share.select(Share.entry, Share.created_at).where(shares, is_share_open)
     of_links = Link.select(Link.entry, link_since_at).where(links, is_link_open, Link.album.is_null())
@@ -84,6 +93,13 @@ def _at_entries(ids: Sequence[str], moment: int) -> Any:
     return _audiences(
         moment, shares=Share.entry.in_(ids), links=Link.entry.in_(ids), album_members=AlbumMember.entry.in_(ids)
     )
+
+
+@prepared.rows(str)
+def _albums_linked_since(account_id: str, since_at: int, moment: int) -> Any:
+    is_newer = _later(Link.created_at, Link.reopened_at) > since_at
+    is_album_link = (Link.account == account_id) & Link.album.is_null(False)
+    return Link.select(Link.album).where(is_album_link, _is_link_open(moment), is_newer)
 
 
 @prepared.number

@@ -259,7 +259,7 @@ def _take_step(job: Job, step: Step, limits: Limits) -> None:
     elif tree.is_within(job.root_id, step.entry_id):
         changes.move(job, step.entry_id, changes.Move(*step.place), limits)
     else:
-        trash.restore(job, step.entry_id, trash.RestoreTarget(*step.place), limits)
+        trash.restore(job, step.entry_id, trash.RestoreTarget(*step.place, stays_in_albums=True), limits)
 
     if step.version_id:
         versions.make_newest(job, step.entry_id, step.version_id)

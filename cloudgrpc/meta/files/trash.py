@@ -33,6 +33,7 @@ from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files import audiences, changes, displaced, former_states, mass_changes, tree
 from cloudgrpc.meta.files.models import DisplacedEntry, Entry, Version
 from cloudgrpc.meta.files.names import name_columns
+from cloudgrpc.meta.links import albums
 from cloudgrpc.meta.prepared import records
 from cloudgrpc.meta.sharing import shared_trash, shared_versions
 
@@ -89,6 +90,8 @@ class RestoreTarget:
     name: str = ""
     # If the folder is gone, the root folder is used. If the name is taken, a number is added to it.
     resolves_conflicts: bool = False
+    # The entry stays in the albums that have got a link since its deletion. A rewind checks those by itself.
+    stays_in_albums: bool = False
 
 
 @dataclass(frozen=True)
@@ -169,7 +172,8 @@ def restore(person: Person, entry_id: str, place: RestoreTarget, limits: Limits)
     """Restore an entry from the trash, and return its new path. It may be a part of a deleted folder.
 
     Shares of the entry that have not expired work again. Members restore what they deleted themselves. Unless the owner
-    names the folder, the entry does not return to one that has got a link or share since its deletion.
+    names the folder, the entry does not return to one that has got a link or share since its deletion. It leaves the
+    albums that have got a link since.
 
     Raises: NotInTrash, PlaceGone, PlacePublished, Missing (the target folder), OtherDrive, ReadOnlyShare, NameTaken,
     TooDeep, PathTooLong.
@@ -188,6 +192,9 @@ def restore(person: Person, entry_id: str, place: RestoreTarget, limits: Limits)
     height, longest = tree.extent_below(entry_id) if entry.kind == "folder" else (0, 0)
     tree.check_place(folder, name, limits, height, longest)
     shared_versions.note_move(entry_id, entry.parent_id or entry.trashed_from_id, folder)
+    if not place.stays_in_albums:
+        for album_id in audiences.albums_linked_since(entry.account_id, trashed_at):
+            albums.withdraw(album_id, entry)
     former_states.note(person, entry_id)
     Entry.update(
         parent=folder.entry_id,

@@ -1,7 +1,8 @@
 """Collect a person's own files and folders in albums, without copying them.
 
-A member in the trash stays in its albums, but nobody sees it there until it is restored. A link to several entries has
-an album of its own, called a selection, which is not listed and ends with its last link.
+A member in the trash stays in its albums, but nobody sees it there until it is restored. It then leaves those that have
+got a link meanwhile. A link to several entries has an album of its own, called a selection, which is not listed and
+ends with its last link.
 """
 
 from __future__ import annotations
@@ -161,6 +162,21 @@ def append(album_id: str, entry_id: str) -> None:
     """Add a new file of the album's owner, which is known to fit."""
     last = AlbumMember.select(fn.MAX(AlbumMember.number)).where(AlbumMember.album == album_id).scalar()
     AlbumMember.create(member_id=new_id(), album=album_id, entry=entry_id, number=(last or 0) + 1, added_at=now())
+
+
+def withdraw(album_id: str, entry: Entry) -> None:
+    """Take an entry and everything below it out of an album of a locked drive."""
+    entry_ids = [entry.entry_id]
+    if entry.kind == "folder":
+        query = AlbumMember.select(Entry.entry_id, Entry.parent).join(Entry).where(AlbumMember.album == album_id)
+        parent_ids = {member: parent_id for member, parent_id in rows(query) if parent_id}
+        ancestry = Ancestry()
+        ancestry.learn(parent_ids.values())
+        for member, parent_id in parent_ids.items():
+            if ancestry.names_below(parent_id, entry.entry_id) is not None:
+                entry_ids.append(member)
+    for batch in tree.batches(entry_ids):
+        _remove(album_id, batch)
 
 
 def _remove(album_id: str, entry_ids: Sequence[str]) -> None:

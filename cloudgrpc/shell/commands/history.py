@@ -155,7 +155,9 @@ class HistoryCommands:
             """,
         )
         parser.usage = (
-            "versions PATH [--json]\n       versions restore PATH N [--if-version N]\n       versions rm PATH N [N ...]"
+            "versions PATH [--json]"
+            "\n       versions restore PATH N [--if-version N] [--yes]"
+            "\n       versions rm PATH N [N ...]"
             "\n       versions rm PATH --older [--yes]"
         )
         parser.add_argument("--json", action="store_true", help="print as JSON")
@@ -173,6 +175,7 @@ class HistoryCommands:
         REMOTE.on(restore.add_argument("path", metavar="PATH", help="a file"))
         restore.add_argument("number", metavar="N", type=version_number, help="number of the version")
         add_if_version(restore, "only if this is the newest version of the file")
+        add_yes(restore)
         remove = actions.add(
             "rm",
             self._remove_versions,
@@ -228,7 +231,7 @@ class HistoryCommands:
             versions.print(args.path)
 
     def _restore_version(self, args: argparse.Namespace) -> None:
-        Versions(self._session(), self._places()).restore(args.path, args.number, args.if_version)
+        Versions(self._session(), self._places()).restore(args.path, args.number, args.if_version, is_sure=args.yes)
 
     def _remove_versions(self, args: argparse.Namespace) -> None:
         if bool(args.numbers) == args.older:

@@ -34,11 +34,11 @@ class Versions:
     def print_json(self, word: str) -> None:
         render.print_json_list(_facts(version) for version in history.versions(self._session, self._file(word)))
 
-    def restore(self, word: str, number: int, if_version: int | None) -> None:
+    def restore(self, word: str, number: int, if_version: int | None, *, is_sure: bool) -> None:
         """Restore a version. If a link or share would show it for the first time, ask a person at a terminal first."""
         file = self._file(word)
         path = render.printable(file.path)
-        if terminal.can_ask() and self._is_unpublished(file, number):
+        if not is_sure and terminal.can_ask() and self._is_unpublished(file, number):
             question = f"People with a link or share of {path} will see version {number} for the first time. Restore?"
             if not terminal.confirm_change(question):
                 return
