@@ -156,11 +156,13 @@ def _metavar(action: argparse.Action) -> str:
 
 
 def _values(action: argparse.Action) -> Values:
+    """Return what completion offers for an argument: fixed choices, local files, local folders or nothing."""
     mark: Any = mark_of(action)
     if action.choices is not None:
         return Values(choices=tuple(map(str, action.choices)))
     if isinstance(mark, tuple):
         return Values(choices=mark)
+    # The argument names a command of `cloudgrpc shell`.
     if mark is Completes.COMMAND:
         return Values(choices=tuple(named.name for named in second_words("shell")))
     return Values(_kind(action) if mark is None else ON_DISK.get(mark, NOTHING))

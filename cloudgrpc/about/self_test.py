@@ -46,6 +46,7 @@ SMALL_BYTES = 256 << 10
 
 BLOCK_BYTES = 4 << 20
 COPIES = 2
+# The test waits this long for a sign-in code, and also for each page of a node's chunks.
 CODE_S = 10.0
 REPAIR_S = 120.0
 PREVIEWS_S = 60.0

@@ -88,7 +88,11 @@ def restore_since(session: Session, since: str) -> pb.RestoreSinceResponse:
 def preview_rewind(
     session: Session, folder: RemotePlace | None = None, moment: str = "", *, reveal: bool, trash_photos: bool
 ) -> pb.PreviewRewindResponse:
-    """Return what a rewind would change. Without folder and moment, it is the one that undoes the last."""
+    """Return what a rewind would change. Without folder and moment, it is the one that undoes the last.
+
+    `reveal`: also bring back what a link or share would then show for the first time, instead of withholding it.
+    `trash_photos`: also move the photos and videos that were added since to the trash, instead of keeping them.
+    """
     if folder and (folder.is_shared_list or not folder.is_folder):
         raise UsageWrong(reason=f"{folder.path} is not a folder of your drive")
     folder_id = folder.entry_id if folder else ""

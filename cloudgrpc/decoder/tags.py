@@ -256,6 +256,7 @@ def _dates_in_video_header(data: bytes) -> Iterator[str]:
         if idit:
             text = idit[1].decode().strip()
             yield text
+            # For the first form this raises ValueError. `dates` ignores it, and keeps the text from above.
             yield datetime.strptime(text, "%a %b %d %H:%M:%S %Y").isoformat()  # noqa: DTZ007 - the camera's clock
             return
 

@@ -186,13 +186,16 @@ def _renew_kit(*, is_recovered: bool) -> None:
 
 
 def _conclude(config: Config) -> None:
+    """Print the addresses and the next steps. If nodes are lacking, also create a join code for the next one."""
     url = config.web.public_url
     domain = _domain(config)
     print(f"\nThe drive:     {url}")
     print(f"Your console:  {url}/admin   with the key in {HOME / config.data.folder / 'secrets/admin.key'}")
+    # `cluster_place` is the host and port for nodes. Each further gateway process takes the next port.
     ports = ", ".join(str(config.cluster_place[1] + offset) for offset in range(config.gateway.processes))
     print(f"Open these TCP ports in the firewall:  80, 443, and {ports} for nodes")
     if config.database.host:
+        # This many gateway processes suit the machine's cores and memory.
         count = gateways.fitting()
         if config.gateway.processes < count:
             print(f"To use more of this server's cores:  cloudgrpc setup --set gateway.processes={count}")
@@ -203,6 +206,7 @@ def _conclude(config: Config) -> None:
     if KIT.exists():
         print("\nWithout the recovery kit, a lost server is a lost drive. Whoever has it can read everything.")
         print(f"Move it to a safe place:  scp root@{domain}:{KIT} .   and then here:  rm {KIT}")
+    # `machine.own` runs a command of this program as the services' user.
     taken = {node["node_id"] for node in json.loads(machine.own("admin", "--nodes", "--json"))}
     node_id = next(name for number in range(1, len(taken) + 2) if (name := f"node{number}") not in taken)
     if len(taken) <= (copies := config.cluster.replication_factor):

@@ -114,6 +114,7 @@ class Files:
         return await (self._db.read if is_root else self._db.look)(stamps.of_folder, person, folder_id)
 
     async def resolve(self, person: Person, folder_id: str, path: str, *, loosely: bool = False) -> LocatedEntry:
+        """Return the entry at a path. `loosely` ignores the kind of spaces and direction marks in a missing name."""
         return await self._db.read(files.resolve, person, folder_id, paths.split_path(path or "/"), loosely=loosely)
 
     async def find(self, person: Person, file_id: str) -> File:

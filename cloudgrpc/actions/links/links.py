@@ -80,11 +80,13 @@ class Links:
 
     async def change(self, person: Person, link_id: str, options: Options) -> ListedLink:
         link = await self._db.run(links.change, person, link_id, await self._chosen(person, options), self.policy)
+        # Open uploads that the link no longer allows end now, which frees the quota that they reserved.
         await self._db.run(lapsed.end, person.account_id)
         return link
 
     async def end(self, person: Person, link_id: str) -> None:
         await self._db.run(links.end, person, link_id)
+        # Open uploads that the link no longer allows end now, which frees the quota that they reserved.
         await self._db.run(lapsed.end, person.account_id)
 
     async def invitation(self, person: Person, link: str) -> Invitation:

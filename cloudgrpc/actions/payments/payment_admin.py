@@ -69,13 +69,14 @@ class PaymentAdmin:
         return await self._db.read(payments.known, payment_id)
 
     async def set_reference(self, operator: Operator, payment_id: str, reference: str) -> Payment:
-        """Record Campay's reference for a payment that has none.
+        """Record Campay's reference for a payment that has none, if Campay's record matches, and return the payment.
 
         Raises: InvalidField, and what `PaymentReconciler.adopt` raises.
         """
         checked = reference.strip()
         if not REFERENCE.fullmatch(checked):
             raise InvalidField(field="transaction_ref", reason=faults.NotReference())
+        # `VISITOR` is the context variable that holds the caller of the current request.
         await self._reconciler.adopt(payment_id, checked, VISITOR.get(), operator.name)
         return await self._db.read(payments.known, payment_id)
 

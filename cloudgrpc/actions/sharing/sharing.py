@@ -61,6 +61,7 @@ class Sharing:
             raise InvalidField(field="share_with_email", reason=faults.OwnAddress())
         terms = _terms(permission, until)
         share_id = await self._db.run(sharing.share, person, entry_id, address, terms, notify=notify)
+        # A share that became read-only ends its recipient's open uploads and WebDAV locks.
         await self._db.run(lapsed.end, person.account_id)
         return share_id
 
@@ -74,6 +75,7 @@ class Sharing:
         if not emails and not found.unclear:
             raise InvalidField(field="addresses", reason=faults.OwnAddress())
         unmailed = await self._db.run(sharing.share_with_all, person, entry_id, emails, terms, notify=notify)
+        # A share that became read-only ends its recipient's open uploads and WebDAV locks.
         await self._db.run(lapsed.end, person.account_id)
         return Report(emails, found.unclear, unmailed)
 
@@ -92,6 +94,7 @@ class Sharing:
         else:
             address = otp.check_email(email, "shared_with_email")
             await self._db.run(sharing.unshare_with, person, entry_id, address)
+        # The recipient may no longer write here. Ending their open uploads and WebDAV locks frees the owner's quota.
         await self._db.run(lapsed.end, person.account_id)
 
     async def open(self, person: Person, share_id: str) -> WithMe:

@@ -98,7 +98,7 @@ class ChunkRange:
     shift: int = 0
     # The file may be far longer than `size_bytes`.
     may_grow: bool = False
-    # `media.kind_of` defines the kinds.
+    # The kind decides which chunks previews will read. `media.kind_of` defines the kinds.
     media_kind: str = ""
     # These are the IDs from `plan` whose chunks were not admitted yet.
     unsent: set[str] = field(default_factory=set)

@@ -50,6 +50,7 @@ class MultipartUploads:
         self._sessions = sessions
         self._downloads = downloads
         self._limits = limits_of(settings)
+        # This holds the running digests of uploads in memory, so that finishing need not read all chunks again.
         self._contents = Contents()
 
     async def begin(self, name: str, request: UploadRequest) -> None:
@@ -135,6 +136,7 @@ class MultipartUploads:
             lease_us=self._sessions.lease_us,
             limits=self._limits,
         )
+        # The running digests are dropped only after success, because a retry needs them.
         self._contents.forget(upload.upload_id)
         return answer
 
@@ -171,6 +173,7 @@ class MultipartUploads:
             start_bytes=part.start_bytes - part.lead_bytes,
             shift=shift,
             may_grow=part.number != multipart.JOINED and not 0 < upload.announced_bytes <= DIRECT_BYTES,
+            # The kind decides which chunks previews will read. Without a MIME type, the name alone gives it.
             media_kind=kind_of(upload.name, ""),
         )
         read = rechecked(self._db, person, upload.parent_id, self._unless_dropped(upload, part, read))

@@ -68,6 +68,7 @@ class UploadSessions:
         self.lease_us = int(settings.upload_days * 86400 * 1_000_000)
         self._keep = settings.keep_versions
         self._limits = limits_of(settings)
+        # This holds the running digests of uploads in memory, so that finishing need not read all chunks again.
         self._contents = Contents()
 
     async def begin(self, request: UploadRequest, fingerprint: str, *, is_resumed: bool = False) -> Session:
@@ -239,6 +240,7 @@ class UploadSessions:
             self.lease_us,
             is_kept=True,
             wrong_size=PartSizeWrong,
+            # The kind decides which chunks previews will read. Without a MIME type, the name alone gives it.
             media_kind=kind_of(session.name, ""),
         )
 

@@ -62,6 +62,7 @@ class Uploads:
             is_kept=False,
             wrong_size=UploadSizeWrong,
             is_guest=bool(request.link_id),
+            # The kind decides which chunks previews will read.
             media_kind=kind_of(request.name, request.mime_type),
         )
         read = rechecked(self._parts.db, request.person, request.parent_id, read)

@@ -44,6 +44,7 @@ def _node_parser() -> Parser:
         """,
     )
     actions = Actions(parser, lambda _: parser.print_help())
+    # `added` is argparse's subparsers action. Once it is required, the fallback that prints the help never runs.
     actions.added.required = True
     words = "Stop storing new chunks on a node, and move its chunks to other nodes. Reads continue to work."
     drain = _add(actions, "drain", words, f"{prog} drain node3 --wait")
@@ -62,6 +63,7 @@ def _node_parser() -> Parser:
     limit = _add(actions, "limit", "Limit the capacity that a node may offer.", f"{prog} limit node3 500GB")
     limit.set_defaults(handler=_limit)
     limit.add_argument("size", metavar="SIZE", type=whole_size, help="such as 500GB; 0GB for no limit")
+    # Proofs show that a node still stores its chunks. Its share of new chunks grows as it passes them.
     words = "Trust a node again that failed its proofs. It earns its share like a new node."
     _add(actions, "trust", words, f"{prog} trust node3").set_defaults(handler=_trust)
     node_upgrades.add(actions, prog)
@@ -69,6 +71,7 @@ def _node_parser() -> Parser:
 
 
 def _add(actions: Actions, name: str, words: str, examples: str) -> Parser:
+    """Add an action with the arguments that all have: the node's ID and --yes."""
     parser = actions.add(name, lambda _: None, words, examples)
     parser.add_argument("node_id", metavar="ID", help="name of the node, such as node3")
     common.add_yes(parser)

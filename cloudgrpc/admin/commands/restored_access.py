@@ -81,6 +81,8 @@ def _list(client: AdminClient, args: argparse.Namespace) -> None:
     for one in found:
         words = [f"{one.kind:<7}", one.owner_email, one.path, one.permission, one.shared_with_email]
         common.print_status("  ".join(filter(None, words)) + ("  (suspended)" if one.is_suspended else ""))
+    # One page suffices for the backup's time and the counts. `UNKNOWN` warns that access which ended after the backup
+    # stays ended only if the nodes have the journal.
     state = client.restored_access(args.user, with_accounts=args.accounts, page_size=1)
     print(f"From the backup of {render.local_time(state.backup_made_at)}. {UNKNOWN}")
     print(f"Not suspended: {_counted(state.working)}. Suspended: {_counted(state.suspended)}.")

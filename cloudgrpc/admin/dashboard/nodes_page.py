@@ -73,6 +73,7 @@ class NodePage(Page):
         self._events: list[pb.SystemEvent] = []
         self._snapshot: ClusterSnapshot | None = None
         self._title = Title("Node", [("Esc", "back to all nodes"), ("a", "drain, scrub, remove")])
+        # This widget redraws its text only when the text changes.
         self._drawn = Drawn(is_long=True)
         self._scroll = VerticalScroll(self._drawn)
 

@@ -87,6 +87,7 @@ class Batch:
         """
         sent = self._waiting()
         if self._calls.limit:
+            # Waiting for the bandwidth limit piece by piece lets other transfers pass meanwhile.
             self._calls.limit.wait_in_turns(sum(parcel.size for parcel in sent))
         request = pb.UploadFilesRequest(session_token=self._session.token, files=[parcel.message for parcel in sent])
         future = self._session.gateway.files.UploadFiles.future(request, timeout=TIMEOUT_S)
@@ -96,10 +97,12 @@ class Batch:
             except grpc.RpcError as failure:
                 raise self._session.gateway.error_of(failure) from failure
         if len(reply.outcomes) != len(sent):
+            # `told` creates the error with this message instead of its usual one.
             raise Internal.told("The gateway did not tell what became of each file.")
         for parcel, outcome in zip(sent, reply.outcomes, strict=True):
             parcel.outcome = self._outcome_of(parcel, outcome)
         for parcel in sent:
+            # These errors mean that a server is unavailable for now, so a retry may succeed.
             if isinstance(parcel.outcome, AWAY):
                 raise parcel.outcome
 

@@ -33,6 +33,7 @@ class Uploaded:
     size: int
     version: int
     # So many bytes were not sent, because an earlier attempt or another file had stored them.
+    # The drive had so many bytes already, from an interrupted upload or the same content. They were not sent again.
     kept_bytes: int = 0
 
     def check(self, checksum: str, name: str) -> None:

@@ -231,7 +231,10 @@ class Deletions:
 
 
 def delete(way: Up | Down, comparison: Comparison, action: Action) -> Deletions:
-    """Delete the items of all steps with this action, Action.CLEAR or Action.DELETE."""
+    """Delete the items of all steps with this action, Action.CLEAR or Action.DELETE.
+
+    CLEAR removes items that are in the way of a transfer. DELETE removes items that the source does not have.
+    """
     deletions = Deletions()
     for step in comparison.steps:
         if step.action is action:

@@ -15,6 +15,7 @@ if TYPE_CHECKING:
 VOUCHER = "voucher"
 
 REAL_MODES = ("production", VOUCHER)
+# These are the drive's own bounds on one purchase. The page repeats them in `choices.ts`.
 MAX_QUANTITY = 100
 MAX_PRICE_XAF = 100_000_000
 

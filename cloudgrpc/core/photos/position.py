@@ -121,6 +121,7 @@ def _seems_media(name: str, mime_type: str) -> bool:
 @dataclass
 class _File:
     read_at: ReadAt
+    # This collects how the cleaned copy differs from the file: its size and its blanked ranges.
     copy: Cleaning
     reads: int = 0
     # A HEIF file has one table of items.
@@ -138,10 +139,15 @@ class _File:
         self.copy.blanks.append(Blank(start, stop, head))
 
     def end_at(self, offset: int) -> None:
+        """Truncate the copy at this offset."""
         self.copy.size_bytes = min(offset, self.copy.size_bytes)
 
 
 async def _jpeg(file: _File) -> None:
+    """Blank the segments that the picture does not need, and cut the copy off after the end marker.
+
+    Of EXIF, only the orientation and the date stay. Raises: Uncleanable.
+    """
     at = 2
     while at < file.copy.size_bytes:
         head = await file.read(at, 16)

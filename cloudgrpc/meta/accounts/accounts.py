@@ -404,8 +404,11 @@ def _caller(row: _SessionRow, moment: int) -> Caller:
         created_at=row.created_at,
         session_id=row.session_id,
         session_expires_at=row.expires_at,
+        # The files of a closed account are deleted at this time.
         closes_at=row.closes_at,
+        # Callers use this as the time of the call, without asking the database again.
         read_at=moment,
+        # A session of the command-line shell or the library counts as a device, so that mass changes are traced to it.
         shell_id=row.session_id if is_shell(row.client) else "",
     )
 

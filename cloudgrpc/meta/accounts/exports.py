@@ -166,6 +166,7 @@ def originals(person: Person, after: After, limit: int) -> Page:
 
 def shares(person: Person, after: After, limit: int) -> Page:
     """Return the shares that the person gave to others, the newest first."""
+    # The empty entry ID selects the shares of all entries.
     found, last = sharing.mine(person, "", after, limit)
     return [
         {

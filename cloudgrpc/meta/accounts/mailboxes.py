@@ -8,6 +8,7 @@ from cloudgrpc.meta.db import rows
 
 
 def has_free_storage(email: str) -> bool:
+    """Return whether an existing account has already received the free storage of this address's mailbox."""
     return Mailbox.select().where(Mailbox.digest == mailbox_digest(email)).exists()
 
 

@@ -73,11 +73,13 @@ def check_sale(account_id: str, quota_bytes: int, policy: OvercommitPolicy) -> N
 
 def free_storage(email: str, policy: OvercommitPolicy) -> int:
     """Return the quota of a new account. Raises: PoolPromised if none is left, and none can be bought."""
+    # Each mailbox gets free storage only once, under whichever of its addresses.
     if mailboxes.has_free_storage(email):
         return 0
     try:
         check(policy.new_account_bytes, policy, PoolPromised)
     except PoolPromised:
+        # An account without quota is useful only if it can buy some. With a limit of 0, there is nothing to sell.
         if not policy.sells or not limit_bytes(policy):
             raise
         return 0

@@ -3,7 +3,7 @@
 A stranger is anybody whom the owner has not named. There are three ways in for them:
 
     a public link           the visitor is a `Guest`
-    a player's address      whoever holds it is a `Player`
+    a player's address      a streaming URL for media players; its holder is a `Player`
     an invitation link      the member is signed in, and has a share with a `link_id`
 
 A stranger gets no content that was taken down, and nothing from an account whose links are suspended. What they do get

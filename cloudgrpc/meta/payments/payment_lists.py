@@ -101,12 +101,15 @@ def totals(wanted: Filter) -> Totals:
     counts = {state: count for state, count, _, _ in by_state}
     money = {state: int(amount) for state, _, amount, _ in by_state}
     sizes = {state: int(size) for state, _, _, size in by_state}
+    # The mode is "sandbox", "demo", "production" or "voucher". Only the last two are real money.
     paid = Payment.select(Payment.mode, fn.SUM(Payment.amount_xaf), fn.SUM(Payment.fee_cents)).group_by(Payment.mode)
     by_mode = rows(paid.where(condition & Payment.completed_at.is_null(False)))
     return Totals(
         by_mode={mode: (int(amount), int(fees or 0)) for mode, amount, fees in by_mode},
         by_state=counts,
+        # Campay may have been asked to collect these payments, but has not confirmed that.
         unclear=Payment.select().where(condition & Payment.is_unclear).count(),
+        # An operator must check these payments.
         attention=Payment.select().where(condition & (Payment.attention != "")).count(),
         revenue_xaf=money.get(State.COMPLETED, 0),
         refunded_xaf=money.get(State.REFUNDED, 0),

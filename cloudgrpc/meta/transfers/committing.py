@@ -197,7 +197,12 @@ def commit(
     checksums: str = "",
     claimed_by: str = "",
 ) -> Answer:
-    """Call `commit_all` for one upload, and raise its error."""
+    """Call `commit_all` for one upload, and raise its error.
+
+    `keep`: how many versions the file may have, including the new one.
+    `checksums`: the SHA-1 and MD5 for WebDAV clients, or "" if they are not computed yet.
+    `claimed_by`: the account or access key that reported `digest`, or "" if the gateway computed it.
+    """
     sent = Sent(upload_id, stored, digest, quorum, expected_version, checksums=checksums, claimed_by=claimed_by)
     return only(commit_all([sent], keep))
 

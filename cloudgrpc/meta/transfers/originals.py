@@ -47,6 +47,7 @@ class State(IntEnum):
 
 @dataclass(frozen=True)
 class DeviceFile:
+    # The device recognizes an unchanged file by this text, without reading all of it.
     mark: str
     size_bytes: int
     # The digest is "" if the device has not computed it.
@@ -151,7 +152,7 @@ def check(
     survey = _Survey(person, files)
     states_and_versions = [survey.state_of(file) for file in files]
 
-    # Only a version that holds the file, or a smaller copy of it, can be durable.
+    # Only a version that holds the file, or a smaller copy of it, can be durable. These are the two highest states.
     holding_ids = [version_id for state, version_id in states_and_versions if state >= State.SMALLER]
     durable_ids: set[str] = set()
     if required and holding_ids:

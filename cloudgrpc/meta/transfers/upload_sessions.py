@@ -109,6 +109,7 @@ def begin(
     resumable.
     """
     only(beginning.lock_drives([request]))
+    # `look_back` reads the earlier uploads of a list of requests, and returns a function that looks up one of them.
     earlier = beginning.look_back([request])(request)
     if earlier is not None:
         if not earlier.is_resumable:

@@ -78,10 +78,12 @@ class DemoTrust:
 
         Raises: the gateway's errors.
         """
+        # The call uses the TLS settings of an ordinary client, and the admin key authorizes it.
         credentials = rpc.channel_credentials(self.people)
         with grpc.secure_channel(address, credentials, options=rpc.CHANNEL_OPTIONS) as channel:
             for node_id in node_ids:
                 path = self.code_file(node_id)
+                # The node has joined already.
                 if path is None:
                     continue
                 key = shared_secret(self._config, ADMIN)

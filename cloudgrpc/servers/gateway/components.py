@@ -315,6 +315,7 @@ class ReplicationComponents:
         meters = built.meters
         settings = config.upkeep
         copier = ChunkCopier(database, nodes)
+        # `busy` returns the load from users' transfers, from 0 to 1. Background work slows down as it rises.
         fast = Throttle(settings.repair_mib_s, built.busy)
         slow = Throttle(settings.rebalance_mib_s, built.busy)
         surplus = SurplusCopies(database, nodes, settings.repair_mib_s, built.busy, meters)
@@ -329,6 +330,8 @@ class ReplicationComponents:
         )
         self.scrub = Scrub(database, nodes, settings, built.busy, meters)
         self.garbage_collector = GarbageCollector(database, nodes, settings)
+        # The collector waits out the grace period of unused chunks. `Reclaiming` deletes them earlier if space is
+        # short.
         self.reclaiming = Reclaiming(database, nodes, self.garbage_collector, built.drive.trash, config)
         self.checking = ConsistencyCheck(database, nodes)
 

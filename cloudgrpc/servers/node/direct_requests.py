@@ -94,11 +94,13 @@ class DirectRequests:
         connection.send_head(f"HTTP/1.1 {refusal.value} {refusal.phrase}", 0, connection="close")
 
     def _answer(self, connection: ChunkConnection) -> HTTPStatus | None:
+        """Serve one request. Return the status of a refusal, or None if the response was sent already."""
         connection.allow(self._limits.head_s, self._limits.head_s)
         (method, path, _), headers = connection.read_head()
         admitted = self._access().admit(headers.get("ticket", ""), method, path.removeprefix(PATH))
         if admitted is None:
             return HTTPStatus.FORBIDDEN
+        # This key signed the ticket. A write uses it to read the next hop and to sign the receipt.
         ticket, key = admitted
         length = ticket.length if method == tickets.WRITE else 0
         if headers.get("content-length", "0") != str(length) or "transfer-encoding" in headers:

@@ -44,6 +44,7 @@ class AuthService(AccessKeyCalls):
         self._own_account = own_account
 
     async def SendOTP(self, request: pb.SendOTPRequest, _caller: None) -> pb.SendOTPResponse:
+        # With a valid token, rate limits count the rest of this call against that device.
         self._accounts.recognize(request.device_token)
         wait_s = await self._accounts.wait_with_valid_code(request.email) if request.accept_recent else 0
         if wait_s:
@@ -60,6 +61,7 @@ class AuthService(AccessKeyCalls):
         return pb.SendOTPResponse(success=True, message=f"A code was sent to {email}; it is valid for 5 minutes.")
 
     async def VerifyOTP(self, request: pb.VerifyOTPRequest, _caller: None) -> pb.VerifyOTPResponse:
+        # With a valid token, rate limits count the rest of this call against that device.
         self._accounts.recognize(request.device_token)
         if request.link_token:
             token, device = await self._accounts.verify_link(request.email, request.link_token)

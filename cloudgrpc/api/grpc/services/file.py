@@ -186,6 +186,7 @@ class FileService:
         )
 
     async def ResolvePath(self, request: pb.ResolvePathRequest, caller: Caller) -> pb.ResolvePathResponse:
+        # With `loosely`, a name also matches one that differs only in the kind of spaces or in direction marks.
         found = await self._files.resolve(
             caller, serializers.folder_id(request.folder_id), request.path, loosely=request.loosely
         )
@@ -194,8 +195,10 @@ class FileService:
             path=found.reached.path,
             owner_email=found.reached.owner_email,
             permission=found.reached.permission,
+            # The API calls a share's ID its token.
             share_token=found.reached.share_id,
             has_members=request.with_members and await self._sharing.has_members(found.reached),
+            # A folder's stamp changes with anything in or below it.
             **serializers.entry(found.entry, with_stamp=True),
         )
         if request.HasField("listing") and response.HasField("folder"):
