@@ -21,7 +21,11 @@ ESCAPED = str.maketrans({"\\": r"\\", "\n": r"\n", "\r": r"\r", "\t": r"\t"})
 
 @contextmanager
 def keeping_stamps() -> Iterator[None]:
-    """Let the block's rows keep the stamps and sizes that they bring along, which triggers would count again."""
+    """Let the block's rows keep the stamps and sizes that they bring along, which triggers would count again.
+
+    A stamp is a value that changes with anything in or below a folder. On PostgreSQL, a setting switches the triggers
+    off. On SQLite, the changes that they have queued are deleted before the commit would apply them.
+    """
     if is_postgres():
         DATABASE.execute_sql("SET LOCAL cloudgrpc.copying = 'on'")
         yield

@@ -119,6 +119,10 @@ def _sslmode(settings: config.Database) -> str:
 
 
 def _authorities(settings: config.Database) -> str | None:
+    """Return the file of the certificate authorities that libpq must trust, or None to leave the choice to libpq.
+
+    The system's authorities are used only for "verify-full", and only if libpq has no file of its own.
+    """
     if settings.ca_file:
         return str(Path(settings.ca_file).expanduser())
     own = os.path.expanduser("~/.postgresql/root.crt")  # noqa: PTH111 - Path raises for a user without a home

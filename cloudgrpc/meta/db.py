@@ -158,10 +158,12 @@ class Lane:
             thread.join()
 
     def _loop(self) -> None:
+        """Serve batches of calls in this thread until the queue yields None, which `close` puts there."""
         is_open = True
         while is_open:
             calls = [self._calls.get()[-1]]
             while calls[-1] is not None and len(calls) < self._batch and not self._calls.empty():
+                # All other calls wait for the end of a commit, so a large upload ends a batch early.
                 if calls[-1].patience is Patience.LARGE_UPLOAD and len(calls) >= LARGE_UPLOADS_PER_COMMIT:
                     break
                 calls.append(self._calls.get()[-1])
@@ -318,6 +320,10 @@ def rows(query: Any) -> list[Any]:
 
 
 async def _wait_until_done(future: Future[T]) -> T:
+    """Await the result of a database thread. If the task is cancelled, still wait until the call has ended.
+
+    The transaction cannot be interrupted, so the caller's cleanup would otherwise run while it may still commit.
+    """
     loop = asyncio.get_running_loop()
     done = asyncio.Event()
 
@@ -353,6 +359,10 @@ def _open_sqlite(path: Path) -> Database:
 
 
 def _commit_together(engine: peewee.SqliteDatabase, notifier: EventNotifier, calls: list[Call]) -> None:
+    """Run a batch of writes in one transaction (group commit), so that they share one flush to the disk.
+
+    No caller gets its result before the commit has succeeded. The notifier then wakes the listeners for events.
+    """
     answers: list[tuple[Call, Any, BaseException | None]] = []
     event_notifier.forget()
     try:
@@ -385,6 +395,7 @@ def _apply_entry_changes(opened: sqlite3.Connection) -> None:
     """Fire the trigger that updates stamps and sizes of folders. PostgreSQL does that itself at each commit."""
     try:
         if opened.execute("SELECT 1 FROM entry_change LIMIT 1").fetchall():
+            # Other triggers have queued the changes in this table. A row without an entry's ID applies them all.
             opened.execute("INSERT INTO entry_change (entry_id, added_bytes) VALUES ('', 0)")
     except sqlite3.OperationalError as error:
         # The table is missing until its migration has run.
@@ -403,6 +414,7 @@ def _read_snapshot(engine: peewee.SqliteDatabase, calls: list[Call]) -> None:
 
 
 def _on_snapshot(engine: peewee.SqliteDatabase, work: Callable[[], T]) -> T:
+    """Run a function that only reads in a transaction of its own, so that all its queries see the same state."""
     try:
         opened: sqlite3.Connection = engine.connection()  # type: ignore[no-untyped-call]
         # The transaction is begun directly, because peewee's `atomic` would cost as much as a query.
@@ -416,6 +428,7 @@ def _on_snapshot(engine: peewee.SqliteDatabase, work: Callable[[], T]) -> T:
 
 
 def _open_postgres(settings: config.Database) -> Database:
+    """Open PostgreSQL with one lane for reads and writes, in which each call is a transaction of its own."""
     engine = PostgresPool(settings)
     DATABASE.initialize(engine)
     notifier = PostgresNotifier(engine.new_connection)
@@ -426,6 +439,8 @@ def _open_postgres(settings: config.Database) -> Database:
         try:
             result = transactions.read(call.work) if call.is_read else transactions.write(call.work, call.waited_s)
         except Postponed:
+            # The call met a lock and was rolled back. It is queued again, so that it holds no connection while it
+            # waits.
             lane.postpone(call)
         except Exception as error:  # noqa: BLE001 - the caller gets it
             _set_result(call, None, _translate_error(error))

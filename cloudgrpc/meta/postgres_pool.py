@@ -81,10 +81,15 @@ class PostgresPool(peewee.PostgresqlDatabase):
                 # Ask this server first from now on. A vanished one before it would cost each connection a timeout.
                 self._servers = sorted(self._servers, key=server.__ne__)
                 return opened
+        # An error that shows a wrong password, name or certificate is preferred, because waiting does not mend it.
         raise max(errors, key=lambda error: connection.is_misconfigured(str(error), self._settings))
 
     def _connect_to(self, server: tuple[str, int]) -> _Connection:
-        """Ask by SQL whether the server writes: libpq believes a pooler's greeting, which may predate a failover."""
+        """Connect to one server. If a writable one is wanted, raise psycopg2.OperationalError for a standby.
+
+        The server is asked by SQL whether it writes, because libpq believes a pooler's greeting, which may predate a
+        failover.
+        """
         wanted = self.connect_params["target_session_attrs"]
         # With the second attempt, libpq tries the other addresses of the name.
         for attrs in ("any", wanted) if wanted else (None,):

@@ -66,7 +66,12 @@ class Transactions:
         return self._with_retries(work, SNAPSHOT, self._reading)
 
     def write(self, work: Callable[[], object], waited_s: float) -> object:
-        """Run a transaction that may lock rows. `waited_s`: since it was first postponed, or 0. Raises: Postponed."""
+        """Run a transaction that may lock rows. `waited_s`: since it was first postponed, or 0.
+
+        Only a limited number of transactions may wait for a lock, so that they cannot occupy all connections. The
+        others wait only briefly. A wait that runs out is postponed, until the configured lock timeout is used up.
+        Raises: Postponed.
+        """
         left_s = max(self._writing.lock_s - waited_s, BRIEF_WAIT_S)
         with self._place_among(WAITERS_WITH_POSTPONED if waited_s else WAITERS) as may_wait:
             lock_s = min(left_s, LONGEST_WAIT_S) if may_wait else BRIEF_WAIT_S
@@ -83,6 +88,10 @@ class Transactions:
 
     @contextlib.contextmanager
     def _place_among(self, limit: int) -> Iterator[bool]:
+        """Count the block among those that may wait for locks, if fewer than `limit` do.
+
+        Yield whether it got a place. This never waits for one.
+        """
         with self._lock:
             has_place = self._waiters < limit
             if has_place:
@@ -100,6 +109,7 @@ class Transactions:
         If the connection broke during the commit, it is not repeated, because it may have been committed.
         """
         for tries_left in reversed(range(TRIES)):
+            # An event of an attempt that was rolled back must not notify the listeners.
             event_notifier.forget()
             self._pool.connect(reuse_if_open=True)
             is_committing = False

@@ -146,6 +146,11 @@ class Query(Generic[P, Result]):
         self._compiled: dict[tuple[str, int], _Statement] = {}
 
     def __call__(self, *args: P.args, **kwargs: P.kwargs) -> Result:
+        """Run the query with these arguments, and compile it first if this is its first call.
+
+        Inside `inserted_together`, the row of an INSERT is only held back. A list of IDs is split into batches, whose
+        results are added up.
+        """
         values: Any = args
         for name in self._names[len(args) :] if kwargs else ():
             values += (kwargs[name],)
@@ -258,6 +263,7 @@ def _converter(kind: Any) -> Callable[[Any, list[Any]], list[Any]] | None:
 
 
 def _by_name(kind: Any) -> Callable[[Any, list[Any]], list[Any]]:
+    """Return a function that turns a cursor's rows into instances of `kind`, by the names of the columns."""
     flags = [field.name for field in fields(kind) if field.type == "bool"] if is_dataclass(kind) else []
     is_dict = is_typeddict(kind)
 

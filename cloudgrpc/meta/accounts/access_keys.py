@@ -65,6 +65,8 @@ class ListedKey:
 def create(user: str, terms: KeyTerms, digest: str, limits: Limits, **cause: Any) -> ListedKey:
     """Create a key, and its folder if that is missing and the key can write.
 
+    `digest` is the keyed digest of the key, which is itself never stored. `limits` bound the depth and the path of the
+    folders that are created. An operator may create a key only for a service account, to which nobody has signed in.
     Raises: UserUnknown, NoServiceAccount, InvalidField, AccessKeyTaken, TooManyAccessKeys, TooDeep, PathTooLong.
     """
     account_id = users.find(user).account_id
@@ -97,6 +99,7 @@ def create(user: str, terms: KeyTerms, digest: str, limits: Limits, **cause: Any
         is_for_device=terms.is_for_device,
         is_by_operator=is_by_operator,
         created_at=now(),
+        # A device's key lapses unless it is used in time. Its first use removes this end.
         until_at=now() + FIRST_USE_US if terms.is_for_device else terms.until_at,
     )
     listed = _view(account, key)
@@ -153,11 +156,13 @@ def end_all(account_id: str, **cause: Any) -> None:
 def _end(key: AccessKey, cause: dict[str, Any]) -> None:
     """Delete a key, and free the quota that its unfinished uploads have reserved."""
     is_its = (Upload.actor_id == key.account_id) & (Upload.state == "open") & (Upload.key_id == key.key_id)
+    # An upload into a shared folder reserves quota in its owner's drive, so that drive is locked too.
     owners = dict(rows(Upload.select(Upload.upload_id, Upload.account).where(is_its)))
     tree.lock([key.account_id, *owners.values()])
     for upload_id in owners:
         uploads.abandon(upload_id)
     if key.delete_instance():
+        # The revocation keeps the restore of an earlier backup from bringing the key back.
         revocations.note(Kind.ACCESS_KEY, key.key_id)
         events.record(kinds.KeyEnded(name=key.name, key_id=key.key_id), account_id=key.account_id, **cause)
 
@@ -173,6 +178,10 @@ def _is_lapsed() -> Any:
 
 
 def _folder_id(account: Account, terms: KeyTerms, limits: Limits) -> str:
+    """Return the ID of the folder to which a key is confined, or "" for the whole drive.
+
+    `terms.folder` holds the names on the folder's path. Missing folders are created, unless the key can only read.
+    """
     owner = users.Owner(account.account_id, account.email, account.root_id)
     folder_id = ""
     for name in terms.folder:

@@ -38,7 +38,12 @@ if TYPE_CHECKING:
 def create(
     email: str, full_name: str, policy: OvercommitPolicy, operator: str, visitor: Visitor, *, notify: bool
 ) -> str:
-    """Create an account, and return its ID. Raises: EmailTaken, PoolPromised."""
+    """Create an account, and return its ID.
+
+    `policy` gives the account's quota and limits the sum of all quotas. `operator` is the name of the admin key. With
+    `notify`, a mail tells the owner about the account.
+    Raises: EmailTaken, PoolPromised.
+    """
     overcommit.lock_quotas()
     addresses.check_free(email)
     # A drive that is sold out must still pass the trial of an upgrade, whose account exists only for a moment.
@@ -54,6 +59,8 @@ def create(
 def rename(user: str, full_name: str, email: str, operator: str, visitor: Visitor) -> str:
     """Change the name and the address of an account, and return its ID. "" keeps a value.
 
+    `user` is the account's ID or present address. A new address also ends all sessions, access keys and passkeys, so
+    the owner must sign in again with that address.
     Raises: UserUnknown, EmailTaken.
     """
     overcommit.lock_quotas()
@@ -72,7 +79,12 @@ def rename(user: str, full_name: str, email: str, operator: str, visitor: Visito
 
 
 def remove(user: str, confirmation: str, operator: str, visitor: Visitor) -> None:
-    """Remove an account and the shares that it received. Raises: UserUnknown, InvalidField, PaymentOpen."""
+    """Remove an account and the shares that it received.
+
+    Unlike closing by the owner, this has no grace period. `confirmation` is the account's address, which the operator
+    types as a guard against removing the wrong account.
+    Raises: UserUnknown, InvalidField, PaymentOpen.
+    """
     # While this lock is held, no payment begins.
     overcommit.lock_quotas()
     account = _locked(user)
@@ -132,8 +144,10 @@ def enable(user: str, operator: str, visitor: Visitor) -> str:
     """Allow sign-in to a disabled account again. Return the account's ID. Raises: UserUnknown."""
     account = _locked(user)
     if account.disabled_at is not None:
+        # These sessions are the tombstones that `disable` has left.
         Session.delete().where(Session.account == account.account_id).execute()
         Account.update(disabled_at=None, disabled_reason="").where(Account.account_id == account.account_id).execute()
+        # Enabling is journalled like disabling, so that the restore of an earlier backup does not undo it.
         revocations.note(Kind.ACCOUNT, account.account_id)
         events.record(
             kinds.Enabled(email=account.email), account_id=account.account_id, visitor=visitor, operator=operator

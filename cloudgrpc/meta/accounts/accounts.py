@@ -159,6 +159,8 @@ def remember_code(
     `rules` are the rate limits for requesting codes. Raises: TooManyCodes if one of them is exceeded.
 
     `spend` takes the mail from a budget. Raises: MailBudgetSpent.
+    `digest` and `link_digest` are those of the new code and of the mail's link. Both derive from the random `seed`. If
+    an earlier code is still valid, its seed is returned instead, so that the caller mails that code again.
     """
     wait = rate_limits.take(rules)
     if wait:
@@ -171,6 +173,7 @@ def remember_code(
         seed = ""
         link_digest = ""
     moment = now()
+    # Devices that have verified the address before have a code of their own, which strangers cannot spoil.
     subject = parties.subject(email, visitor)
     sent = _sent_code(subject)
     valid = sent if sent and sent.is_valid(moment) else None
@@ -230,6 +233,8 @@ def judge_code(
     if wait:
         raise TooManyTries(seconds=in_seconds(wait))
     moment = now()
+    # Devices that have verified the address before have a code of their own. For other callers, the subject is the
+    # plain address.
     subject = parties.subject(email, visitor)
     sent = _sent_code(subject)
     verdict = otp.check_code(sent, digest, moment)
@@ -345,6 +350,7 @@ def create(email: str, full_name: str, quota_bytes: int, account_id: str = "") -
         created_at=moment,
         modified_at=moment,
     )
+    # A mailbox gets free storage only once, under whichever of its addresses. This records that it has had it.
     if quota_bytes:
         mailboxes.record(email, account_id)
     return account
@@ -359,6 +365,7 @@ def log_in(email: str, proof: str, session: NewSession, site: SiteSettings = DEF
     # Locked, or a session could begin just after a change of the address has ended all sessions.
     account = locked(Account.select().where(Account.email == email)).first()
     if account is None:
+        # If the address could not enroll either, NotInvited says so instead of AccountUnknown.
         invitations.check_admitted(email, site)
         raise AccountUnknown(email=email)
     return open_session(account, session)
@@ -432,11 +439,12 @@ def check_enabled(disabled_at: int | None, reason: str) -> None:
 
 def sweep() -> None:
     """Delete expired codes, proofs, challenges, sessions and revocations, and rate limits that delay no call."""
+    # This is 0 while the clock is in doubt, so that a wrong clock deletes no code and no session.
     moment = confirmed_now()
     _sweep_codes(moment)
     _sweep_proofs(moment)
     _sweep_challenges(moment)
-    # 0 marks a tombstone of account_admin.disable.
+    # The query skips the sessions that `account_admin.disable` has left as tombstones, whose `expires_at` is 0.
     for digest, account_id, email in _expired_sessions(moment):
         Session.delete().where(Session.digest == digest).execute()
         events.record(kinds.SessionExpired(email=email), account_id=account_id, by="")
@@ -445,6 +453,10 @@ def sweep() -> None:
 
 
 def open_session(account: Account, session: NewSession) -> Caller:
+    """Store a new session for an account whose owner has been authenticated, and return its caller.
+
+    Raises: AccountDisabled. The final `find_caller` checks that, and the transaction is then rolled back.
+    """
     moment = now()
     update_row(Account.account_id, account.account_id, last_login_at=moment)
     insert_row(

@@ -31,6 +31,8 @@ if TYPE_CHECKING:
 def change_own(caller: Caller, email: str, proofs: tuple[str, str], configured: SiteSettings, visitor: Visitor) -> None:
     """Move the caller's account, and end its other sessions. `proofs`: of the present address and of the new one.
 
+    Each proof is the digest of the token that a verified sign-in code gave. `configured` are the site's settings from
+    the configuration, which operators may have overridden. The account's passkeys end with the other sessions.
     Raises: ProofMissing, SessionEnded, AccountDisabled, NotInvited, EmailTaken.
     """
     use_proof(caller.email, proofs[0], visitor)
@@ -58,7 +60,11 @@ def check_free(email: str) -> None:
 
 
 def move(account: Account, email: str, **cause: Any) -> None:
-    """Move a locked account to a free address, and tell both addresses. `cause`: for the event."""
+    """Move a locked account to a free address, and tell both addresses. `cause`: for the event.
+
+    Each `follow` rewrites what refers to the account by its address. Waiting mails go to the new address only if their
+    kind says so. The revocation keeps a restore from giving the account back to the old address.
+    """
     before = account.email
     Account.update(email=email).where(Account.account_id == account.account_id).execute()
     revocations.note(Kind.ACCOUNT, account.account_id)
@@ -86,5 +92,6 @@ def _move_shares(account: Account, email: str) -> None:
 
 
 def _worth(share: Share) -> tuple[bool, bool, float]:
+    """Return a sort key by which a working share beats any other, then a writable one, then a later end."""
     until_at = share.until_at or float("inf")
     return until_at > now() and not share.is_suspended, share.permission == "write", until_at

@@ -34,6 +34,8 @@ def close(caller: Caller, proof: str, grace_us: int, visitor: Visitor) -> int:
 
     Closing an account that is already closed changes nothing.
 
+    `proof` is the digest of the token from a fresh sign-in code, so a session alone cannot close the account. The owner
+    can reopen it for `grace_us`.
     Raises: ProofMissing.
     """
     use_proof(caller.email, proof, visitor)
@@ -83,6 +85,7 @@ def erase(account: Account, **cause: Any) -> None:
     is_its = (Upload.account == account_id) | (Upload.actor_id == account_id)
     for (upload_id,) in rows(Upload.select(Upload.upload_id).where(is_its & (Upload.state == "open"))):
         uploads.abandon(upload_id)
+    # Marking the root folder and the top entries of the trash as purged deletes everything below them.
     tops = (Entry.entry_id == account.root_id) | ((Entry.account == account_id) & Entry.trashed_at.is_null(False))
     Entry.update(trashed_at=None, trashed_from_id=None, purged_at=now()).where(tops).execute()
     Session.delete().where(Session.account == account_id).execute()
@@ -91,6 +94,7 @@ def erase(account: Account, **cause: Any) -> None:
         table.delete().where(table.account == account_id).execute()
     queue.remove_of_account(account_id)
     Payment.update(sealed_phone="").where(Payment.account_id == account_id).execute()
+    # One payment suffices, because the journal holds a buyer together with all purchases.
     for (payment_id,) in rows(Payment.select(Payment.payment_id).where(Payment.account_id == account_id).limit(1)):
         # The change is journalled, so that no replay brings the buyer back.
         journal_changes.note(payment_id)

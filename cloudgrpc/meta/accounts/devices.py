@@ -151,6 +151,7 @@ def note_refused(person: Person, name: str, error: errors.CloudError) -> None:
     was_reported = device_files.where(MissingFile.kind == notice.code, MissingFile.quota_bytes == quota_bytes).exists()
 
     account_files = MissingFile.select().where(MissingFile.account == person.account_id)
+    # A file has one row, so the new refusal replaces the earlier one.
     if earlier_refusal:
         earlier_refusal.delete_instance()
     elif account_files.count() >= MAX_MISSING:

@@ -130,6 +130,7 @@ def versions(person: Person, after: After, limit: int) -> Page:
         # The first condition is redundant, but only with it can the database use an index.
         query = query.where((Entry.entry_id >= file_id) & ((Entry.entry_id > file_id) | (Version.number > number)))
     found = list(query.order_by(Entry.entry_id, Version.number).limit(limit))
+    # The rows of permanently deleted files stay for a while, and are left out by their ancestry.
     ancestry = Ancestry()
     ancestry.learn({version.entry_id for version in found})
     owners_key = sealing.wrapped_of(person.account_id)
@@ -140,6 +141,7 @@ def versions(person: Person, after: After, limit: int) -> Page:
             "number": version.number,
             "size_bytes": version.size_bytes,
             "mime_type": version.mime_type,
+            # This is "" if the digest is only a client's claim on which this person must not rely.
             "checksum": trusted_digest(version, owners_key, person),
             "created_at": rfc3339(version.created_at),
             "made_by": authors.shown(version.made_by, person),
@@ -155,7 +157,10 @@ def versions(person: Person, after: After, limit: int) -> Page:
 
 
 def originals(person: Person, after: After, limit: int) -> Page:
-    """Return what is remembered of backed-up photos, also of deleted ones."""
+    """Return what is remembered of backed-up photos, also of deleted ones.
+
+    An original's `mark` is a keyed digest by which a device recognises its file. Here it only orders the pages.
+    """
     query = Original.select().where(Original.account == person.account_id, Original.mark > (after or ""))
     found = list(query.order_by(Original.mark).limit(limit))
     return [

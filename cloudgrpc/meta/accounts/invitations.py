@@ -28,7 +28,12 @@ def check_admitted(email: str, configured: SiteSettings) -> None:
 
 
 def invite(emails: Sequence[str], configured: SiteSettings, operator: str, *, notify: bool) -> list[str]:
-    """Invite those addresses that have no account, and return them. Raises: JoiningClosed."""
+    """Invite those addresses that have no account, and return them.
+
+    An address that is already invited keeps its invitation. With `notify`, each address gets a mail, which replaces an
+    unsent earlier one. `configured` are the site's settings before the operators' overrides.
+    Raises: JoiningClosed.
+    """
     overcommit.lock_quotas()
     settings = site.current(configured)
     if settings.join == CLOSED:

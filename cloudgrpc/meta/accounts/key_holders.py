@@ -50,6 +50,7 @@ def touch(digest: str, visitor: Visitor) -> None:
     """Record that the key was used now. At a device's first use, its key stops expiring and its owner is told."""
     use: Columns = {AccessKey.last_used_at: now(), AccessKey.peer: visitor.host, AccessKey.client: visitor.client}
     is_it = AccessKey.digest == digest
+    # A device's key has an end only until its first use.
     is_new = AccessKey.is_for_device & AccessKey.until_at.is_null(False)
     if AccessKey.update(use).where(is_it, ~is_new).execute():
         return
@@ -61,6 +62,10 @@ def touch(digest: str, visitor: Visitor) -> None:
 
 
 def _holder(row: _KeyRow | None) -> Caller:
+    """Check that a key and its account may be used now, and return the key's owner as the caller.
+
+    A key for one folder makes that folder the caller's root. Raises: as `find`.
+    """
     if row is None:
         # The key may come back with the backup, but an app signs out when it hears that its key is wrong.
         if restore_mode.awaits_backup():
@@ -83,6 +88,7 @@ def _holder(row: _KeyRow | None) -> Caller:
         session_id="",
         session_expires_at=row.until_at,
         closes_at=None,
+        # Callers use this as the time of the call, without asking the database again.
         read_at=moment,
         key=KeyScope(
             row.key_id,

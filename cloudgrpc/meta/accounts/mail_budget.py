@@ -88,7 +88,13 @@ def seniority(email: str) -> Seniority | None:
 
 
 def take(budget: MailBudget, mail_id: str, email: str, visitor: Visitor) -> Grant:
-    """Decide a request for a sign-in code, and count its mail. Raises: MailBudgetSpent."""
+    """Decide a request for a sign-in code, and count its mail.
+
+    The budget has an open part for any address, and a reserve for addresses that have an account. Once only the reserve
+    is left, an address without an account gets NO_MAIL. Its caller sees the same answer as for RESERVE, and so cannot
+    learn who has an account. `mail_id` lets `give_back` refund a mail that could not be sent.
+    Raises: MailBudgetSpent.
+    """
     sent = _lock_and_count()
     caller = _CallerLimits(
         unused=parties.unused_mails(email, visitor, budget.open_part),
@@ -115,6 +121,7 @@ def take(budget: MailBudget, mail_id: str, email: str, visitor: Visitor) -> Gran
 
     # A code that is used is refunded, so this limit counts the codes that the network has wasted.
     rate_limits.take(caller.unused.before_receipts)
+    # The budget still has mails for newcomers, so only the limit of the caller's IP address stood in the way.
     if not request.may_use_open_part and budget.allows(Rank.NEWCOMER, sent):
         _report_limited_host(visitor.host, sent)
     return Grant.RESERVE if route is Route.RESERVE else Grant.NO_MAIL
@@ -218,6 +225,8 @@ def _until_below_us(limit: Limit) -> int:
     """Return how long it takes until so many mails are a day old that the limit allows another one."""
     if not limit.max_mails:
         return DAY_US
+    # The limit counts the mails of a range of ranks. It allows another one when the last of its newest `max_mails`
+    # mails leaves the window.
     blocking_at = _sent_at(int(limit.highest), int(limit.lowest), newer_mails=limit.max_mails - 1)
     if blocking_at is None:
         return 0

@@ -23,7 +23,11 @@ def follow(account_id: str, email: str) -> None:
 
 
 def record_existing() -> None:
-    """Record the accounts of releases that knew no mailboxes or ignored all dots. They keep what they have."""
+    """Record the accounts of releases that knew no mailboxes or ignored all dots. They keep what they have.
+
+    An empty table means the first case, and each mailbox goes to its oldest account. In the second case, a digest of
+    the address without dots is replaced by today's digest.
+    """
     owners = dict(rows(Mailbox.select(Mailbox.digest, Mailbox.account)))
     accounts = Account.select(Account.email, Account.account_id).where(Account.root_id != "")
     for email, account_id in rows(accounts.order_by(Account.created_at)):

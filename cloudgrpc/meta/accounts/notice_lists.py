@@ -58,6 +58,7 @@ def add(email: str, notice: notices.Notice) -> int:
         sms.add(account.account_id, number)
 
     newest_first = _of_kind(account.account_id, notice.code)
+    # Only the newest notices of a kind stay. An SMS that has not left goes with its notice.
     for surplus_number, _ in newest_first[KEPT_OF_KIND:]:
         ListedNotice.delete().where(_has_number(account.account_id, [surplus_number])).execute()
         sms.cancel(account.account_id, surplus_number)

@@ -73,6 +73,8 @@ def add(email: str, notice: notices.Notice, rank: Rank | None = None) -> None:
     # RFC 2606 reserves this domain. `upgrade` checks the drive with such an account.
     if email.endswith(".invalid"):
         return
+    # The rank decides which mails leave first when the budget is short, and a lower one is more urgent. By default it
+    # is what the reader's account has earned. `seniority` is None for an address without an account.
     seniority = mail_budget.seniority(email)
     rank = rank or notice.rank
     if rank is None:
@@ -112,6 +114,8 @@ def take(every_us: int, budget: MailBudget | None, default_zone: tzinfo) -> Dige
     """Begin an attempt at the next mail. Return None if that mail was postponed or given up instead.
 
     `every_us` is the shortest time between two mails of one kind to one address.
+    Also return None if no mail is due. `budget` limits the mails of a day, unless it is None. `default_zone` is the
+    time zone for readers who have none of their own.
     """
     named_locks.lock("notices")
     due = queue.next_due(MAIL)
@@ -131,11 +135,13 @@ def take(every_us: int, budget: MailBudget | None, default_zone: tzinfo) -> Dige
     oldest_id = lines[0].notice_id
     # The oldest notice normally has its job. If it did not, no mail to this address could ever leave.
     _add_job(oldest_id, now())
+    # Another notice of this mail may be the due one, so the oldest job is taken even if it is not due itself.
     attempt = queue.take(MAIL, oldest_id, is_urgent=True)
     mail_id = new_id()
     # A mail has the rank of its most important notice, so a further notice never holds it back.
     top_ranked = min(lines, key=lambda line: line.rank)
     may_leave = attempt is not None and _count_or_postpone(attempt, top_ranked, mail_id, every_us, budget)
+    # The jobs of the mail's other notices get the schedule of the oldest, whether it now runs or was postponed.
     queue.follow(MAIL, oldest_id, _notice_ids(email, kind))
     if attempt is None or not may_leave:
         return None
@@ -204,6 +210,7 @@ def _drop_unsendable(lines: list[Notice]) -> bool:
     if not dropped:
         return False
 
+    # A job that is given up stays as a warning for the operator, and a removed one does not.
     for line in dropped:
         # Shares and invitations often go to mistyped addresses, which the operator cannot mend.
         if line.rank < Rank.NEWS:
@@ -231,6 +238,7 @@ def _count_or_postpone(
             budget = replace(budget, per_day=budget.per_day - budget.per_day // 4)
         if wait_us := mail_budget.take_for_notice(budget, mail_id, Rank(notice.rank)):
             queue.postpone(attempt, wait_us)
+            # The other due mails of this priority wait for the same budget, so they are postponed together.
             queue.postpone_alike(MAIL, notice.notice_id, wait_us)
             return False
     rate_limits.take(pace)

@@ -53,9 +53,11 @@ def check(needed: int, policy: OvercommitPolicy, refusal: type[PoolPromised | So
 
 
 def check_sale(account_id: str, quota_bytes: int, policy: OvercommitPolicy) -> None:
-    """Check that an account may buy its way to this quota. Raises: SoldOut.
+    """Check that an account may buy its way to this quota.
 
     Free accounts that are empty or idle count only with what they store, so that they keep no buyer out.
+    `promised` is the sum of all quotas, and `limit` is the most that the nodes' capacity allows for that sum.
+    Raises: SoldOut.
     """
     lock_quotas()
     is_dormant = is_free(policy.new_account_bytes) & ((Account.used_bytes == 0) | is_idle(now() - IDLE_US))

@@ -60,9 +60,12 @@ def find(credential_id: str, email: str) -> ListedPasskey:
 
 
 def add(caller: Caller, credential_id: str, credential: str, host: str, visitor: Visitor) -> None:
-    """Store a passkey, and tell its owner. Raises: SessionEnded, PasskeyRefused, TooManyPasskeys.
+    """Store a passkey, and tell its owner.
 
     A repeated call changes nothing.
+    `credential` holds the public key, and the browser names it by `credential_id`. `host` is the drive's host name,
+    outside which browsers do not offer the passkey.
+    Raises: SessionEnded, PasskeyRefused, TooManyPasskeys.
     """
     tree.lock([caller.account_id])
     # The session may have been ended while this transaction waited for the lock.
@@ -95,6 +98,8 @@ def add(caller: Caller, credential_id: str, credential: str, host: str, visitor:
 def log_in(passkey: ListedPasskey, nonce: str, session: NewSession) -> Caller:
     """Open a session for a passkey that signed the challenge with this nonce.
 
+    The caller has verified the signature. Each nonce works only once, so a recorded response cannot be replayed. The
+    session remembers its passkey, so that removing the passkey ends it.
     Raises: PasskeyRefused, AccountDisabled.
     """
     tree.lock([passkey.account_id])

@@ -85,6 +85,8 @@ def credit(owner_id: str, file_id: str, size_bytes: int, freed_bytes: int) -> in
 def check_credit(claim: Claim, freed_bytes: int) -> bool:
     """Check the quota again if a commit frees less than its credit. Return whether it overdraws.
 
+    An upload's credit is the size of the old versions that its commit was expected to push out. `freed_bytes` is what
+    the commit really pushes out. To overdraw is to exceed the quota until older data has been deleted to repay it.
     Raises: QuotaExceeded.
     """
     if freed_bytes >= claim.credit_bytes:
@@ -112,7 +114,12 @@ def end_purged_credits(owner_id: str) -> None:
 
 
 def reserve(claims: Sequence[Claim]) -> list[Claim | CloudError]:
-    """Reserve quota for each claim that still fits, in order. Return it as it was granted, or the error."""
+    """Reserve quota for each claim that still fits, in order. Return it as it was granted, or the error.
+
+    A claim's credit is the size of the old versions that its commit will push out. A claim that does not fit may still
+    overdraw the quota, if older data can be deleted for it at its commit. It is then granted with the uncovered bytes
+    as a credit that has ended.
+    """
     before = {owner_id: balance_of(owner_id) for owner_id in {claim.owner_id for claim in claims}}
     after = dict(before)
     outcomes = list[Claim | CloudError]()
@@ -238,7 +245,12 @@ def _too_many(field: str, limit: int, owner: str | None) -> CloudError:
 
 
 def _may_overdraw(balance: Balance, claim: Claim, size_bytes: int, credit_bytes: int = 0) -> bool:
-    """`size_bytes` are not in the balance yet. `credit_bytes` are, as the claim's own credit."""
+    """Return whether a claim may exceed the quota, because older data can be deleted to make up for it.
+
+    That data is the versions of the replaced file, or with `auto_free` also the trash and all older versions. Only the
+    owner may cause such a deletion. `size_bytes` are not in the balance yet. `credit_bytes` are, as the claim's own
+    credit.
+    """
     if not claim.is_by_owner:
         return False
     newest_bytes, all_bytes = past.replaceable(claim.file_id)
@@ -255,6 +267,11 @@ def _exceeded(balance: Balance, claim: Claim, needed_bytes: int) -> QuotaExceede
 
 
 def _shortage(owner_id: str, balance: Balance, waiting_bytes: int, waiting_name: str) -> Shortage:
+    """Return the figures from which the storage that a drive lacks is calculated.
+
+    `waiting_bytes` is added to the sizes of the files that devices were refused. A refused file with the name
+    `waiting_name` is left out, so that it does not count twice. The past is the trash and the older versions.
+    """
     live_bytes, missing_bytes = _live_and_missing(owner_id, waiting_name) or (0, 0)
     past_bytes = max(0, balance.used_bytes - live_bytes)
     freeable_bytes = past_bytes if balance.auto_free else 0
@@ -263,7 +280,11 @@ def _shortage(owner_id: str, balance: Balance, waiting_bytes: int, waiting_name:
 
 
 def _error(claim: Claim, needed: Size | str, left_bytes: int, balance: Balance) -> QuotaExceeded:
-    """Tell others whose storage is full, but not what fills it. A link's visitors get LinkFull in its place."""
+    """Build the error for a claim that exceeds the quota.
+
+    The owner learns what fills the drive, when a plan ended, and how much more quota would be `enough`. Others learn
+    whose storage is full, but not what fills it. A link's visitors get LinkFull in its place.
+    """
     left = Size(size_bytes=max(0, left_bytes))
     quota = Size(size_bytes=balance.quota_bytes)
     name = claim.name
@@ -310,6 +331,7 @@ def _promised(owner_id: str, file_id: str) -> Any:
 
 @prepared.row(Balance)
 def _balance(owner_id: str) -> Any:
+    """Select an account's counters and the credits of its open uploads. A credit without `entry_id` has ended."""
     return Account.select(
         Account.quota_bytes,
         Account.used_bytes,

@@ -59,7 +59,12 @@ def log_out(digest: str, visitor: Visitor) -> None:
 
 
 def end(caller: Caller, session_id: str, visitor: Visitor) -> None:
-    """End one of the caller's sessions, given by its ID, and the passkeys of another one. Raises: SessionUnknown."""
+    """End one of the sessions of the caller's account, given by its ID.
+
+    Unless it is the caller's own session, also remove the passkeys that it added or was opened with, so that a lost
+    device cannot sign in again.
+    Raises: SessionUnknown.
+    """
     if session_id != caller.session_id:
         passkeys.remove_of_session(caller, session_id, visitor)
     if (

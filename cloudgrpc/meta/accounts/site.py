@@ -39,6 +39,8 @@ def logo() -> bytes:
 def change(configured: SiteSettings, values: Mapping[str, Any], reset: Sequence[str], operator: str) -> None:
     """Override some settings, and drop the overrides in `reset`. The value of "logo" is the picture.
 
+    The setting "logo" itself stores only the picture's digest. The result is checked together with `configured`, the
+    settings from the configuration, before anything is stored.
     Raises: InvalidField.
     """
     # Enrolling takes this lock too, so nobody joins by the old rule afterwards.

@@ -63,7 +63,12 @@ def is_any_due() -> bool:
 
 
 def take(limit_per_day: int, default_zone: tzinfo, after_account_id: str = "") -> Sms | None:
-    """Begin an attempt at the next account's SMS. Return None if that SMS was postponed or dropped instead."""
+    """Begin an attempt at the next account's SMS. Return None if that SMS was postponed or dropped instead.
+
+    `limit_per_day` is the budget of all accounts together. `after_account_id` is the account that was served last, so
+    that accounts take turns. An SMS goes only to the number of a completed payment, and is dropped once its notice was
+    read.
+    """
     named_locks.lock("sms")
     due = queue.next_due(SMS, after_account_id)
     attempt = queue.take(SMS, due.subject) if due else None

@@ -134,6 +134,7 @@ def _newest_accounts(after: Place | None) -> Any:
 
 
 def _users(accounts: Sequence[Account]) -> list[User]:
+    """Return these accounts, each with the number of its files outside the trash and of its active sessions."""
     ids = [account.account_id for account in accounts]
     session_counts = dict[str, int]()
     file_counts = dict[str, int]()
@@ -170,7 +171,11 @@ def _deleted_files_of(account_ids: Sequence[str]) -> dict[str, int]:
 
 
 def _newest_files(account: Account, limit: int) -> list[File]:
-    """Return the files outside the trash whose content changed last."""
+    """Return the files outside the trash whose content changed last.
+
+    Only a walk to the root shows whether a file is in the trash. So the newest files are checked in batches, and the
+    search stops after FILES_LOOKED_AT of them even if it has found too few.
+    """
     ids: list[str] = []
     newest = (
         Entry.select(Entry.entry_id)

@@ -33,7 +33,11 @@ def _lock_clock() -> Any:
 
 
 def check(read: Callable[[int], Reading], moments: Moments) -> tuple[Reading, Verdict]:
-    """Check the clock, and correct stored moments. `read` gets the database's time and reads the other clocks."""
+    """Check the clock, and correct stored moments. `read` gets the database's time and reads the other clocks.
+
+    A jump makes the time unconfirmed, which suspends the deletions that depend on it. `moments` corrects the times in
+    other tables that a wrong clock has written.
+    """
     before = _lock()
     reading = read(now())
     verdict = judge(before, reading)
@@ -67,6 +71,11 @@ def _lock() -> ClockState:
 
 
 def _follow_jump(before: ClockState, reading: Reading, jump_us: int, moments: Moments) -> None:
+    """Adjust stored times after the clock has jumped ahead by `jump_us`.
+
+    If the clock ran behind before, the jump corrects it. Lifetimes that began meanwhile, such as those of sessions, are
+    then extended, so that they do not end early. `reading.elapsed_us` is None at a gateway's first check.
+    """
     # The heartbeats move with the clock, because no node was silent during the skipped time.
     if reading.elapsed_us is not None:
         heard_before = Node.is_online & (Node.last_heartbeat_at <= reading.now - jump_us + TOLERANCE_US)
@@ -78,6 +87,10 @@ def _follow_jump(before: ClockState, reading: Reading, jump_us: int, moments: Mo
 
 
 def _store(state: ClockState, moments: Moments) -> None:
+    """Store the clock's state, and bring back the stored times that lie too far ahead of it.
+
+    Dates that people were told are corrected only once it is confirmed that the clock had been ahead.
+    """
     moments.limit(state.seen_at, is_confirmed=state.is_confirmed)
     if state.is_confirmed and state.highest_at > state.seen_at + TOLERANCE_US:
         moments.limit_promised(state.seen_at)

@@ -166,6 +166,7 @@ def _rows(table: type[Table], query: Any) -> Iterator[list[Any]]:
 
 
 def _query(table: type[Table]) -> Any:
+    """Return the query for all rows of a table, in an order in which a restore can insert them."""
     if table is not Entry:
         return table.select()
     # Folders come before their contents, so that a restore can insert the rows in this order.

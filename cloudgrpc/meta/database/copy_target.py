@@ -120,7 +120,11 @@ def batch_rows(heading: Heading) -> int:
 
 
 def fill(source: Source, heading: Heading) -> int:
-    """Copy the next rows of a table, and return how many there were, 0 at the end. Raises: RowNotCopied."""
+    """Copy the next rows of a table, and return how many there were, 0 at the end.
+
+    SQLite's rowid of the last copied row is stored in the same transaction, so an interrupted copy resumes there.
+    Raises: RowNotCopied.
+    """
     with converting_errors(), DATABASE.obj.atomic():
         ((rowid,),) = _ask(f"SELECT rowid FROM {schema.COPYING} WHERE kind = %s AND words = %s", TABLE, heading.table)  # noqa: S608 - our own tables
         rows, last = source.after(heading, rowid, batch_rows(heading))
@@ -183,6 +187,7 @@ def _check_encoding(database: str) -> None:
 
 
 def _describe(tables: list[str], source: Source) -> str:
+    """Describe what a database with these tables holds, for the error that refuses to copy into it."""
     if not {"cluster", "account", "node", "entry"} <= set(tables):
         shown = ", ".join(ascii(name)[1:-1] for name in tables[:4])
         return f"the tables {shown}" + (f" and {len(tables) - 4} more" if len(tables) > 4 else "")
@@ -193,6 +198,11 @@ def _describe(tables: list[str], source: Source) -> str:
 
 
 def _prepare(source: Source, database: str) -> None:
+    """Create the source's schema in the empty database, and record the plan of the copy in `database_copy`.
+
+    Indexes and foreign keys are dropped, so that the tables load quickly and in any order. Their statements are kept as
+    rows of the kind LATER, which `finish` runs.
+    """
     schema.migrate(source.steps[-1])
     for heading in source.headings:
         if {name for name, _ in _columns(heading.table)} != set(heading.columns) or not heading.key:
@@ -228,6 +238,7 @@ def _done() -> dict[str, int]:
 
 
 def _copy_in(heading: Heading, rows: list[Row]) -> None:
+    """Insert rows with COPY. Raises: RowNotCopied, with the key of the row that PostgreSQL refused."""
     try:
         with peewee.__exception_wrapper__:  # type: ignore[attr-defined] # bypasses peewee, which is slow for many rows
             bulk.copy_in(DATABASE.obj.cursor(), f"{heading.table} ({', '.join(heading.columns)})", rows)
@@ -260,6 +271,7 @@ def _columns(table: str) -> list[tuple[str, bool]]:
 
 
 def _set_sequences(heading: Heading) -> None:
+    """Let the sequences of a table continue above the copied values, because COPY does not advance them."""
     for column, _ in _columns(heading.table):
         ((sequence,),) = _ask("SELECT pg_get_serial_sequence(%s, %s)", heading.table, column)
         if sequence:

@@ -163,10 +163,12 @@ def look_at_postgres(settings: config.Database) -> PostgresLook:
             major,
             version,
             clock,
+            # The server read its clock at about the middle of the round trip.
             (before + time.time()) / 2,
             encoding,
             _all(cursor, STEPS) if has_steps else [],
             may_create,
+            # The server, the role and the database each limit connections. A limit of -1 means none.
             min(limit for limit in (max_connections, role, base) if limit >= 0),
             taken,
             durable,

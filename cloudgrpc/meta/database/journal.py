@@ -63,9 +63,12 @@ class Records:
 
 
 def write(file: BinaryIO, program: str) -> backup.Made:
-    """Write what has changed since the last backup on the nodes. Raises: OSError.
+    """Write what has changed since the last backup on the nodes.
 
     A buyer comes with all purchases, because a replay must tell the free part of the quota from the bought one.
+    `program` is the running version of CloudGrpc. The file names only the migrations up to LAST_NEEDED_STEP, so that an
+    earlier release can still replay it.
+    Raises: OSError.
     """
     changed = JournalChange.select(JournalChange.subject)
     buyers = Payment.select(Payment.account_id).where(Payment.payment_id.in_(changed))

@@ -48,6 +48,7 @@ def replay(records: Records) -> None:
     except restoring.UNFIT as error:
         raise BackupUnreadable(reason="its payments do not fit those of the restored backup") from error
 
+    # More receipts may have been issued after the file was written, so new numbers leave a gap above its highest.
     highest_receipt = max((payment.get("receipt_number") or 0 for payment in payments), default=0)
     receipt_numbers.skip_after(highest_receipt)
     if payments or vouchers:
@@ -55,6 +56,7 @@ def replay(records: Records) -> None:
 
 
 def _take_over_payments(records: Records) -> list[Row]:
+    """Store the file's payments that are new or further along than ours, with their storage, and return them."""
     our_payments = _our_rows(Payment, "payment_id")
     later = [theirs for key, theirs in records.rows[Payment].items() if _is_later(theirs, our_payments.get(key))]
 
@@ -83,6 +85,7 @@ def _progress(payment: Row) -> _Progress:
 
 
 def _is_later(theirs: Row, ours: Row | None) -> bool:
+    """Return whether the file's row of a payment must replace ours."""
     if ours is None:
         return True
     if _progress(theirs) != _progress(ours):
@@ -96,6 +99,7 @@ def _is_later(theirs: Row, ours: Row | None) -> bool:
 
 
 def _store_payment(theirs: Row, ours: Row | None, account_id: str) -> None:
+    """Insert the file's row of a payment, or replace ours, for the buyer who has `account_id` in this database."""
     row = {**theirs, "account_id": account_id}
     if ours and not row["reference"]:
         row["reference"] = ours["reference"]
@@ -127,6 +131,7 @@ def _store_grant(theirs: Row, account_id: str) -> None:
     ours = StorageGrant.get_or_none(is_its)
     StorageGrant.delete().where(is_its).execute()
     StorageGrant.create(**{**theirs, "account_id": account_id})
+    # Storage with a duration counts through the account's plan, which `settle` derives again from all grants.
     if theirs.get("is_timed"):
         plans.settle(account_id)
         return
@@ -175,6 +180,7 @@ def _lasting_bytes(grant: Row) -> int:
 
 
 def _take_over_vouchers(records: Records) -> list[Row]:
+    """Store the file's vouchers that we lack, or that only the file has as redeemed or revoked, and return them."""
     our_vouchers = _our_rows(Voucher, "digest")
     later = []
     for digest, theirs in records.rows[Voucher].items():

@@ -42,6 +42,10 @@ class Series:
 
 
 def series() -> Series:
+    """Return when a backup on the nodes was last attempted and last finished, and how the last attempt ended.
+
+    `is_elsewhere` says that the newest finished backup lies on at least one other machine than the gateway's.
+    """
     found = list(NodeBackup.select().order_by(NodeBackup.name.desc()))
     newest = next((row for row in found if row.number is not None), None)
     return Series(
@@ -73,6 +77,8 @@ def finish(name: str, hold_id: str, made: Made, node_ids: Sequence[str], *, is_e
     """Record that a backup lies on these nodes, and return its number.
 
     Only the newest one keeps full nodes from deleting its chunks. With all of them, they could never free any.
+    `hold_id` is the row in `Backup` that keeps this backup's chunks from early deletion. `is_elsewhere` says that one
+    of the nodes runs on another machine than the gateway.
     """
     named_locks.lock("node backups")
     earlier = list(NodeBackup.select().where(_FINISHED))

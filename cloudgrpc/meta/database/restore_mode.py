@@ -145,6 +145,8 @@ def reconciliation(*, sells: bool) -> Reconciliation:
 def allow_writes(operator: str, *, sells: bool, force: bool) -> Reconciliation:
     """Accept writes again. With `force`, this works even if checks are missing.
 
+    The checks are an inventory of each node and the comparison of payments with Campay. `sells` says that the gateway
+    has a Campay account. The drive gets a higher generation, so a former server that still runs stops when it sees it.
     Raises: NotRestored, BackupAwaited, NotReconciled.
     """
     row = locked(Cluster.select()).get()
@@ -242,6 +244,11 @@ def _described(amount_xaf: int | None, phone: str, reference: str | None) -> str
 
 
 def _reconciliation(row: Cluster, restored_at: int, *, sells: bool) -> Reconciliation:
+    """Collect what has been checked since the restore, and what was found lost or unknown.
+
+    A node is checked once an inventory has compared its files with the restored database. A payment without an account
+    was rebuilt from Campay's list. `sells` says that the gateway has a Campay account.
+    """
     waiting = Node.inventory_at.is_null() | (Node.inventory_at < restored_at)
     nodes = rows(Node.select(Node.node_id).where(waiting).order_by(Node.node_id))
     ownerless = Payment.select().where(Payment.account_id == "", Payment.state == State.PROCESSING)

@@ -115,7 +115,11 @@ def page(selection: Selection, after: tuple[str, str] | None, limit: int) -> lis
 
 
 def set_suspended(selection: Selection, operator: str, *, is_suspended: bool) -> Counts:
-    """Suspend or resume what came from the backup, and count the changes. Raises: NotRestored, UserUnknown."""
+    """Suspend or resume what came from the backup, and count the changes.
+
+    An account is suspended by disabling it with the reason SUSPENDED. Only such accounts are enabled again.
+    Raises: NotRestored, UserUnknown.
+    """
     changed = {}
     for kind, (table, which) in _from_backup(selection, is_suspended=not is_suspended).items():
         if table is not Account:
@@ -166,6 +170,7 @@ def apply_later(later: Later, operator: str) -> Counts:
     except (*restoring.UNFIT, KeyError) as error:
         raise BackupUnreadable(reason="its rows are inconsistent") from error
     _remove_members(later)
+    # The later backup may have taken links down or restored them, and their reports must agree with that.
     reports.follow_links()
     for batch in tree.batches([key for key, row in later.rows["account"].items() if row.get("are_links_suspended")]):
         Account.update(are_links_suspended=True).where(Account.account_id.in_(batch)).execute()
@@ -178,6 +183,10 @@ def _path(kind: str, row_id: str, entry_id: str) -> str:
 
 
 def _correct(table: Any, name: str, later: Later) -> int:
+    """Give each link or share the terms that it has in the later backup, and delete it if that backup lacks it.
+
+    Return how many were deleted. `name` is the table's key in TERMS. What is suspended now stays suspended.
+    """
     key, *columns = (getattr(table, column) for column in TERMS[name])
     ended = 0
     for row in list(table.select(key, *columns).dicts()):
@@ -200,7 +209,11 @@ def _remove_members(later: Later) -> None:
 
 
 def _disable(later: Later) -> int:
-    """Disable accounts instead of closing or moving them, because the restore may be meant to undo that."""
+    """Disable accounts instead of closing or moving them, because the restore may be meant to undo that.
+
+    This concerns each account that the later backup lacks, or has as closed, disabled or with another address. Return
+    how many were disabled.
+    """
     is_enabled = Account.disabled_at.is_null() | (Account.disabled_reason == SUSPENDED)
     query = Account.select(Account.account_id, Account.email, Account.closes_at).where(is_enabled, users.IS_NOT_REMOVED)
     disabled = 0

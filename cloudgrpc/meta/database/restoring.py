@@ -69,6 +69,8 @@ def restore(file: BinaryIO, operator: str, *, with_keys: bool = False, is_move: 
     """Restore a backup whose digest the caller has checked. `operator` is the name of the admin key.
 
     `with_keys`: also restore the access keys, if it has any. `is_move`: nothing has changed since the backup.
+    The drive is read-only afterwards, until an operator has reconciled it. Numbers that may have been given out after
+    the backup are skipped. A move has lost nothing, so it keeps its receipt numbers, fingerprint and admin keys.
     Raises: GatewayNotEmpty, BackupUnreadable, MasterKeyMissing (without that key, files could not be read).
     """
     lift_timeouts()
@@ -94,6 +96,7 @@ def restore(file: BinaryIO, operator: str, *, with_keys: bool = False, is_move: 
     _skip_lost_numbers(now() - header.made_at, has_numbers=NUMBERED_SINCE in header.schema)
     if not is_move:
         receipt_numbers.skip_lost(now() - header.made_at)
+        # A new fingerprint tells the sync apps about the restore, so that they keep their newer files.
         Cluster.update(fingerprint=new_id()).execute()
         # Otherwise admin keys that were revoked after the backup would be valid again.
         AdminKey.update(revoked_at=now()).where(
@@ -115,12 +118,19 @@ def _lock_tables() -> None:
 
 
 def _insert_all(file: BinaryIO, *, is_move: bool) -> tuple[Header, dict[str, int]]:
+    """Insert all rows of a backup, and return its header and the number of rows of each table.
+
+    The tables in MOVED, such as sessions, exist only in the last backup before a move, and only a move restores them.
+    `retired.convert` turns the rows of older releases into those of today's tables.
+    """
     header = None
     counts = {name_of(table): 0 for table in KEPT}
     for part in parts_of(file):
         if isinstance(part, Header):
             header = part
             check_schema(header)
+        # The cluster's row comes before these tables. If it says that the drive was stopped, this is such a last
+        # backup, and its MOVED tables are skipped. In any other backup, `_put` refuses them.
         elif is_move or not (part.heading.table in map(name_of, MOVED) and restore_mode.is_stopped()):
             for converted in retired.convert(part):
                 _put(converted, WITH_KEYS + MOVED if is_move else WITH_KEYS)
@@ -160,6 +170,10 @@ def check_schema(header: Header) -> None:
 
 
 def _put(part: TableRows, tables: list[type[Table]]) -> None:
+    """Insert a part of a backup, if it belongs to one of `tables` and names only known columns, each once.
+
+    The names come from the file and become part of the SQL, so they must be checked. Raises: BackupUnreadable.
+    """
     known = {name_of(table): table for table in tables}
     table = known.get(part.heading.table)
     columns = part.heading.columns
@@ -221,7 +235,11 @@ def _update_sequence_and_statistics() -> None:
 
 
 def _skip_lost_numbers(age_us: int, *, has_numbers: bool) -> None:
-    """Continue above the numbers that were given after the backup. Without `has_numbers`, move all entries there."""
+    """Continue above the numbers that were given after the backup. Without `has_numbers`, move all entries there.
+
+    These are the numbers by which sync apps identify entries, and no number may get a second meaning. `age_us` is the
+    backup's age. `has_numbers` is false for a backup from before the migration NUMBERED_SINCE.
+    """
     highest = int(Entry.select(fn.MAX(Entry.entry_number)).scalar() or 0)
     last = max(highest, Cluster.get().last_entry_number) + SKIPPED + max(age_us, 0) * SKIPPED_PER_S // 10**6
     if not has_numbers:

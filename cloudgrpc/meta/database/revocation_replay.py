@@ -94,6 +94,10 @@ def _order(revocation: Row) -> tuple[bool, int]:
 
 
 def _apply_to_takedown(link_id: str, records: Records) -> bool:
+    """Give a link's report, its takedown and the blocked contents the state that they have in the file.
+
+    An operator takes a link down after a report of abuse. This also undoes a takedown that was lifted later.
+    """
     later = records.rows[Report].get(link_id)
     if later is None or not Account.get_or_none(Account.account_id == later["account_id"]):
         return False
@@ -110,6 +114,10 @@ def _apply_to_takedown(link_id: str, records: Records) -> bool:
 
 
 def _apply_to_account(account_id: str, records: Records) -> bool:
+    """Close, disable or move an account as the file says, or undo that. `later` is its row in the file.
+
+    An account that an operator has suspended after the restore is not enabled.
+    """
     account = Account.get_or_none(Account.account_id == account_id, users.IS_NOT_REMOVED)
     if account is None:
         return False
@@ -158,6 +166,11 @@ def _end_sessions(account: Account) -> None:
 
 
 def _apply_to_link(link_id: str, records: Records) -> bool:
+    """Give a link the stricter of its restored and its later terms.
+
+    Delete it if the file lacks it, or if the two sets of terms have no right in common. A selection that is then left
+    without a link is deleted too.
+    """
     link = Link.get_or_none(Link.link_id == link_id)
     if link is None:
         return False
@@ -188,6 +201,7 @@ def _suspend_link(subject: str, _records: Records) -> bool:
 
 
 def _apply_to_share(share_id: str, records: Records) -> bool:
+    """Delete a share that the file lacks, or give it the lesser permission and the earlier end of both states."""
     share = Share.get_or_none(Share.share_id == share_id)
     if share is None:
         return False
@@ -202,6 +216,7 @@ def _apply_to_share(share_id: str, records: Records) -> bool:
 
 
 def _apply_to_block_list(account_id: str, records: Records) -> bool:
+    """Block exactly the people whom the account blocks in the file. An unblocked person waits to be accepted again."""
     account = Account.get_or_none(Account.account_id == account_id, users.IS_NOT_REMOVED)
     later = records.rows[Account].get(account_id)
     if account is None or later is None or not later["root_id"]:

@@ -63,6 +63,7 @@ def _put_back_sqlite(folder: Path) -> None:
 
 
 def _save_postgres(folder: Path) -> None:
+    """Write one file for each table, and FACTS_FILE with what is needed to create the schema again."""
     with DATABASE.obj.atomic():
         db.lift_timeouts()
         tables = resetting.existing_tables()
@@ -75,6 +76,7 @@ def _save_postgres(folder: Path) -> None:
 
 
 def _put_back_postgres(folder: Path) -> None:
+    """Drop all tables, migrate to the snapshot's schema, and load its rows and sequences."""
     tables, migrations, sequences = json.loads((folder / FACTS_FILE).read_text())
     with DATABASE.obj.atomic():
         db.lift_timeouts()

@@ -63,6 +63,7 @@ def claim_master_key(ids: frozenset[str], current: str, *, is_beginning: bool) -
         return
     is_recorded = Cluster.update(master_key_id=current).where(Cluster.master_key_id == claimed).execute()
     if is_recorded:
+        # The lease shows other starting gateways that this key is in use, although it may wrap no account key yet.
         take_lease("beginning", current, BEGINNING_US)
     elif Cluster.select().exists():
         # Another gateway has recorded its key first, and that key is visible now.

@@ -148,6 +148,7 @@ def give_key(version_id: str) -> int:
     sharers = _sharers(version_id)
     if not {one.owner_id for one in sharers} <= owners:
         return 0
+    # If one of the versions already has a data key that can be unwrapped, the others must get the same one.
     known = next((one for one in sharers if one.wrapped_key and one.is_owned), None)
     data_key = sealing.data_key(known.owners_key, known.wrapped_key) if known else secrets.token_bytes(KEY_BYTES)
     keys: dict[str, AccountKey] = {}
@@ -175,6 +176,7 @@ def answers(after: str, limit: int) -> Any:
 def seal_answer(upload_id: str) -> int:
     """Encrypt the digest in the record of a finished upload. Return 1, or 0 if the record was deleted.
 
+    That record answers a client that retries its commit. It gets a data key of its own, wrapped with the owner's key.
     Raises: MasterKeyMissing, KeyDamaged.
     """
     row = _answer(upload_id)
@@ -188,7 +190,11 @@ def seal_answer(upload_id: str) -> int:
 
 
 def chunks(after: str, limit: int) -> Page:
-    """Return the next unencrypted chunks that files need, in the order of their IDs."""
+    """Return the next unencrypted chunks that files need, in the order of their IDs.
+
+    Each comes with the position and the data key with which it must be encrypted. A chunk is left out while its
+    versions have no key, or disagree on either.
+    """
     query = _plain_chunks().select(Chunk.chunk_id, Chunk.length, Chunk.checksum).where(Chunk.chunk_id > after)
     found = rows(query.order_by(Chunk.chunk_id).limit(limit))
     ids = [chunk_id for chunk_id, *_ in found]
@@ -224,10 +230,12 @@ def swap(plain: Plain, sealed: Sealed, copies: Copies, grace_us: int) -> bool:
     owners = {owner_id for *_, owner_id, _, _ in _named(plain.chunk_id)}
     tree.lock(owners)
     locked_chunks = {row[0]: row[1:] for row in _lock_chunks(plain.chunk_id, sealed.chunk_id)}
+    # The new chunk has been unreferenced since `plan` recorded it, so that column tells when it was planned.
     _, planned_at = locked_chunks.get(sealed.chunk_id, (True, None))
     was_sealed, unreferenced_at = locked_chunks.get(plain.chunk_id, (True, None))
     if planned_at is None:
         return False
+    # The copies are recorded even if the swap is refused, so that garbage collection can delete them.
     stored = note_stored(sealed)
     if was_sealed or unreferenced_at is not None or now() - planned_at >= grace_us:
         return False
@@ -238,6 +246,7 @@ def swap(plain: Plain, sealed: Sealed, copies: Copies, grace_us: int) -> bool:
     update_row(Chunk.chunk_id, sealed.chunk_id, unreferenced_at=None)
     update_row(Chunk.chunk_id, plain.chunk_id, unreferenced_at=now())
     if stored < copies.wanted:
+        # The note makes the audit count these chunks soon, so that repair adds the missing copies.
         audit.note([plain.chunk_id, sealed.chunk_id])
     return True
 

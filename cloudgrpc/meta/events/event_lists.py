@@ -132,11 +132,16 @@ def _to_record(
     packed: str,
     email: str | None,
 ) -> EventRecord:
+    """Turn a row into an event as operators see it. `packed` is the JSON of its details.
+
+    `email` is the address of the event's account, whose owner is the cause unless the details name another.
+    """
     details = json.loads(packed)
     by = details.pop("by", email or "")
     # These details hold the message for a person who may see less than an operator.
     details.pop("seen", None)
     details.pop("seen_facts", None)
+    # Events from before 0.4.0 have no code, so their code and facts are recovered from the English message.
     if not code:
         code, facts = old_sentences.event(kind, message)
         details = facts | details

@@ -124,6 +124,7 @@ class PostgresNotifier(EventNotifier):
             self._wake_sender.send(b"!")
 
     def _loop(self) -> None:
+        """Keep a connection for notifications open until `close`, and connect again whenever it fails."""
         is_logged = False
         while not self._is_closed.is_set():
             try:
@@ -138,6 +139,11 @@ class PostgresNotifier(EventNotifier):
                 self._is_closed.wait(RETRY_S)
 
     def _serve(self, database: connection) -> None:
+        """Send this gateway's NOTIFY commands, and call the local listener for those of other gateways.
+
+        `super().ring()` calls only the local listener. A connection pooler delivers no notifications, so behind one the
+        listener is called at intervals, and checks for events itself.
+        """
         database.autocommit = True
         with database.cursor() as cursor:
             cursor.execute("SELECT pg_backend_pid()")

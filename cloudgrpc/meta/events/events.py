@@ -58,6 +58,7 @@ def record(
 
     The cause is the account's owner, unless `by` is another person's address or "" for the cluster itself, or
     `operator` is the name of an admin key. `visitor` is the caller.
+    `access_key` names the access key with which the change was made.
     """
     details = event.facts
     if operator:
@@ -81,6 +82,7 @@ def record(
         details=json.dumps(details, default=kinds.Event.coded),
         change=change.stored() if change else "",
     )
+    # The mark makes this thread notify the listeners once the transaction is committed.
     event_notifier.mark()
 
 

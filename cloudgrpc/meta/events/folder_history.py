@@ -55,6 +55,8 @@ def happenings(person: Person, folder_id: str, before: int, limit: int) -> tuple
     top_id = folder.entry_id if folder.way else ""
     share = Share.get_by_id(folder.share_id) if folder.share_id else None
     found, last = _search(folder.owner_id, top_id, before, limit)
+    # These events happened before the share began, or while the folder lay outside it. Their entries are shown under
+    # their present paths, if at all.
     unshared = {
         row.event_id: row.entry_id
         for row in found
@@ -68,14 +70,21 @@ def happenings(person: Person, folder_id: str, before: int, limit: int) -> tuple
             path = present.get(row.entry_id) if seen.action in {"added", "changed"} else None
             seen = Seen(seen.action, path) if path else None
         if seen:
+            # A file that came through a link has no author, because the visitor has no account.
             author = "" if row.kind == "link.received" else row.email or ""
             message = seen.sentence(folder.seen_path)
             shown.append(Happening(row.event_id, row.at, row.kind, message, asdict(seen), author, seen.action))
+    # The page is cut so that it fits into one response, by an estimate of each event's size.
     count = how_many_fit(3 * len(one.message.encode()) for one in shown)
     return shown[:count], shown[count - 1].event_id if count < len(shown) else last
 
 
 def _search(owner_id: str, top_id: str, before: int, limit: int) -> tuple[list[_Row], int | None]:
+    """Return the owner's newest events with IDs below `before` that concern the folder `top_id`.
+
+    Also return the `before` of the next page, or None at the end. No index finds the events of a folder, so one call
+    searches only SEARCHED_AT_ONCE events of the drive.
+    """
     earlier = (Event.account_id == owner_id) & (Event.event_id < before)
     newest_first = Event.select(Event.event_id).where(earlier).order_by(Event.event_id.desc())
     last = newest_first.offset(SEARCHED_AT_ONCE).limit(1).scalar()

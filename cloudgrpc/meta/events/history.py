@@ -83,6 +83,11 @@ def _elsewhere(before: int, limit: int, account_id: str) -> Any:
 
 
 def _view(person: Person, row: _Row) -> Happening:
+    """Turn a row into an event as this person may see it.
+
+    For an event in another person's drive, the stored "seen" and "seen_facts" replace the owner's message and facts.
+    The caller's IP address and program are hidden if somebody else, or an operator, caused the event.
+    """
     event_id, at, kind, code, message, packed, account_id, actor_id = row
     details = json.loads(packed)
     by_email = details.pop("by", person.email)
@@ -92,6 +97,7 @@ def _view(person: Person, row: _Row) -> Happening:
         message = seen
         details = details | seen_facts
     details.pop("for_operators", None)
+    # Events from before 0.4.0 have no code, so their code and facts are recovered from the English message.
     if not code:
         code, facts = old_sentences.event(kind, message)
         details = facts | details

@@ -53,6 +53,11 @@ class Count:
 
 
 def count(factor: int) -> Count:
+    """Return the cluster's totals. `factor` is the configured number of copies of each chunk.
+
+    The figures of chunks and files come from the audit's stored tallies, so they may be as old as `counted_at`. They
+    are judged by the nodes' present states. A chunk is whole if it has all wanted copies on trusted online nodes.
+    """
     members = spread.all_members()
     totals = tallies.totals()
     wanted = wanted_copies(factor, sum(one.is_staying for one in members.values()))

@@ -72,6 +72,11 @@ class NodeRecord:
 
 
 def overview() -> Overview:
+    """Read the totals and states that operators see first. "Today" begins at midnight UTC.
+
+    `allocated_bytes` is the sum of all quotas. `promised_bytes` also includes open payments, and what accounts store
+    above their quotas. `awaits_backup` means that an empty database stands in for a lost one until it is restored.
+    """
     moment = now()
     today = moment // DAY_US * DAY_US
     users, allocated, used, disabled = rows(_accounts())[0]

@@ -51,7 +51,11 @@ class NewCertificate:
 
 
 def invite(digest: str, node_id: str, life_us: int, operator: str, limit_bytes: int = 0) -> int:
-    """Record a join code for a node by the digest of its secret. Return when it expires."""
+    """Record a join code for a node by the digest of its secret. Return when it expires.
+
+    The code is valid for `life_us`. The node takes `limit_bytes` as the limit on its capacity when it registers, and 0
+    means no limit.
+    """
     moment = now()
     Invite.insert(
         digest=digest,
@@ -173,6 +177,7 @@ def revoke(node_id: str, operator: str) -> tuple[list[str], int]:
     events.record(kinds.CertificatesRevoked(node_id=node_id, serials=good), operator=operator)
     if good:
         _mark_offline(node_id, moment)
+    # `codes` has the digest of the key that used each join code, so "" stands for an unused one.
     return good, codes.count("")
 
 

@@ -60,7 +60,12 @@ class Loss:
 
 
 def drain(node_id: str, factor: int, operator: str) -> Draining:
-    """Start to drain a node: it gets no new chunks, and its copies no longer count. Raises: NodeUnknown, LastNode."""
+    """Start to drain a node: it gets no new chunks, and its copies no longer count.
+
+    `factor` is the configured number of copies. With fewer nodes that stay, fewer copies may be wanted, so the result
+    reports that number with and without this node.
+    Raises: NodeUnknown, LastNode.
+    """
     # Lock all nodes, so that two simultaneous drains cannot both leave the other node as the last one.
     all_nodes = {node.node_id: node for node in locked(Node.select().order_by(Node.node_id))}
     node = all_nodes.get(node_id)
@@ -88,7 +93,11 @@ def undrain(node_id: str, factor: int, operator: str) -> Draining:
 
 
 def change(node_id: str, limit_bytes: int | None, operator: str, *, trusts: bool, upgrade: bool | None = None) -> None:
-    """Limit a node's capacity (0: no limit), end its distrust, or upgrade it. None: as it is. Raises: NodeUnknown."""
+    """Limit a node's capacity (0: no limit), end its distrust, or upgrade it. None: as it is.
+
+    `trusts` ends a distrust, and False changes nothing. `upgrade` starts an upgrade if True, and cancels one if False.
+    Raises: NodeUnknown.
+    """
     node = _locked_node(node_id)
     if limit_bytes not in {None, node.limit_bytes}:
         Node.update(nodes.capacity_of(node.offered_bytes, limit_bytes or 0)).where(Node.node_id == node_id).execute()
@@ -154,6 +163,7 @@ def forget_spare(node_id: str, after: str) -> tuple[int, str]:
         # `remove` deletes the last, smaller batch itself.
         return 0, ""
     is_meant = (Copy.node == node_id) & (Copy.chunk > after) & (Copy.chunk <= batch[-1])
+    # The note makes the audit count these chunks soon, so that repair sees that they have lost a copy.
     audit.note(batch)
     return int(Copy.delete().where(is_meant & _is_good_elsewhere(node_id)).execute()), batch[-1]
 

@@ -117,6 +117,8 @@ def register(intro: NodeRegistration, silence_us: int = 0) -> int:
     """Register a new or a returning node. Return the capacity of all nodes, including this one.
 
     An unreachable node stays offline. It counts as running if its last heartbeat is younger than `silence_us`.
+    `instance_id` identifies the node's data folder. An unreachable node sends heartbeats, but no gateway can read from
+    it, and only an answer to a probe ends that state.
     Raises: NodeIdTaken if a running node with another data folder has this ID; NodeRemoved if an operator removed the
     node with this folder.
     """
@@ -129,6 +131,7 @@ def register(intro: NodeRegistration, silence_us: int = 0) -> int:
     if existing is not None and existing.instance_id != intro.instance_id:
         if existing.is_online or (is_unreachable and existing.last_heartbeat_at > moment - silence_us):
             raise NodeIdTaken(node_id=intro.node_id)
+        # The node has another data folder, as after the replacement of its disk, so its recorded copies are not there.
         _forget_folder(existing)
         is_unreachable = False
     elif existing is not None and not existing.is_online and not is_unreachable:
@@ -186,8 +189,11 @@ def heartbeat(
     """Record a heartbeat. Return True if it brought the node back online.
 
     `offered_bytes`: 0 if unchanged. `silence_us`: as for `register`.
+    `instance_id` identifies the node's data folder, and `machine` the present boot of its machine. A heartbeat does not
+    bring back an unreachable node, from which no gateway can read. Only an answer to a probe does.
     Raises: NodeUnknown if the node is not registered with this data folder. It then registers again.
     """
+    # The usual heartbeat changes no state of the node, and this one UPDATE records it completely.
     if not is_read_only and _as_before(
         node_id, instance_id, now(), used_bytes, chunk_count, machine=machine, offered_bytes=offered_bytes
     ):
@@ -228,6 +234,7 @@ def capacity_of(offered_bytes: int, limit_bytes: int) -> Columns:
 
 def note_answer(node_id: str, instance_id: str) -> bool:
     """Record that a gateway could read from the node. Return True if it was unreachable, and is online now."""
+    # For a node that was not unreachable, this one UPDATE records the answer.
     if _still_answers(node_id, instance_id, now()):
         return False
     is_it = (Node.node_id == node_id) & (Node.instance_id == instance_id) & Node.is_unreachable
@@ -286,6 +293,7 @@ def note_inventory(
 
     `began_at`: it has seen every file that is older than this; None for now. `instance_id`: the data folder with which
     it began. If the node has another one now, nothing is recorded, so that the new folder is compared at once.
+    The inventory listed `files` files, of which `unknown` are in no table. Both numbers only go into the event.
     Raises: NodeUnknown if the node was removed meanwhile.
     """
     before = _lock_inventory(node_id)

@@ -47,7 +47,12 @@ def candidates(days: Mapping[str, float], free_bytes: int) -> list[tuple[str, st
 
 
 def advance(account_id: str, kind: str, days: float, free_bytes: int) -> bool:
-    """Take the next step if it is due. Return whether there is more to delete at once."""
+    """Take the next step if it is due. Return whether there is more to delete at once.
+
+    The steps are three warnings and then the deletion. `kind` is OVER_QUOTA, which deletes the files above the quota,
+    or IDLE, which removes an empty account. `days` is how long that condition must last before the first warning, and 0
+    cancels the countdown. `free_bytes` is the quota of a new account: an account with more is never idle.
+    """
     # While this lock is held, no payment begins or completes.
     overcommit.lock_quotas()
     tree.lock([account_id])
@@ -61,6 +66,8 @@ def advance(account_id: str, kind: str, days: float, free_bytes: int) -> bool:
         Countdown.delete().where(its).execute()
         return False
     countdown = Countdown.get_or_none(its) or Countdown.create(account=account_id, kind=kind, stepped_at=moment)
+    # These are the days until the deletion at each step. The condition for IDLE already includes `days`, so its first
+    # warning is due at once.
     left_days = [days + WARNING_DAYS[0] if kind == OVER_QUOTA else WARNING_DAYS[0], *WARNING_DAYS, 0]
     wait_us = (left_days[countdown.warnings] - left_days[countdown.warnings + 1]) * DAY_US
     is_paying = Payment.select().where(Payment.account_id == account_id, Payment.state.in_(OPEN)).exists()
@@ -77,6 +84,7 @@ def advance(account_id: str, kind: str, days: float, free_bytes: int) -> bool:
         Countdown.update(warnings=countdown.warnings + 1, stepped_at=moment).where(its).execute()
     elif kind == IDLE:
         closed_accounts.erase(account, by="")
+    # An account in use loses files only some days after its owner has read a warning.
     elif _is_unused(account_id) or (countdown.seen_at or moment) <= moment - WARNING_DAYS[-1] * DAY_US:
         return _delete_excess(account)
     elif countdown.seen_at is None:
@@ -90,7 +98,12 @@ def _is_unused(account_id: str) -> bool:
 
 
 def _condition(kind: str, days: float, free_bytes: int) -> Any:
-    # An account is open if its owner can sign in.
+    """Return the SQL condition for the accounts whose countdown of this kind runs.
+
+    For IDLE, the account must be empty, have received no share, have only its free storage of up to `free_bytes`, and
+    have been unused for `days`.
+    """
+    # An account is open if it is neither removed, nor closed, nor disabled.
     is_open = (Account.root_id != "") & Account.closes_at.is_null() & Account.disabled_at.is_null()
     if kind == OVER_QUOTA:
         return is_open & (Account.used_bytes > Account.quota_bytes)
@@ -106,10 +119,13 @@ def _condition(kind: str, days: float, free_bytes: int) -> Any:
 
 
 def _delete_excess(account: Account) -> bool:
-    """Delete a part of what is over the quota: trash and older versions first, then the files that came last."""
+    """Delete a part of what is over the quota: trash and older versions first, then the files that came last.
+
+    Return whether anything was deleted, in which case the caller checks the account again.
+    """
     account_id = account.account_id
     excess_bytes = account.used_bytes - account.quota_bytes
-    # With a hold, current files would be deleted before older versions.
+    # A hold keeps older versions after a mass change. If it stayed, current files would be deleted before those.
     holds.end(account_id)
     if items := past.oldest(account_id, excess_bytes)[:FILES_AT_ONCE]:
         freed = sum(changes.discard(account_id, [item.version_id]) for item in items if item.version_id)

@@ -16,7 +16,12 @@ from cloudgrpc.meta.payments.payment_changes import change
 
 
 def complete(payment_id: str, account_id: str) -> bool:
-    """Return False if the storage was added before, or if the account was deleted."""
+    """Mark a payment as completed, add its storage to the account, and queue the receipt.
+
+    Return False if the storage was added before, or if the account was deleted. A payment with `days` counts through
+    the account's plan, and any other raises the quota permanently. One without an amount is a gift, and gets no
+    receipt.
+    """
     # This lock is needed to give the receipt its number.
     overcommit.lock_quotas()
     # Lock the account, so that it cannot be removed between the changes of the payment and of the quota.
@@ -51,6 +56,7 @@ def complete(payment_id: str, account_id: str) -> bool:
         # If the purchase brings the account back into its quota, it replaces the plan that ran out.
         if account.quota_bytes + payment.storage_bytes > account.used_bytes:
             Plan.update(ended_at=None).where(Plan.account == account_id).execute()
+    # A purchase cancels the warnings before a deletion. They begin again if their cause remains.
     Countdown.delete().where(Countdown.account == account_id).execute()
     if payment.amount_xaf and payment.mode in REAL_MODES:
         payment.receipt_number = receipt_numbers.last() + 1

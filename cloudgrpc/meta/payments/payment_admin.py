@@ -26,6 +26,7 @@ def refund(payment_id: str, reason: str, visitor: Visitor, operator: str) -> tup
     """Mark a payment as refunded, and remove its storage from the account.
 
     Return the payment, and the account's quota and used bytes, both 0 if the account was deleted.
+    This sends no money. It only records the refund.
     Raises: PaymentUnknown, NotRefundable.
     """
     # Lock the account first, as `payments.complete` does, to avoid a deadlock.

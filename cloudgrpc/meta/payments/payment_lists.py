@@ -52,6 +52,7 @@ class Filter:
             # The condition is written as in the partial index. Otherwise SQLite would not use the index.
             wanted &= SQL("attention <> ''")
         if self.id_begins:
+            # IDs are hexadecimal, so "g" sorts after every ID with this beginning.
             wanted &= (Payment.payment_id >= self.id_begins) & (Payment.payment_id < self.id_begins + "g")
         if self.reference:
             wanted &= (Payment.reference == self.reference) | (Payment.operator_reference == self.reference.upper())
@@ -90,6 +91,7 @@ def page(wanted: Filter, after: Place | None, limit: int) -> tuple[list[Payment]
 
 
 def totals(wanted: Filter) -> Totals:
+    """Add up the payments that match a filter. Revenue and sold storage leave out the refunded ones."""
     condition = wanted.condition()
     by_state = rows(
         Payment.select(

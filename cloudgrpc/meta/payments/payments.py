@@ -68,6 +68,8 @@ def begin(
     A buyer can have only one open payment for each tier, and one payment for each `request_id`. If there is one
     already, it is returned. `rules` limit how often new payments may begin.
 
+    `promise` is the policy that limits the sum of all quotas. A new payment is only recorded as pending. The caller
+    must `claim` it before it asks Campay for the money.
     Raises: RequestIdReused, InvalidField, TooManyPayments, SoldOut.
     """
     overcommit.lock_quotas()
@@ -84,8 +86,10 @@ def begin(
     check_available(caller.account_id, offer.storage_bytes, offer.days, promise)
     if offer.days:
         locked(Account.select(Account.account_id).where(Account.account_id == caller.account_id)).execute()
+        # The encrypted number is kept, so that it can be offered for the renewal.
         plans.remember_payer(caller.account_id, order.provider, order.sealed_phone)
     payment = Payment.create(
+        # The ID contains digests of buyer and offer, so a lost payment can be rebuilt from Campay's list.
         payment_id=payment_ids.written(new_id(), Cluster.get().cluster_id, caller.email, offer),
         account_id=caller.account_id,
         email=caller.email,
@@ -103,6 +107,7 @@ def begin(
         sealed_phone=order.sealed_phone,
         request_id=order.request_id,
         state=State.PENDING,
+        # If the payment is still pending then, its gateway has crashed before it asked Campay.
         look_at=now() + states.NEVER_SENT_US,
         created_at=now(),
     )
@@ -117,6 +122,7 @@ def check_available(account_id: str, storage_bytes: int, days: int, promise: Ove
     """
     account = Account.get_by_id(account_id)
     quota = account.quota_bytes
+    # A purchase with `days` takes the place of the present plan's storage, and any other adds to the quota.
     after = quota + storage_bytes - (plans.of(account_id).storage_bytes if days else 0)
     last = plans.to_renew(account_id) if days and account.used_bytes > quota else None
     if after > max(quota, account.used_bytes) and not (last and storage_bytes <= last.storage_bytes):
@@ -128,7 +134,10 @@ def check_available(account_id: str, storage_bytes: int, days: int, promise: Ove
 
 
 def accepted_offer(caller: Caller, tier_id: str, request_id: str | None) -> Offer | None:
-    """Return the offer as it was when this request first bought this tier, or None if it has not."""
+    """Return the offer as it was when this request first bought this tier, or None if it has not.
+
+    A retry thus gets the terms of its first attempt, even if the operator has changed the tier since.
+    """
     payment = _answered(caller, request_id)
     if payment is None or payment.tier_id != tier_id:
         return None
@@ -154,6 +163,7 @@ def claim(payment_id: str, wait_us: int) -> bool:
         Payment.state == State.PENDING,
         kinds.PaymentRequested,
         state=State.PROCESSING,
+        # Until Campay's reply is recorded, nobody knows whether it has got the request.
         is_unclear=True,
         look_at=now() + wait_us,
     )
@@ -173,6 +183,8 @@ def collected(
     Return False if the payment already has a reference, or if another payment has this one. After `wait_us` the gateway
     asks Campay for the result. `visitor` and `operator` are the caller and the name of the admin key, if an operator
     entered the reference by hand.
+    Campay has only accepted the request, and the buyer has not necessarily paid. `ussd_code` is what the buyer can dial
+    to approve it.
     """
     if _has(reference):
         return False
@@ -205,7 +217,10 @@ def refused(payment_id: str, reason: reasons.Failure) -> bool:
 
 
 def unclear(payment_id: str, reason: str) -> bool:
-    """Record that Campay may or may not have got the request. The gateway then looks for the payment at Campay."""
+    """Record that Campay may or may not have got the request. The gateway then looks for the payment at Campay.
+
+    `reason` is shown to the buyer. Return False if Campay's answer has been recorded in the meantime.
+    """
     is_unclear = Payment.reference.is_null() & Payment.is_unclear
     return change(
         payment_id,
@@ -320,6 +335,8 @@ def take_due(mode: str, often_us: int, limit: int) -> list[str]:
 
     Only one caller gets each payment, because this function also records when Campay must be asked next. If this is the
     last time, an unfinished payment is marked for an operator.
+    `mode` is that of this gateway's Campay account, which knows no payments of other modes. `often_us` is the interval
+    for a new payment. It grows with the payment's age.
     """
     if not _is_any_due(now()):
         return []

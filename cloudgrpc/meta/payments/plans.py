@@ -38,6 +38,10 @@ class Source:
 
 
 def timeline(account_id: str, *planned: Purchase) -> list[Period]:
+    """Return the periods of storage that follow from an account's purchases with a duration, except refunded ones.
+
+    `planned` are further purchases that are not stored, for a preview.
+    """
     query = (
         StorageGrant.select(
             Payment.payment_id,
@@ -91,6 +95,7 @@ def settle(account_id: str) -> list[Period]:
     period = plans.current(periods, at)
     storage_bytes = period.storage_bytes if period else 0
     add_quota(account_id, storage_bytes - plan.storage_bytes)
+    # Storage that shrinks before its end, as by a refund, has not run out, and causes no mail.
     if storage_bytes < plan.storage_bytes and plan.until_at <= at:
         plan.ended_at = plan.until_at
         _tell_end(account, plan.storage_bytes, plan.until_at)
@@ -103,6 +108,7 @@ def settle(account_id: str) -> list[Period]:
     if period:
         moments = plans.reminders_at(period)
         passed = sum(moment <= at for moment in moments)
+        # One reminder is sent when more are due than before. The count begins again if the end has moved by a day.
         if passed > (plan.reminders if abs(plan.until_at - period.until_at) < DAY_US else 0):
             notices.add(account.email, PlanEnding(bytes=storage_bytes, until_at=period.until_at))
         plan.reminders = passed

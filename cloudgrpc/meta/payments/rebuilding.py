@@ -59,7 +59,11 @@ def add(listed: Listed, mode: str) -> bool:
 
 
 def complete(payment_id: str, configured: SiteSettings) -> bool:
-    """Credit a confirmed payment to the buyer whom its ID names. Return False if buyer or tier is not found."""
+    """Credit a confirmed payment to the buyer whom its ID names. Return False if buyer or tier is not found.
+
+    Campay has confirmed the payment. `configured` are the site's settings, whose present tiers are tried against the
+    ID. A payment that already has a buyer is completed like any other.
+    """
     overcommit.lock_quotas()
     payment = Payment.get_by_id(payment_id)
     if payment.account_id or payment.state not in CREDITABLE:

@@ -58,6 +58,11 @@ def report(mode: str, free_bytes: int) -> Report:
 
 
 def _months(mode: str) -> dict[str, Counter[str]]:
+    """Add up revenue, payments, fees and refunds by month in UTC, such as "2026-03".
+
+    Payments of `mode` count beside the real ones. A refunded payment stays in the revenue of its month, and its refund
+    counts in the month of the refund.
+    """
     months: dict[str, Counter[str]] = defaultdict(Counter)
     for column, name in ((Payment.completed_at, "revenue_xaf"), (Payment.refunded_at, "refunded_xaf")):
         day = column / DAY_US * DAY_US

@@ -57,6 +57,7 @@ def page(after: tuple[int, str] | None, limit: int) -> list[Voucher]:
 def revoke(voucher_id: str, operator: str) -> None:
     """End an unused voucher, by the beginning of its digest. Raises: VoucherUnknown, VoucherUsed."""
     overcommit.lock_quotas()
+    # Digests are hexadecimal, so "g" sorts after every digest with this beginning.
     voucher = Voucher.get_or_none(Voucher.digest.between(voucher_id, f"{voucher_id}g"), ~Voucher.is_revoked)
     if voucher is None:
         raise VoucherUnknown
@@ -68,8 +69,10 @@ def revoke(voucher_id: str, operator: str) -> None:
 
 
 def redeem(caller: Caller, digest: str, promise: OvercommitPolicy, seller: str) -> Payment:
-    """Return the voucher's payment, also if this account has redeemed it before.
+    """Redeem a voucher by creating and completing a payment for it, and return that payment.
 
+    If this account has redeemed it before, return the earlier payment. `promise` is the policy that limits the sum of
+    all quotas, and `seller` is the text for the receipt.
     Raises: VoucherUnknown, VoucherUsed; SoldOut, and then the voucher stays valid.
     """
     overcommit.lock_quotas()
@@ -99,7 +102,12 @@ def redeem(caller: Caller, digest: str, promise: OvercommitPolicy, seller: str) 
 
 
 def preview(caller: Caller, digest: str) -> Preview:
-    """Return what redeeming would do. Raises: VoucherUnknown, VoucherUsed."""
+    """Return what redeeming would do.
+
+    Only an unused voucher with a duration gives periods. A change of tier converts the time that is left, so the
+    storage may end earlier than now. The result then also has the present end, as a warning.
+    Raises: VoucherUnknown, VoucherUsed.
+    """
     voucher = _usable(caller, digest)
     account_id = caller.account_id
     if voucher.payment_id or not voucher.days:

@@ -102,7 +102,11 @@ def overdue() -> Span | None:
 
 
 def recount(span: Span) -> Recount:
-    """Count a range. One that has grown is cut, and one that has shrunk is joined with the next. This only reads."""
+    """Count a range. One that has grown is cut, and one that has shrunk is joined with the next. This only reads.
+
+    The result lists the stored ranges and notes that were read, so that `store` can detect a competing count and delete
+    only those notes. `cut` returns None if a span has no more than the given number of rows.
+    """
     moment = now()
     # The range is read again, because it may have changed since the caller chose it.
     span = _span(_range_from(span.after))
@@ -122,7 +126,10 @@ def recount(span: Span) -> Recount:
 
 
 def store(done: Recount, factor: int) -> None:
-    """Replace the ranges of a span and their part of the totals, unless another gateway did so since the count."""
+    """Replace the ranges of a span and their part of the totals, unless another gateway did so since the count.
+
+    `factor` is the configured number of copies. Holders are the nodes with a good copy of a chunk, as one string.
+    """
     _lock_cluster()
     if _ranges_in(*done.span) != done.ranges:
         return
@@ -137,6 +144,7 @@ def store(done: Recount, factor: int) -> None:
     for one in done.counted:
         prepared.insert_row(AuditRange, after_id=one.span.after, last_id=one.span.last, counted_at=done.counted_at)
     _forget(done.notes)
+    # From now on, an upload with fewer copies than this leaves a note. A small drive has no ranges and needs none.
     _expect(wanted_copies(factor, tallies.staying_nodes()) if done.counted else 0)
 
 

@@ -115,6 +115,7 @@ def entries(after: str, limit: int = PAGE) -> Page:
             faults.append((entry_id, f"is in {parent_id}, which is not a folder of the same account"))
     faults += _wrong_sizes([entry_id for entry_id, kind, *_ in page if kind == "folder"])
     files = sum(kind == "file" for _, kind, *_ in page)
+    # `_of_kept` drops the faults of permanently deleted entries, whose rows are removed in steps.
     return Page(_last([entry_id for entry_id, *_ in page], limit), files, _of_kept(faults))
 
 
@@ -136,6 +137,7 @@ def versions(after: str, limit: int = PAGE) -> Page:
     )
     page = rows(query.where(Version.version_id > after).order_by(Version.version_id).limit(limit))
     sealed = Case(None, [(Chunk.is_sealed, 1)], 0)
+    # A stored chunk has its extent's length, less what compression saved, plus the tag if it is encrypted.
     is_mismatch = Case(None, [(Extent.length - Chunk.saved_bytes + TAG_BYTES * sealed != Chunk.length, 1)], 0)
     sums = (
         Extent.select(
@@ -149,6 +151,7 @@ def versions(after: str, limit: int = PAGE) -> Page:
         )
         .join(Chunk)
         .where((Extent.version > after) & (Extent.version <= (page[-1][0] if page else after)))
+        # The extents of previews do not count towards the size.
         .where(IS_CONTENT)
         .group_by(Extent.version)
     )
@@ -162,6 +165,7 @@ def versions(after: str, limit: int = PAGE) -> Page:
         if sealed_chunks and not wrapped_key:
             message = f"{sealed_chunks} chunks of version {number} are encrypted, but it has no key"
             faults.append((entry_id, message))
+        # A removed account has no key any more, which is no fault.
         elif is_active and not _opens(owners_key, wrapped_key, digest):
             faults.append((entry_id, f"the key of version {number} cannot be decrypted"))
     return Page(_last([version_id for version_id, *_ in page], limit), len(page), _of_kept(faults))

@@ -77,6 +77,7 @@ def add_good(chunk_id: str, node_id: str) -> bool:
     """Record that a node now has a verified copy.
 
     Return False and record nothing if the copy will be deleted, the chunk is no longer needed, or the node was removed.
+    A doomed copy or stray is refused, because the node's order to delete that file may already be on its way.
     """
     chunk = locked(Chunk.select().where((Chunk.chunk_id == chunk_id) & Chunk.unreferenced_at.is_null())).first()
     doomed_stray = Stray.get_or_none(
@@ -120,6 +121,8 @@ def short(survey: Survey, limit: int, waiting: Collection[str] = frozenset()) ->
     for group, lack in lacks.items():
         if lack:
             ranks.setdefault((not lack.is_urgent, lack.counted, -lack.max_free_bytes), []).append(group)
+    # A group is all chunks with the same holders. Each rank is searched only for chunks that fit on some node:
+    # `-rank[2]` is the largest free space of a node that could take a copy.
     chosen = spread.find([(ranks[rank], -rank[2]) for rank in sorted(ranks)], limit, waiting)
     barred = _barred([one.chunk_id for one in chosen]) if chosen else {}
     return [
@@ -130,6 +133,11 @@ def short(survey: Survey, limit: int, waiting: Collection[str] = frozenset()) ->
 
 
 def _shortage(chunk: Held, lack: Lack, members: Mapping[str, Member], barred: frozenset[str]) -> Shortage:
+    """Combine a chunk with what its group lacks, as the input for the planning of repair.
+
+    `barred` are the nodes that must still delete their copy of it, and so cannot get a new one. `spread` counts the
+    missing copies that are needed only to reach more zones.
+    """
     return Shortage(
         chunk_id=chunk.chunk_id,
         length=chunk.length,

@@ -96,6 +96,7 @@ def doom_orphans(grace_us: int, limit: int) -> int:
             .limit(limit)
         )
     ]
+    # The extents are checked too, so that a wrong `unreferenced_at` cannot delete a chunk that a file needs.
     named = {chunk_id for (chunk_id,) in rows(Extent.select(Extent.chunk).where(Extent.chunk.in_(due)))}
     doomed = [chunk_id for chunk_id in due if chunk_id not in named]
     return int(Copy.update(state="doomed").where(Copy.chunk.in_(doomed) & (Copy.state != "doomed")).execute())
@@ -174,6 +175,8 @@ def differences(node_id: str, listed: Sequence[str], span: tuple[str, str], list
     The page covers all IDs after the first one in `span`, up to the second one, or to the end if that is "".
     `listed_at` is the database's time before the node was asked. Copies that were recorded later may be missing from
     the list. Raises: NodeUnknown if the node was removed meanwhile.
+    `listed` are the IDs of the node's files, and `wanted` is the number of copies that a chunk should have. A file
+    without a copy row is rescued if its chunk is needed and has too few good copies, unless the node must delete it.
     """
     if not _is_known(node_id):
         raise NodeUnknown(node_id=node_id)
@@ -225,6 +228,8 @@ def due_strays(node_id: str, grace_us: int, factor: int, limit: int) -> list[Due
 
     There are none while garbage collection on the node is stopped. Strays of chunks with too few good copies are left
     out.
+    `factor` is the configured number of copies. If a file needs the chunk, the caller must verify the good copies on
+    the `keepers` before it dooms the stray.
     """
     if not _has_strays(node_id) or not _is_collecting(node_id):
         return []

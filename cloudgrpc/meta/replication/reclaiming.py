@@ -75,7 +75,11 @@ class Excess:
 
 
 def relieve(node_id: str, excess_bytes: int, holds: Holds, limit: int) -> int:
-    """Mark a node's copies that were unused for longest, until they add up to `excess_bytes`. Return their size."""
+    """Mark a node's copies that were unused for longest, until they add up to `excess_bytes`. Return their size.
+
+    The node is too full, and deletes the marked copies before their grace period ends. Copies that are already marked
+    count towards `excess_bytes`. `holds` say how long transfers and backups still protect an unused chunk.
+    """
     if is_read_only():
         return 0
     here = Node.node_id == node_id
@@ -97,6 +101,7 @@ def excess(account_id: str, allowed_bytes: int, holds: Holds, limit: int) -> Exc
     """
     saved = Backup.select(SQL("1")).where(refers_to_chunk(holds.backup_us) & Backup.made_at.is_null(False))
     its = _unused_of(account_id)
+    # A small chunk counts as more, because it still takes a block of the disk and its rows.
     weight = Case(None, [(Chunk.length < UNUSED_CHUNK_BYTES, UNUSED_CHUNK_BYTES)], Chunk.length)
     counted_bytes = Chunk.select(fn.SUM(weight)).where(its & _has_file(True) & ~fn.EXISTS(saved)).scalar()
     excess_bytes = int(counted_bytes or 0) - allowed_bytes
@@ -146,7 +151,11 @@ def check_open() -> None:
 
 
 def price(until_at: int | None, grace_us: int) -> Price:
-    """Return what `reclaim` would do. `until_at`: None for all unused chunks."""
+    """Return how much disk space `reclaim` would free, and how many bytes each recent backup would lose by it.
+
+    This concerns the chunks that were unused by `until_at`, or all unused ones if that is None. Backups count for
+    `grace_us`. An unconfirmed chunk comes from an abandoned upload, and may be on no node at all.
+    """
     if until_at is None:
         until_at = int(Chunk.select(fn.MAX(Chunk.unreferenced_at)).scalar() or 0)
     unused = Chunk.unreferenced_at <= until_at
@@ -240,7 +249,11 @@ def _first(lengths: dict[str, int], total_bytes: int) -> dict[str, int]:
 
 
 def _doom(chunks: dict[str, int], nodes: Any) -> int:
-    """Mark copies and strays of locked chunks, after checking again that no file needs them. Return their size."""
+    """Mark copies and strays of locked chunks, after checking again that no file needs them. Return their size.
+
+    `nodes` is an SQL condition for the nodes, or True for all. A backup that refers to one of the chunks is marked as
+    broken, because it can no longer be restored completely.
+    """
     unneeded = Chunk.chunk_id.in_(list(chunks)) & ~_has(Extent.chunk)
     size = _copy_bytes(unneeded & _copies(nodes)) + _length(unneeded & _IS_UNCONFIRMED & _has_stray(nodes))
     ids = Chunk.select(Chunk.chunk_id).where(unneeded)

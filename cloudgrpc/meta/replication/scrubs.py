@@ -90,7 +90,10 @@ def next_claims(node_id: str, after: str, limit: int) -> list[Claim]:
 
 
 def note(node_id: str, began_at: int, after: str, bad: Sequence[tuple[str, str]]) -> Noted:
-    """Record that a pass has read up to `after`, and the bad copies that it found, each with a reason."""
+    """Record that a pass has read up to `after`, and the bad copies that it found, each with a reason.
+
+    `began_at` identifies the pass. If it has been restarted or ended since, only the bad copies are recorded.
+    """
     node = locked(Node.select().where((Node.node_id == node_id) & (Node.scrub_began_at == began_at))).first()
     found = sum(copies.mark_bad(chunk_id, node_id, reason) for chunk_id, reason in bad)
     if node is not None:
@@ -138,6 +141,7 @@ def note_proof(node_id: str, chunk_id: str, result: ProofResult, reason: str = "
     """Record a proof, and return whether it counts as failed. `reason`: why it failed.
 
     A copy that was given up or found bad since it was chosen proves nothing.
+    A failed proof marks the copy as bad. Each result that counts also changes the trust in the node.
     """
     node = locked(Node.select().where(Node.node_id == node_id)).first()
     if node is None:

@@ -85,6 +85,8 @@ def unneeded_on(node_id: str, limit: int) -> list[Held]:
     """Return chunks that have a copy on this node but are no longer needed, and will be deleted after a grace period.
 
     Only chunks with a good copy on some node are returned.
+    Each chunk comes with all nodes that have a good copy. Chunks without a checksum are left out, because their copies
+    cannot be verified.
     """
     copy_here = Copy.select(Copy.chunk).where((Copy.node == node_id) & (Copy.state != "doomed"))
     good = Copy.alias()
@@ -131,6 +133,7 @@ def give_up(spares: Sequence[Spare], factor: int) -> list[str]:
         good = {node_id for node_id, state in states.items() if state == "good"}
         # A node may have gone offline since its copy was read.
         keepers = (good & staying & online & trusted & set(spare.verified)) - {spare.node_id}
+        # `may_go` are the nodes whose copy may be doomed, and `enough` is how many keepers must remain.
         may_go, enough = (good, wanted) if is_needed.get(spare.chunk_id, True) else (states.keys(), 1)
         if spare.node_id not in may_go & online or len(keepers) < enough:
             continue
@@ -151,6 +154,12 @@ def all_members(delay_us: int = 0, takers: Collection[str] | None = None) -> dic
 
 
 def _member(node: NodeState, delay_us: int, repair_asked_at: int, takers: Collection[str] | None) -> Member:
+    """Describe a node for the decisions about repair and rebalancing.
+
+    The copies of an offline node still count for `delay_us`, unless an operator has asked for an immediate repair since
+    it left. `takers` are the nodes that accept new copies, or None for all that are online and writable.
+    """
+
     def has_left_within(span_us: int) -> bool:
         """Return whether the node left so recently that repair waits for it. An operator can end the wait."""
         return (node.offline_since_at or 0) > max(node.read_at - span_us, repair_asked_at)
@@ -176,7 +185,11 @@ def _member(node: NodeState, delay_us: int, repair_asked_at: int, takers: Collec
 
 
 def _search(wanted: Iterable[tuple[Sequence[Group], int]]) -> Iterator[tuple[tallies.Span, list[Held]]]:
-    """Yield the chunks of the groups, range by range."""
+    """Yield the chunks of the groups, range by range.
+
+    `wanted` pairs groups with the greatest length of a chunk to find. The stored tallies only say which ranges to read.
+    They may be out of date, so each chunk's holders are read again and compared with the groups.
+    """
     for groups, longest in wanted:
         keys = {group.key for group in groups}
         seen = set()

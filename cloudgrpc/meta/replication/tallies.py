@@ -70,7 +70,12 @@ def totals() -> Totals:
 
 
 def count(span: Span) -> Counted:
-    """Count a span from the rows of its chunks and entries."""
+    """Count a span from the rows of its chunks and entries.
+
+    The sums are grouped by holders, the nodes with a good copy. A needed chunk is live if the newest version of a file
+    outside the trash uses it, and otherwise counts as history. An unused chunk counts only in `deleted_bytes`, once for
+    each copy on a disk.
+    """
     without_compiling()
     newest = _newest_in(*span)
     files = [folder_id for folder_id, kind in _entries_in(*span) if kind == "file"]
@@ -95,6 +100,7 @@ def count(span: Span) -> Counted:
             its["history_bytes"] += length
         if not is_sealed:
             its.update(unsealed=1, bytes_unsealed=length)
+    # Files have no holders, so their number is kept in the tally with the empty key.
     sums[NOBODY]["files"] = sum(folder_id in live_folders for folder_id in files)
     tallies = {holders: replace(NOTHING, **its) for holders, its in sums.items() if its.total()}
     return Counted(span, tallies, shortest)

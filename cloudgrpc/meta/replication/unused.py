@@ -86,9 +86,13 @@ def forget_unsent(chunk_ids: Sequence[str]) -> None:
 
 @prepared.change
 def _adopt_chunks(moment: int, upload_id: str, first: int, last: int) -> Any:
+    """Insert an upload's chunks into `Chunk` as unreferenced, so that garbage collection deletes their files.
+
+    A chunk without a receipt has no length yet. It is estimated from the upload's size and the chunk's position.
+    """
     is_sealed = Upload.wrapped_key != ""
     rest = Upload.size_bytes - UploadChunk.position.cast("BIGINT") * CHUNK_BYTES
-    # An upload in parts is left out, because a slot says nothing about a chunk's length.
+    # In an upload in parts, the position says nothing about a chunk's length, so the estimate is a full chunk.
     is_last = Upload.next_slot.is_null() & (rest < CHUNK_BYTES)
     length = fn.COALESCE(UploadChunk.length, Case(None, [(is_last, rest)], CHUNK_BYTES))
     columns = {
