@@ -25,9 +25,12 @@ def set_attributes(person: Person, entry_id: str, wanted: Attributes, expected_v
         return
     row.modified_ns = after.modified_ns
     row.mode = after.mode
+    # Clients must not trust a mode that a member of a share chose. A symbolic link keeps its flag, which also covers
+    # its target.
     if after.mode != before.mode and not (isinstance(row, Version) and row.link_target):
         row.is_foreign = not entry.is_own
     row.save(only=row.dirty_fields)
+    # A photo without a better date is dated by its time of change.
     if entry.version_id:
         dating.redate(entry.version_id)
     if entry.is_folder and after.mode == before.mode:

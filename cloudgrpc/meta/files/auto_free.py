@@ -22,6 +22,7 @@ if TYPE_CHECKING:
 
 
 def choose(person: Person, *, is_on: bool) -> None:
+    """Switch `auto_free` on or off for the person's drive. An event is recorded only if the setting changes."""
     if (
         Account.update(auto_free=is_on)
         .where(Account.account_id == person.account_id, Account.auto_free != is_on)
@@ -31,11 +32,15 @@ def choose(person: Person, *, is_on: bool) -> None:
 
 
 def make_way(owner_id: str, file_id: str) -> None:
-    """Delete the oldest versions of a file whose new version has overdrawn a drive without `auto_free`."""
+    """Delete the oldest versions of a file whose new version has overdrawn a drive without `auto_free`.
+
+    With `auto_free`, this does nothing, because `repay` then frees the storage from the whole drive.
+    """
     balance = quota.balance_of(owner_id)
     if balance.auto_free or not balance.overdraft_bytes:
         return
 
+    # This returns the fewest leading versions whose sizes cover the overdraft, or all if they do not.
     def enough(versions: list[tuple[str, int]]) -> list[tuple[str, int]]:
         return versions[: bisect_left(list(accumulate(size for _, size in versions)), balance.overdraft_bytes) + 1]
 
@@ -50,7 +55,11 @@ def make_way(owner_id: str, file_id: str) -> None:
 
 
 def repay(person: Person, owner_id: str, path: str) -> None:
-    """Bring a locked drive back into its quota, if the person's change at `path` has overdrawn it."""
+    """Bring a locked drive back into its quota, if the person's change at `path` has overdrawn it.
+
+    This permanently deletes the drive's past, which is its trash and its older versions, the oldest first. It acts only
+    on the owner's own change, and only with `auto_free`. `path` appears in the event.
+    """
     balance = quota.balance_of(owner_id)
     if person.account_id != owner_id or not balance.auto_free or not balance.overdraft_bytes:
         return

@@ -32,7 +32,14 @@ class BriefPage:
 def page(
     person: Person, folder_id: str, after: tuple[str, str, str] | None, limit: int, *, is_natural: bool = False
 ) -> BriefPage:
-    """Do as `folder_lists.page` without the trash. Raises: Missing."""
+    """Return a page of a folder's subfolders and then its files, as `folder_lists.page` does without the trash.
+
+    `after` is the `last` of the previous page. With `is_natural`, names are sorted as people sort them, and not by code
+    points. A list of several pages carries the folder's count of renames, by which a client notices that a rename may
+    have moved an entry between pages.
+
+    Raises: Missing.
+    """
     found = _page(person, folder_id, after, limit, is_natural)
     return (
         replace(found, rename_count=folder_lists.rename_count(folder_id or person.root_id))
@@ -44,6 +51,10 @@ def page(
 def _page(
     person: Person, folder_id: str, after: tuple[str, str, str] | None, limit: int, is_natural: bool
 ) -> BriefPage:
+    """List the subfolders in full detail, and fill the rest of the page with plain rows of files.
+
+    `after` and the page's `last` are the kind, the sort key and the ID of the entry after which a page begins.
+    """
     first = folder_lists.page(
         person, folder_id, with_trash=False, after=after, limit=limit, kinds=("folder",), is_natural=is_natural
     )

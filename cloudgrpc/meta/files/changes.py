@@ -60,7 +60,11 @@ ANY = Removal()
 def make_folder(
     person: Person, parent_id: str, name: str, limits: Limits, attributes: Attributes = NO_ATTRIBUTES
 ) -> Folder:
-    """Create a folder. Raises: Missing (the parent), ReadOnlyShare, NameTaken, TooDeep, PathTooLong, TooManyEntries."""
+    """Create a folder. Raises: Missing (the parent), ReadOnlyShare, NameTaken, TooDeep, PathTooLong, TooManyEntries.
+
+    `attributes` has the client's time of change and mode. A folder that a member of a share creates is marked as
+    foreign, so that clients do not trust its mode.
+    """
     parent = reach_to_change(person, parent_id, "Folder").check_writable()
     if not parent.is_folder:
         raise Missing(what=f"Folder {parent_id}")
@@ -107,12 +111,16 @@ def move(person: Person, entry_id: str, to: Move, limits: Limits) -> str:
     if existing is not None and existing.entry_id != moved.entry_id:
         raise NameTaken(name=name)
     _check_fits(moved, target, name, limits)
+    # These calls need the old place. The first hides older versions from the members of a share that the entry enters.
+    # The second keeps a restored backup from showing it again in a link that it leaves. The third lets a rewind undo
+    # the move.
     shared_versions.note_move(moved.entry_id, moved.parent_id, target)
     withdrawals.note_move(moved, target)
     former_states.note(person, moved.entry_id)
     Entry.update(parent=target.entry_id, modified_at=_modified_at(moved), **name_columns(name)).where(
         Entry.entry_id == moved.entry_id
     ).execute()
+    # The new name may show that the file is a picture or video, which needs previews.
     if name != moved.name:
         media.review(moved.version_id)
     event = kinds.Moved(source=moved.owner_path, path=inside(target.owner_path, name), entry_id=moved.entry_id)
@@ -128,11 +136,13 @@ def trash(person: Person, entry_id: str, conditions: Removal = ANY) -> bool:
     OwnerOnly, VersionMoved, FolderNotEmpty.
     """
     entry = reach_to_change(person, entry_id, conditions.what).check_movable("file_id")
+    # An access key for backups bypasses the trash in its owner's drive.
     if tree.keeps_no_past(person, entry.owner_id):
         purge(person, entry_id, conditions)
         return False
     check_removal(Entry.get_by_id(entry.entry_id), conditions)
     folder = tree.reach_folder(person, entry.parent_id or "")
+    # If a backup is restored later, the links that showed the entry must not publish it again.
     withdrawals.note_deletion(entry)
 
     # Both get the same moment, so that the former state at `trashed_at` is the place from which it was deleted.
@@ -199,6 +209,7 @@ def discard(owner_id: str, version_ids: Sequence[str]) -> int:
     The versions are moved to a new entry that is marked as permanently deleted. The module `purging` then deletes their
     rows in small steps. The caller must have locked the drive.
     """
+    # Open uploads to this file may have counted on freeing these versions, and no longer can.
     quota.end_credits(owner_id, Version.get_by_id(version_ids[0]).entry_id)
     totals.remove_versions(owner_id, version_ids)
     moment = now()
@@ -216,6 +227,7 @@ def discard(owner_id: str, version_ids: Sequence[str]) -> int:
     size = 0
     for batch in tree.batches(version_ids):
         chosen = Version.version_id.in_(batch)
+        # Extra versions, which are kept beyond the limit on versions, never count in the quota.
         counted = rows(Version.select(Version.size_bytes).where(chosen & ~Version.is_extra))
         count = count + len(counted)
         size = size + sum(size_bytes for (size_bytes,) in counted)
@@ -263,6 +275,9 @@ def record(
 
     That person sees `seen_path` and `seen_source` for the facts `path` and `source`, because only the owner may see the
     folders above the shared entry.
+
+    `change` is what the history of the folders above the entry shows. For the owner's own change, `by` replaces the
+    author that the event names.
     """
     if change and person.key:
         change = change.without_temporary_files()
@@ -285,6 +300,7 @@ def _check_fits(moved: Reached, target: Reached, name: str, limits: Limits) -> N
 
 
 def check_removal(entry: Entry, conditions: Removal) -> None:
+    """Check that an entry meets the conditions of its deletion. Raises: Missing, VersionMoved, FolderNotEmpty."""
     if conditions.is_of_folder and entry.kind != "folder":
         raise Missing(what=f"{conditions.what} {entry.entry_id}")
     check_version(entry.version_id, entry.name, conditions.expected_version)

@@ -86,6 +86,9 @@ def settle(version_id: str, digest: str, checksums: str) -> None:
     """Record what the gateway has computed from a version's content. Raises: Missing, KeyDamaged, MasterKeyMissing.
 
     A false claim is corrected and reported to the owner. The version stays, because its bytes may be somebody's work.
+
+    A claim is a digest that a client reported for a direct upload, whose bytes the gateway did not see. `digest` and
+    `checksums` (SHA-1 and MD5, for WebDAV) arrive unencrypted, and are stored encrypted if the version is.
     """
     row = _row(version_id)
     seal = sealing.seal_of(row.owners_key, row.wrapped_key)
@@ -111,6 +114,7 @@ def _row(version_id: str) -> _Row:
 
 @prepared.rows(str)
 def _claims_to_verify(moment: int) -> Any:
+    """Return the versions with a claimed digest that a member sent, or whose owner shares anything."""
     # This is written as in the partial index, which SQLite does not match with a parameter.
     is_claimed = Version.claimed_by != SQL("''")
     is_sharing = fn.EXISTS(Share.select(Share.share_id).where(Share.account == Entry.account))

@@ -68,7 +68,11 @@ class Holders:
         return {holder.version_id: holder for holder in self._readable(found)}
 
     def of_size(self, size_bytes: int, limit: int = ALL, modified_ns: int | None = None) -> list[Holder]:
-        """Return up to `limit` versions of this size. With `modified_ns`, only those changed in the same second."""
+        """Return up to `limit` versions of this size. With `modified_ns`, only those changed in the same second.
+
+        Only versions that the person may read count, also older ones and those in the trash. They are the candidates
+        whose digests the caller compares with that of a local file.
+        """
         second = None if modified_ns is None else modified_ns // SECOND_NS
         key = size_bytes, limit, second
         if key not in self._of_size:
@@ -91,6 +95,7 @@ class Holders:
         return self._digests[holder.version_id]
 
     def _readable(self, found: Sequence[Holder]) -> list[Holder]:
+        """Set `is_live` on each version, and return those that are live or in a trash that the person can open."""
         self._ancestry.learn(holder.parent_id for holder in found if holder.parent_id)
         for holder in found:
             names = holder.parent_id and self._ancestry.names_below(holder.parent_id, self._person.root_id)
@@ -116,6 +121,7 @@ def _lacks(copies: Any) -> Any:
 
 
 def _holders(account_id: str) -> Any:
+    """Return a query for an account's versions, with the fields of `Holder`."""
     return (
         Version.select(
             Version.version_id,

@@ -103,6 +103,7 @@ def copy(person: Person, entry_id: str, to: CopyTo, limits: Limits, keep: int) -
     """
     tree.lock([tree.reach(person, entry_id).owner_id, tree.reach_folder(person, to.folder_id).owner_id])
     source = tree.reach(person, entry_id)
+    # A member who joined by an invitation link must not copy content that an operator has taken down.
     gate.check_copy(person, source)
     target = tree.reach_folder(person, to.folder_id).check_writable()
     name = to.name or source.name
@@ -119,6 +120,7 @@ def copy(person: Person, entry_id: str, to: CopyTo, limits: Limits, keep: int) -
         tree.check_place(target, name, limits, height, longest)
         copied = (_copy_folder if source.is_folder else _copy_file)(person, source, target, name)
     _record(person, source, target, name, copied, action="changed" if existing else "added")
+    # With `auto_free`, the copy may have exceeded the quota. The oldest trash and versions then make room.
     auto_free.repay(person, target.owner_id, inside(target.owner_path, name))
     return copied
 
@@ -134,7 +136,11 @@ def copy_onto(person: Person, source: Reached, file: Reached, keep: int) -> None
 
 
 def _record(person: Person, source: Reached, target: Reached, name: str, copied: Copied, *, action: str) -> None:
-    """`target` is the copy's folder, or the copy itself if `name` is ""."""
+    """Record the event of a copy in the target's drive.
+
+    `target` is the copy's folder, or the overwritten file itself if `name` is "". `action` is "added" or "changed", for
+    the history of folders.
+    """
     if source.owner_id == target.owner_id:
         source_path = source.owner_path
     else:
@@ -172,7 +178,11 @@ def _replace(person: Person, source: Reached, existing: Child, target: Reached, 
 
 
 def _add_version(person: Person, source: Reached, file: Child | Reached, target: Reached, keep: int) -> tuple[int, int]:
-    """Give a file another's content, and return the version's number and size. `target`: the file or its folder."""
+    """Add the source's content to `file` as its newest version. Return that version's number and size.
+
+    `target` is the file or its folder, and says whose drive pays. `keep` is how many versions a file may have. The
+    quota already counts on the versions that this one pushes out, so the caller must prune them.
+    """
     version = Version.get_by_id(source.version_id)
     owner_id = target.owner_id
     freed = versions.freed_by_next(owner_id, file.entry_id, person, keep)
@@ -187,6 +197,7 @@ def _add_version(person: Person, source: Reached, file: Child | Reached, target:
     versions.inherit_mode(added, Version.get_by_id(file.version_id))
     if added.is_dirty():
         added.save(only=added.dirty_fields)
+    # The owner may exceed the quota if deleting older versions of this file makes up for it.
     if is_overdrawn:
         auto_free.make_way(owner_id, file.entry_id)
     return number, version.size_bytes
@@ -198,6 +209,7 @@ def _is_foreign(source: Reached, target: Reached) -> bool:
 
 
 def _copy_file(person: Person, source: Reached, target: Reached, name: str) -> Copied:
+    """Charge the target's quota, and create a file in `target` with the source's newest version as its first."""
     version = Version.get_by_id(source.version_id)
     quota.add(target.owner_id, items.NEW_FILE, actor_id=person.account_id)
     quota.charge(person, target.owner_id, name, version.size_bytes)
@@ -210,11 +222,13 @@ def _copy_file(person: Person, source: Reached, target: Reached, name: str) -> C
 
 
 def _copy_folder(person: Person, source: Reached, target: Reached, name: str) -> Copied:
+    """Charge the target's quota, and copy a folder into `target` with the newest version of each file in it."""
     descendants = _descendants(source)
     size = sum(one.size_bytes for one in descendants)
     files = sum(one.version_id is not None for one in descendants)
     quota.add(target.owner_id, items.Items(entries=len(descendants) + 1, versions=files), actor_id=person.account_id)
     quota.charge(person, target.owner_id, name, size)
+    # Each copy also deletes rows of permanently deleted entries, or a loop that copies and deletes would outrun upkeep.
     # The number is doubled, because the sweep handles a folder twice.
     purging.sweep_for_copy(target.owner_id, 2 * (len(descendants) + 1))
     top_id = _make_top(source, target, name)
@@ -247,6 +261,10 @@ def _descendants(source: Reached) -> list[_Descendant]:
 
 
 def _twins(source_id: str, top_id: str, descendants: Sequence[_Descendant], rewrapping: _Rewrapping) -> list[Twin]:
+    """Choose the IDs, the parent and the wrapped data key for the copy of each descendant.
+
+    `top_id` is the copy of the folder `source_id`. Parents must come before their children.
+    """
     folders = {source_id: top_id}
     twins = []
     for one in descendants:

@@ -17,7 +17,11 @@ if TYPE_CHECKING:
 
 
 def history(person: Person, file: File) -> DateHistory:
-    """Return the history of a file to which the person has access. Raises: Missing."""
+    """Return the history of a file to which the person has access. Raises: Missing.
+
+    It has the dates of the file's versions with other content, and the time of the drive's last event, in seconds. A
+    date alone does not identify a content, because two versions can share a second and clients set dates freely.
+    """
     versions = {one.version_id: one for one in Version.select().where(Version.entry == file.file_id)}
     shown = versions.pop(file.version_id, None)
     if shown is None:

@@ -136,6 +136,11 @@ def listed(*, with_digests: bool = True) -> Any:
 
 
 def with_version(version: peewee.Expression, join: str = JOIN.INNER, *, with_digests: bool = True) -> Any:
+    """Return a query for entries, each joined with the version that meets the condition `version`, as `Listed` rows.
+
+    An outer `join` includes folders, which have no version. `with_digests` adds the digest and the keys that decrypt
+    it. Long lists omit them, because decrypting takes most of their time.
+    """
     sealed = (
         Version.digest,
         Version.claimed_by,
@@ -217,7 +222,12 @@ def file_to_list(
     chunk_count: int = 0,
     seal: Seal | None = None,
 ) -> File:
-    """Return a file for a list, which needs no `seal`."""
+    """Convert a row of `listed` to a `File` as the person may see it.
+
+    `shared` has the IDs of the entries to mark as shared. `is_top` says that the file itself is what was shared with
+    the person, so its folder stays hidden. Only a caller that reads the content passes `chunk_count` and `seal`, the
+    file's key. A digest that somebody else has only claimed goes to `claimed_digest` instead of `digest`.
+    """
     digest = row.get("digest", "")
     if seal:
         digest = seal.open_digest(digest)
@@ -257,6 +267,11 @@ def folder_of(
     *,
     is_top: bool = False,
 ) -> Folder:
+    """Convert a row of `listed` to a `Folder` as the person may see it.
+
+    `counts` is the result of `child_counts`, and `shared` has the IDs of the entries to mark as shared. `is_top` says
+    that the folder is the person's root or the shared folder itself, so its parent stays hidden.
+    """
     return Folder(
         folder_id=row["entry_id"],
         parent_id=_parent(row, is_top=is_top),

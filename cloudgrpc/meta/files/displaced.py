@@ -33,7 +33,11 @@ def remember(person: Person, entry_id: str, folder_id: str, name: str, trashed_a
 
 
 def take_followers(person: Person, folder_id: str) -> list[DisplacedEntry]:
-    """Return and forget the entries that wait for a restored folder, or for one in it. Changed ones wait no more."""
+    """Return and forget the entries that were restored elsewhere while this folder was in the trash.
+
+    That includes those that belong in its subfolders. The caller moves them back to their places. Entries that were
+    changed since their restore, or were restored more than FOLLOWS_US ago, stay where they are.
+    """
     is_own = DisplacedEntry.actor_id == person.account_id
     DisplacedEntry.delete().where(is_own, DisplacedEntry.restored_at < now() - FOLLOWS_US).execute()
     wanted = DisplacedEntry.select(DisplacedEntry.folder_id).distinct().where(is_own)

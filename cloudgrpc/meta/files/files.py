@@ -72,7 +72,9 @@ def find_with_trash(person: Person, file_id: str) -> File:
 def resolve(person: Person, folder_id: str, names: Iterable[str], *, loosely: bool = False) -> LocatedEntry:
     """Return the entry at a path. The path starts at `folder_id`, which may be a file if `names` is empty.
 
-    `loosely`: where a name is missing, accept the entry that has the same `paths.loose_key`.
+    With `loosely`, a missing name also matches one that differs only in the kind of spaces or in direction marks, which
+    a person who types it cannot see.
+
     Raises: Missing, with the path up to the first name that was not found. InvalidField if several entries fit.
     """
     reached = tree.reach(person, folder_id, "Folder")
@@ -121,6 +123,10 @@ def _numbered(number: int, entry_id: str) -> Any:
 
 
 def _lookalike(folder_id: str, name: str) -> tree.Child | None:
+    """Return the folder's entry whose name differs only in the kind of spaces or in direction marks, or None.
+
+    Raises: InvalidField if several entries fit.
+    """
     key = paths.loose_key(name)
     # The database leaves out most names of a large folder: those without the same letters in the same order.
     pattern = "".join(f"%{letter}" for letter in key if letter.isalnum()) + "%"

@@ -61,7 +61,10 @@ def changed_among(entry_ids: Sequence[str], since_at: int) -> set[str]:
 
 
 def way_at(entry_id: str, moment: int) -> set[str]:
-    """Return the IDs of an entry and of the folders that were above it at a moment."""
+    """Return the IDs of an entry and of the folders that were above it at a moment.
+
+    The parent at that moment is in the entry's first state that ended since, or else it is the present parent.
+    """
     way: set[str] = set()
     next_id: str | None = entry_id
     while next_id and next_id not in way:
@@ -77,6 +80,11 @@ def sweep(limit: int) -> int:
 
 @prepared.change
 def _note(entry_id: str, key_id: str, moment: int, *, is_loss: bool) -> Any:
+    """Copy an entry's present place and version into the undo log, as its state until `moment`.
+
+    `key_id` is the device that makes the change. `is_loss` says that the change deletes or replaces content, which the
+    detection of mass changes counts.
+    """
     # Nothing is lost with an empty file. A folder has no version, and may hold anything.
     has_content = fn.COALESCE(Version.size_bytes, 1) > 0
     values = {
@@ -108,6 +116,10 @@ def _mark_as_rewind(account_id: str, moment: int) -> Any:
 
 @prepared.rows(Former)
 def _former(account_id: str, moment: int) -> Any:
+    """Return the states of a drive's entries that ended at a moment or later, the oldest first.
+
+    A state whose version no longer exists has DELETED_VERSION, so that a rewind can name what it cannot bring back.
+    """
     # A permanently deleted version belongs to a purged entry until its row is removed.
     is_its_version = (Version.version_id == FormerState.version_id) & (Version.entry == FormerState.entry_id)
     is_file = FormerState.version_id.is_null(False)
@@ -131,6 +143,7 @@ def _former(account_id: str, moment: int) -> Any:
 
 @prepared.rows(State)
 def _present(account_id: str, moment: int) -> Any:
+    """Return the present state of all folders of a drive, and of the files created or changed since a moment."""
     size_bytes = fn.COALESCE(Version.size_bytes, 0).alias("size_bytes")
     return (
         Entry.select(Entry.entry_id, Entry.parent, Entry.name, Entry.version_id, size_bytes, Entry.created_at)

@@ -46,7 +46,11 @@ def end_expired() -> None:
 
 
 def covers_version() -> Any:
-    """Return the condition that the `Version` of an `Entry` was replaced during a hold, or would be."""
+    """Return the condition that the `Version` of an `Entry` was replaced during a hold, or would be.
+
+    It holds for every version that was still the newest at the hold's moment, or was added later. A rewind may need
+    those, so they are not deleted to free storage.
+    """
 
     def was_not_replaced_before(held_at: Any) -> Any:
         later = Version.alias()

@@ -36,6 +36,11 @@ def _counted(found: list[_Row]) -> list[tuple[str, Items]]:
 
 
 def _counts(tops: Any) -> Any:
+    """Return a query that counts, by owner, the entries that match the condition `tops` and everything below them.
+
+    Its columns are the owner's ID, the entries, the versions that count in the quota, and the bytes of properties.
+    """
+
     def total(value: Any) -> Any:
         return fn.COALESCE(fn.SUM(value), 0).cast("BIGINT")
 

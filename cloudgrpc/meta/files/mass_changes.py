@@ -97,12 +97,18 @@ def note(person: Person, owner_id: str, *, is_folder: bool) -> None:
         return
     since_at = max(counts_from_at, moment - WINDOW_US)
     burst_at = max(since_at, moment - BURST_US)
+    # A deleted folder may hold any number of files, so it counts as a burst on its own. The hold reaches back to the
+    # device's first change in the window.
     if is_folder or len(_first_losses(owner_id, key_id, burst_at)) == HELD_ENTRIES:
         _hold(owner_id, key_id, _first_at(owner_id, key_id, since_at) or None)
 
 
 def note_refusal(person: Person, folder_id: str, name: str) -> None:
-    """Count an upload that lacked storage, if it would have overwritten a file during its device's hold."""
+    """Count an upload that lacked storage, if it would have overwritten a file during its device's hold.
+
+    A hold keeps a full drive from deleting old versions, so it refuses such uploads. They still count towards the mass
+    change, because they would follow as soon as the hold ends.
+    """
     key_id = tree.device_id_of(person)
     try:
         folder = tree.reach_folder(person, folder_id)
@@ -133,6 +139,8 @@ def check(account_id: str, key_id: str) -> None:
         # A backup has the job, but not the row.
         queue.remove(jobs.MASS_CHANGE, job_subject(account_id, key_id))
         return
+    # `since_at` is the first change of which the owner was told, and `began_at` the first that is not counted yet. Each
+    # is None if there is no such change.
     was_reported_today = row.since_at is not None and row.since_at >= now() - DAY_US
     if row.began_at is not None and not was_reported_today:
         _report_if_large(row, since_at=max(row.counts_from_at, row.began_at - WINDOW_US))
@@ -184,6 +192,11 @@ def _report_if_large(row: DeletingKey, since_at: int) -> None:
 
 
 def _is_large(tally: _Tally, account: Account) -> bool:
+    """Return whether a device's changes are worth reporting to the owner.
+
+    From MIN_ENTRIES on, they are if they reach ALWAYS_ENTRIES, if that minimum of files has lost its earlier content,
+    if the full drive has refused further overwrites, or if they affect LARGE_PART of the drive's entries or bytes.
+    """
     if tally.total_count < MIN_ENTRIES or not account.root_id:
         return False
     if tally.total_count >= ALWAYS_ENTRIES or tally.unrecoverable_count >= MIN_ENTRIES or tally.refused_count > 0:
@@ -194,7 +207,11 @@ def _is_large(tally: _Tally, account: Account) -> bool:
 
 
 def _update_report(row: DeletingKey, since_at: int) -> None:
-    """Save what is left of a reported change until the next day's check, or end the report if that is little."""
+    """Save what is left of a reported change until the next day's check, or end the report if that is little.
+
+    What is left are the entries that are still in the trash or still overwritten. `since_at` is the time of the first
+    reported change. The hold ends HOLD_US after it, although the report stays open.
+    """
     tally = _tally(row, since_at)
     if tally.total_count < MIN_ENTRIES:
         _close(row.account_id, row.key_id, now())
@@ -212,7 +229,10 @@ def _update_report(row: DeletingKey, since_at: int) -> None:
 
 
 def _close(account_id: str, key_id: str, counts_from_at: int) -> None:
-    """End a report and its hold. The row stays while it keeps the changes before `counts_from_at` from counting."""
+    """End a device's report and its hold, and let its changes before `counts_from_at` no longer count.
+
+    A count looks back by WINDOW_US, so the row must remember that moment for as long. A later check deletes it.
+    """
     needed_until_at = counts_from_at + WINDOW_US
     if needed_until_at <= now():
         DeletingKey.delete().where(_is(account_id, key_id)).execute()
@@ -240,7 +260,11 @@ def _notice(change: MassChange) -> Notice:
 
 
 def _tally(row: DeletingKey, since_at: int) -> _Tally:
-    """Count what is left of a device's changes since a moment."""
+    """Count what is left of a device's changes since a moment.
+
+    Those are the entries that it deleted and that are still in the trash, the files that are still overwritten, and the
+    overwrites that a full drive has refused.
+    """
     trashed = tree.below(_is_trashed_by(row.account_id, row.key_id, since_at))
     query = tree.entries_of(trashed, fn.COUNT(Entry.entry_id), fn.SUM(Version.size_bytes))
     query = query.join(Version, JOIN.LEFT_OUTER, on=(Version.version_id == Entry.version_id))

@@ -12,6 +12,7 @@ BATCH_ROWS = 500
 
 
 def fill() -> None:
+    """Set the type of each version that has UNKNOWN_TYPE from its file's name, in batches."""
     untyped = (
         Version.select(Version.version_id, Entry.name)
         .join(Entry, on=(Entry.entry_id == Version.entry))

@@ -71,7 +71,11 @@ def add_uploaded(
 def add_copies(
     twins: Sequence[Twin], owner_id: str, made_by: str, moment: int, *, number: int = 1, is_foreign: bool
 ) -> None:
-    """Insert copies with their versions, extents and media. `twins` must have parents before their children."""
+    """Insert copies with their versions, extents and media. `twins` must have parents before their children.
+
+    Each `Twin` names an original and the IDs of its copy. `made_by` is the author's address, and `number` the number of
+    the new versions. `is_foreign` marks modes and link targets that the new owner did not choose.
+    """
     # A prepared statement has a fixed number of parameters, so there are only two sizes of batches.
     batch_size = 1 if len(twins) == 1 else TWINS_AT_ONCE
     for batch in chunked(twins, batch_size):

@@ -21,6 +21,7 @@ from cloudgrpc.meta.files.models import Entry, Version
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
+# `holds` adds up at most this many items before it measures the whole past.
 FIRST_ITEMS = 1000
 
 # The first read takes so many older versions. Each further read takes eight times as many.
@@ -94,7 +95,11 @@ def measure(owner_id: str) -> Past:
 
 
 def oldest(owner_id: str, needed_bytes: int) -> list[Item]:
-    """Return the items that were deleted or replaced first, until they hold `needed_bytes` or none is left."""
+    """Return the items that were deleted or replaced first, until they hold `needed_bytes` or none is left.
+
+    The items are entries of the trash and older versions, which `auto_free` then deletes. What a hold protects for a
+    rewind is left out.
+    """
     found = []
     items = heapq.merge(_trash(owner_id), _versions(owner_id))
     while needed_bytes > 0:
@@ -108,7 +113,10 @@ def oldest(owner_id: str, needed_bytes: int) -> list[Item]:
 
 
 def holds(owner_id: str, needed_bytes: int) -> bool:
-    """Return whether the past holds at least this much. Its first items mostly tell, which spares `measure`."""
+    """Return whether deleting the trash and the older versions could free at least this much.
+
+    The first items usually suffice, which avoids `measure`. The name has nothing to do with the module `holds`.
+    """
     if _memo(owner_id).past is None:
         first = islice(chain(_trash(owner_id), _versions(owner_id)), FIRST_ITEMS)
         if any(total >= needed_bytes for total in accumulate((item.size_bytes for item in first), initial=0)):
@@ -117,6 +125,7 @@ def holds(owner_id: str, needed_bytes: int) -> bool:
 
 
 def _memo(owner_id: str) -> _Memo:
+    """Return the cache for `measure`. It is a new one after any event in the drive, or a change of its holds."""
     state = _state(owner_id)
     return _memo_of_state(owner_id, *state, *held_moments(owner_id)) if state else _Memo()
 
@@ -131,6 +140,7 @@ def _is_free_trash(owner_id: str) -> Any:
 
 
 def _trash(owner_id: str) -> Iterator[Item]:
+    """Yield the entries of the trash that no hold protects, the oldest first, each with its size."""
     query = Entry.select(Entry.trashed_at, Entry.entry_id).order_by(Entry.trashed_at, Entry.entry_id)
     query = query.where(_is_free_trash(owner_id))
     # The pages begin small, because each entry may be a large folder that must be added up.
@@ -144,6 +154,10 @@ def _trash(owner_id: str) -> Iterator[Item]:
 
 
 def _versions(owner_id: str) -> Iterator[Item]:
+    """Yield the older versions of live files that may be deleted to free storage, in the order of their replacement.
+
+    Most callers need only the first few, so the reads begin small. Versions in the trash count with their entry.
+    """
     root_id = Account.get_by_id(owner_id).root_id
     start = 0
     count = FIRST_VERSIONS
@@ -172,6 +186,7 @@ def _version_bytes_below(deleted_at: Any, owner_id: str) -> Any:
 
 @prepared.rows(tuple[int, str, str, int])
 def _oldest_versions(owner_id: str, limit: int) -> Any:
+    """Return the older versions that may be deleted to free storage, as `Item`, by the time of their replacement."""
     later = Version.alias()
     is_later = (later.entry == Version.entry) & (later.number > Version.number)
     replaced_at = later.select(later.created_at).where(is_later).order_by(later.number).limit(1)

@@ -61,7 +61,10 @@ def sweep_for_copy(owner_id: str, rows: int) -> None:
 
 
 def release_previews(version_id: str, is_chosen: Any = ~IS_CONTENT) -> None:
-    """Delete the extents of a version that are not its content, or some. The caller must have locked its drive."""
+    """Delete a version's extents that are not its content: thumbnail, preview and the small copy of a video.
+
+    The condition `is_chosen` selects only some of them. The caller must have locked the version's drive.
+    """
     extents = list(_extents().where(Extent.version == version_id, is_chosen).tuples())
     _let_go(extents, partial(_delete_each, extents))
 

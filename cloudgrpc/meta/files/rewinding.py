@@ -83,6 +83,9 @@ class Progress:
 def job_for(person: Person, folder_id: str, moment: int | None, options: Options = CAUTIOUS) -> Job:
     """Return the unfinished rewind with this target, or else a new one. Without a moment, that undoes the last one.
 
+    `moment` is the time to return to. An undo is a rewind to the moment at which the last rewind began, of that
+    rewind's folder. Nothing is stored until `take` runs.
+
     Raises: AccessKeyConfined, Missing, OwnerOnly, InvalidField.
     """
     trash.check_unconfined(person)
@@ -149,7 +152,11 @@ def plan(job: Job, failed_ids: Set[str] = frozenset()) -> Plan:
 
 
 def take(plan: Plan, steps: Sequence[Step], limits: Limits) -> Progress:
-    """Take the next steps of a plan. The first call also stores the rewind. Raises: Missing."""
+    """Take the next steps of a plan. The first call also stores the rewind. Raises: Missing.
+
+    It takes no step if a later rewind has begun, or if the drive has got a share or link since the plan was made. The
+    plan could then show that audience something that it has never seen.
+    """
     job = plan.job
     tree.lock([job.account_id])
     moment = now()
@@ -193,6 +200,12 @@ def _stored_job(row: Rewind) -> Job:
 
 
 def _simulate(job: Job, failed_ids: Set[str]) -> Simulation:
+    """Play the rewind through in memory, from the undo log, without changing the drive. Raises: Missing.
+
+    The planner needs the links and shares (audiences) and the new photos, because by default it shows no audience
+    anything new, and trashes no photo. It leaves out the entries in `failed_ids`, whose steps were refused.
+    """
+
     def child_id(folder_id: str, name: str) -> str | None:
         child = tree.live_child(folder_id, name)
         return child.entry_id if child else None
@@ -210,7 +223,11 @@ def _simulate(job: Job, failed_ids: Set[str]) -> Simulation:
 
 
 def _begin(job: Job, moment: int) -> None:
-    """Store a new rewind in place of the last one, tell the owner, and keep both of its ends reachable."""
+    """Store a new rewind in place of the last one, and record its event. If a device asked for it, mail the owner.
+
+    Two holds keep the drive from deleting what it was like at the target and just before the rewind, so that the owner
+    can undo it or choose another moment.
+    """
     path = tree.reach_folder(job, job.folder_id).owner_path
     Rewind.delete().where(Rewind.account == job.account_id).execute()
     Rewind.create(
@@ -234,6 +251,7 @@ def _begin(job: Job, moment: int) -> None:
 
 
 def _take_steps(job: Job, steps: Sequence[Step], limits: Limits) -> Progress:
+    """Take steps in order, and stop at the first that is refused or whose entry somebody else has changed since."""
     changed_ids = former_states.changed_among([step.entry_id for step in steps], job.began_at)
     for taken_count, step in enumerate(steps):
         # The next plan leaves out what somebody else has changed.
@@ -247,6 +265,11 @@ def _take_steps(job: Job, steps: Sequence[Step], limits: Limits) -> Progress:
 
 
 def _take_step(job: Job, step: Step, limits: Limits) -> None:
+    """Return one entry to its earlier state: trash it, or give it back its place, its version, or both.
+
+    `step.place` is the folder and the name to return to, or None if they stay. An entry that is not live is restored
+    from the trash to there. `options.reveals` allows content that a link or share has never shown.
+    """
     if step.goes_to_trash:
         changes.trash(job, step.entry_id)
         return

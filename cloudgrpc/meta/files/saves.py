@@ -68,6 +68,10 @@ def settle(person: Person, owner_id: str, file_id: str, how: Writing) -> tuple[s
     """Fit a file's new version into its history. Return the file's ID and the version's number, which may both change.
 
     The caller must have locked the drive, and calls `prune` next.
+
+    The version replaces a placeholder, which only reserved the name. A new file that an access key puts at a name which
+    a document has just left becomes that document's next version. With `how.only_if_changed`, a version that repeats
+    the earlier content is dropped.
     """
     if owner_id != person.account_id:
         # `webdav.shared_files` explains why.
@@ -89,7 +93,11 @@ def settle(person: Person, owner_id: str, file_id: str, how: Writing) -> tuple[s
 
 
 def prune(person: Person, owner_id: str, file_id: str, path: str, *, number: int, keep: int, how: Writing) -> None:
-    """Delete the versions that the newest one has pushed out or made pointless."""
+    """Delete the versions that the newest one has pushed out or made pointless.
+
+    `number` is the newest version's number, and `keep` how many versions a file may have. The pointless one is an empty
+    version that the person has just made, because programs truncate a file before they write it.
+    """
     # This comes first, because the quota has counted on what it frees.
     versions.prune(owner_id, file_id, path, number, versions.limit_for(person, owner_id, keep))
     if how.only_if_changed and number > 1 and _sizes(file_id)[1:] == [0]:
@@ -99,7 +107,12 @@ def prune(person: Person, owner_id: str, file_id: str, path: str, *, number: int
 
 
 def move(person: Person, entry_id: str, to: changes.Move, limits: Limits, *, only_if_changed: bool = False) -> str:
-    """Move an entry to a free name, and return its new path."""
+    """Move an entry to a free name, and return its new path.
+
+    If the move brings a freshly written file (the carrier) to the name that a document has just left, its content
+    becomes that document's next version. With `only_if_changed`, equal content adds no version. Any other move of a
+    file without a temporary name is remembered, because it may set a document aside as the first step of a save.
+    """
     moved = changes.reach_to_change(person, entry_id)
     path = changes.move(person, entry_id, to, limits)
     file = Entry.get_by_id(entry_id)
@@ -123,6 +136,10 @@ def move(person: Person, entry_id: str, to: changes.Move, limits: Limits, *, onl
 def copy(
     person: Person, entry_id: str, to: copying.CopyTo, limits: Limits, *, only_if_changed: bool = False
 ) -> copying.Copied:
+    """Copy an entry. A copied file may be the last step of a save, and then becomes the document's next version.
+
+    The result then has the document's ID. With `only_if_changed`, equal content adds no version.
+    """
     copied = copying.copy(person, entry_id, to, limits, limits.keep_versions)
     if copied.folders:
         return copied
@@ -132,7 +149,12 @@ def copy(
 
 
 def overwrite(person: Person, source: Reached, target: Reached, limits: Limits, *, is_move: bool) -> None:
-    """Give a file the content of another, unless that is a placeholder. The caller has locked and checked both."""
+    """Give a file the content of another, unless that is a placeholder. The caller has locked and checked both.
+
+    The target keeps its ID, versions, links and shares. With `is_move`, the source disappears. If it was made only to
+    carry the content, its version moves to the target (it is absorbed), which needs no further quota. Otherwise the
+    content is copied, and the source is deleted.
+    """
     is_absorbed = is_move and source.owner_id == target.owner_id and _only_carries_content(person, source, target.name)
     if is_written := not scratch_files.is_placeholder(source.entry_id, source.version_id):
         if is_absorbed:
@@ -151,9 +173,13 @@ def overwrite(person: Person, source: Reached, target: Reached, limits: Limits, 
 def delete(
     person: Person, entry_id: str, conditions: changes.Removal, limits: Limits, documents: Sequence[str] = ()
 ) -> bool:
-    """Delete an entry, and return whether it is in the trash. What a save has left over does not go there.
+    """Delete an entry, and return whether it is in the trash.
 
-    `documents`: see `scratch_files.is_leftover`.
+    An editor's leftover, such as its lock file, is deleted permanently. `documents` are the IDs of files in other
+    folders to which a leftover may belong.
+
+    If the file was set aside as a backup and the same key has put a new file (the successor) at its former name, this
+    deletion ends a save. The file then returns to that name, with the successor's content as its newest version.
     """
     entry = changes.reach_to_change(person, entry_id, conditions.what)
     is_leftover = not entry.is_folder and person.key and scratch_files.is_leftover(person, entry, documents)
@@ -199,7 +225,10 @@ def _continue_name(
 
     `may_revive` is False for a new placeholder, which may be meant as an empty file. A deleted file then stays in the
     trash until content arrives.
+
+    `carrier` has the new file's earlier name if it was moved here, and is None if it was uploaded here.
     """
+    # The name must have been vacated shortly before `filled_at`, when the new file began to arrive.
     old_id, is_retry = vacated_names.find(person, new.parent_id or "", new.name, filled_at) or ("", False)
     if not old_id or old_id == new.entry_id:
         return str(new.entry_id)
@@ -216,7 +245,9 @@ def _continue_name(
 def _continue(person: Person, old_id: str, new: Entry) -> bool:
     """Put an old file in the place of a new one, with the new content. Return False if that is not possible.
 
-    If the old file has become a backup, a copy of it stays there.
+    The old file keeps its ID, versions, links and shares, and the new one is deleted. So the new one must be bare, with
+    one version and no link or share. The old file is in the trash, or the editor has renamed it as its backup. In the
+    latter case, a copy of it stays under the backup's name.
     """
     old = Entry.get_by_id(old_id)
     if old.purged_at is not None or not scratch_files.is_bare(new.entry_id):
@@ -251,7 +282,11 @@ def _has_storage_for_copy(file: Entry) -> bool:
 
 
 def _absorb(person: Person, file: Entry, new: Entry) -> None:
-    """Make the only version of `new` the newest of `file`, unless it is a placeholder, and delete `new`."""
+    """Make the only version of `new` the newest of `file`, unless it is a placeholder, and delete `new`.
+
+    A placeholder is an empty version that only reserves a name. The version's row moves, so nothing is copied or
+    charged. The WebDAV properties of `new` move with it.
+    """
     if not scratch_files.is_placeholder(new.entry_id, new.version_id):
         former_states.note_loss(person, file.account_id, file.entry_id)
         earlier = Version.get_by_id(file.version_id)
@@ -271,7 +306,11 @@ def _absorb(person: Person, file: Entry, new: Entry) -> None:
 
 
 def _drop_repeated(person: Person, owner_id: str, file_id: str) -> None:
-    """Go back to the version before the newest, or before a truncation, if it has the same content."""
+    """Go back to the version before the newest, or before a truncation, if it has the same content.
+
+    So saving an unchanged document adds no version. A truncation is the empty version that a program makes just before
+    it writes. The earlier version takes over the times and the mode of the dropped one.
+    """
     found = _newest(file_id)
     for count, earlier in enumerate(found[1:], 1):
         if _is_repeated(person, owner_id, found[0], earlier):

@@ -70,6 +70,7 @@ def is_leftover(person: Person, file: Reached, documents: Sequence[str] = ()) ->
     if verdict is Leftover.IF_DOCUMENT_IS_BESIDE:
         end = name_key(locked_name(file.name, version.size_bytes))
         return bool(Entry.select().where(is_beside & Entry.name_key.endswith(end)).exists())
+    # The original of a copy is a file that has just changed, or the one whose backup this file is by its name.
     is_original = (Entry.modified_at > now() - MOMENT_US) | (Entry.name_key == name_key(backed_up_name(file.name)))
     alike = Version.select(Version, Entry.account).join(Entry).where(Version.size_bytes == version.size_bytes)
     others = alike.where(is_beside & is_original).limit(MAX_COMPARED)

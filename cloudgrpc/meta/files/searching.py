@@ -157,7 +157,10 @@ def _candidates(folder: Reached, wanted: SearchFilter, after: str) -> tuple[list
 
 
 def _ids_below(folder_id: str) -> list[str] | None:
-    """Return the IDs of everything below a folder, or None if there are more than LOOKED_AT."""
+    """Return the IDs of everything below a folder, or None if there are more than LOOKED_AT.
+
+    It reads level by level, so that it can stop early in a large folder.
+    """
     ids: list[str] = []
     folders = [folder_id]
     while folders:
@@ -204,6 +207,10 @@ def _condition(wanted: SearchFilter) -> Any:
 def _views(
     person: Person, entry_ids: list[str], paths: dict[str, str], *, is_own: bool, with_digests: bool = True
 ) -> list[Found]:
+    """Read the details of entries, and pair each with its path from `paths`. The order of `entry_ids` is not kept.
+
+    `is_own` says that the person owns them, and so may see whether they are shared.
+    """
     found = []
     for batch in tree.batches(entry_ids):
         listed = (_listed if with_digests else _listed_briefly)(batch)

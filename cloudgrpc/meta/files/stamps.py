@@ -90,7 +90,7 @@ def accepted(email: str, moment: int) -> Any:
 
 @prepared.rows(Received)
 def waiting_from(email: str, owner: str, moment: int) -> Any:
-    """`owner`: as in paths."""
+    """Return one owner's shares that the person at `email` has not answered yet. `owner` is the name in paths."""
     named = ShareName.select(ShareName.entry_id).where(ShareName.email == email, ShareName.owner == owner)
     return _received(Share.entry.in_(named) & (Share.email == email) & (Share.consent == WAITING), moment)
 
@@ -102,6 +102,10 @@ def _newest_waiting(email: str) -> Any:
 
 
 def _received(which: Any, moment: int) -> Any:
+    """Return a query for the shares that match the condition `which` and give access at a moment, as `Received`.
+
+    It leaves out expired and suspended shares, deleted entries, and owners whose accounts are closed or disabled.
+    """
     is_active = (Share.until_at.is_null() | (Share.until_at > moment)) & ~Share.is_suspended
     is_open = Account.closes_at.is_null() & Account.disabled_at.is_null()
     shared = Entry.alias()

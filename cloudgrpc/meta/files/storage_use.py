@@ -61,7 +61,11 @@ def storage_usage(account_id: str) -> StorageUsage:
 
 
 def usage(person: Person) -> Usage:
-    """Return the use of the account's storage. This reads the trash, or for the key of one folder all that is in it."""
+    """Return the use of the account's storage: by MIME type, and split into live files, older versions and trash.
+
+    The drive's running totals include the trash, which is counted here and subtracted. An access key that is confined
+    to a folder learns only about that folder, whose contents are all counted.
+    """
     prefer_indexes()
     if tree.is_confined(person):
         everything = totals.within([person.root_id])

@@ -107,6 +107,11 @@ def recount() -> None:
 
 
 def _summed(groups: Iterable[_Group]) -> Totals:
+    """Add up groups of rows as the triggers do.
+
+    A file counts as an entry once, by its newest version. Extra versions do not count in the quota, and so under no
+    MIME type. Each version of a picture or video counts in the month when it was taken.
+    """
     found = Totals()
     for group in groups:
         if group.kind == "folder" or group.is_newest:

@@ -191,6 +191,7 @@ def restore(person: Person, entry_id: str, place: RestoreTarget, limits: Limits)
     name = _name_for(entry, folder, place)
     height, longest = tree.extent_below(entry_id) if entry.kind == "folder" else (0, 0)
     tree.check_place(folder, name, limits, height, longest)
+    # If the entry enters a share, the members must not see the versions that were replaced before.
     shared_versions.note_move(entry_id, entry.parent_id or entry.trashed_from_id, folder)
     if not place.stays_in_albums:
         for album_id in audiences.albums_linked_since(entry.account_id, trashed_at):
@@ -207,6 +208,8 @@ def restore(person: Person, entry_id: str, place: RestoreTarget, limits: Limits)
     restored = kinds.Restored(path=changes.inside(folder.owner_path, name), entry_id=entry_id)
     changes.record(restored, person, folder.owner_id, path, change=Change("restored", folder.way_to(entry_id, name)))
 
+    # Apps restore entries in any order. One that could not return to its folder is remembered, and moves there if that
+    # folder is restored soon after.
     if place.folder_id is None:
         former_folder_id = entry.trashed_from_id or entry.parent_id or ""
         if folder.entry_id != former_folder_id:
@@ -223,6 +226,10 @@ def restore_since(
     """Restore a page of the entries that were deleted at `since` or later. `after` and `key_id` are as in `page`.
 
     The last deletion is undone first, so that a folder is back before the files that were deleted from it.
+
+    No conflict stops it: an entry whose name is taken gets a number, and one that cannot return to its folder goes to
+    the root folder, or for a member to the nearest folder of the share. The second result is the next `after`, or None
+    at the end.
     """
     tree.lock([person.account_id, *shared_trash.owner_ids(person)])
     listed, last = page(person, after, limit, key_id)
@@ -239,6 +246,7 @@ def restore_since(
             if (entry.parent_id, entry.name) != place:
                 displaced_count += 1
     following = last if last and last[0] >= since else None
+    # The device's deletions are undone now, which may end the warning about its mass change.
     if key_id and following is None:
         mass_changes.recount(person.account_id)
     return Restored(restored, displaced_count, len(recent) - restored), following
@@ -292,7 +300,11 @@ def _position(row: _Row) -> tuple[int, str]:
 
 
 def _view(row: _Row, person: Person, origin_of: Callable[[str], Origin | None]) -> Trashed | None:
-    """Return None for what the person deleted in a folder that they may no longer change."""
+    """Convert a row of the trash for the person's list. Return None if they may no longer restore it.
+
+    An entry in somebody else's trash is one that the person deleted in a share. `origin_of` gives its former folder as
+    the person sees it, or None if they may no longer write there.
+    """
     folder_path = row.folder_path
     owner_email = ""
     if row.account_id != person.account_id:
@@ -334,7 +346,11 @@ def _trashed_at(entry: Entry) -> int:
 
 
 def _folder_for(person: Person, entry: Entry, trashed_at: int, place: RestoreTarget, fallback_id: str) -> Reached:
-    """Return the folder to restore into. Raises: Missing, OtherDrive, ReadOnlyShare, PlaceGone, PlacePublished."""
+    """Return the folder to restore into. Raises: Missing, OtherDrive, ReadOnlyShare, PlaceGone, PlacePublished.
+
+    That is the folder that `place` names, or else the one from which the entry was deleted at `trashed_at`. If the
+    entry cannot return there and `place.resolves_conflicts`, it is `fallback_id`, where "" is the root folder.
+    """
     if place.folder_id is not None:
         folder = tree.reach_folder(person, place.folder_id)
         if folder.owner_id != entry.account_id:
@@ -349,7 +365,11 @@ def _folder_for(person: Person, entry: Entry, trashed_at: int, place: RestoreTar
 
 
 def _former_folder(person: Person, folder_id: str, name: str, trashed_at: int) -> Reached:
-    """Return the folder from which an entry was deleted, if it may return there. Raises: PlaceGone, PlacePublished."""
+    """Return the folder from which an entry was deleted, if it may return there. Raises: PlaceGone, PlacePublished.
+
+    It may not if the folder is gone, or has come under a link or share since `trashed_at`. Its new audience would
+    otherwise see something that was deleted before they got access.
+    """
     try:
         folder = tree.reach_folder(person, folder_id)
     except Missing as error:

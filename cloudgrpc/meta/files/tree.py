@@ -249,6 +249,7 @@ def _chain(entry_id: str) -> Any:
 
 @prepared.rows(_Step)
 def _reach(entry_id: str, email: str, moment: int) -> Any:
+    """Return an entry and the folders above it, the entry first, each with its active share with `email`, if any."""
     chain = _chain(entry_id)
     shared = (
         (Share.entry == Entry.entry_id)
@@ -312,6 +313,8 @@ def reach(person: Person, entry_id: str, what: str = "File") -> Reached:
         raise Missing(what=f"{what} {entry_id}")
     entry = chain[0]
     is_live = chain[-1].entry_id == entry.root_id
+    # The chain leads from the entry upwards. `top` is the index of the person's root folder or of the shared entry in
+    # it. The names above that are `hidden` from the person.
     permission, share, top = _best_permission(person, entry.account_id, chain)
     if not is_live or not permission or (entry.account_id != person.account_id and entry.blocked_at is not None):
         raise Missing(what=f"{what} {entry_id}")
@@ -557,7 +560,9 @@ def sound(entry_id: str) -> str:
 def _best_permission(person: Person, owner_id: str, chain: Sequence[_Step]) -> tuple[str, str, int]:
     """Return the person's best permission for an entry, the share that gives it, and the level of the shared entry.
 
-    The level is the number of steps from the entry up to the shared entry, or to the person's own root folder.
+    `chain` has the entry and the folders above it. The level is the number of steps from the entry up to the shared
+    entry, or to the person's own root folder. The permission is "" if the person has no access. A link's visitor has
+    the owner's account ID, but no address.
     """
     if owner_id == person.account_id:
         # A link's visitor and a key for one folder have that entry as their root, and reach nothing outside it.

@@ -39,7 +39,11 @@ def set_successor(folder_id: str, name: str, file_id: str) -> None:
 
 
 def successor(person: Person, file_id: str) -> str:
-    """Return the ID of the file that the person's key has just put at this file's earlier name, or else ""."""
+    """Return the ID of the file that the person's key has just put at this file's earlier name, or else "".
+
+    An editor renames a document as its backup, writes the successor, and deletes the backup. `saves.delete` uses this
+    to recognise that last step. The successor counts only while it still has that name.
+    """
     found = _succeeded(file_id, tree.key_id_of(person), *moment_before(now(), now(), MOMENT_US))
     for folder_id, name, successor_id in found:
         child = tree.live_child(folder_id, name)

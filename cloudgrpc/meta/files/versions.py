@@ -73,6 +73,9 @@ def page(person: Person, file_id: str, before: int | None, limit: int) -> tuple[
     Their numbers are below `before`, unless that is None. The second value is the `before` of the next page, or None at
     the end.
 
+    A member of a share does not see the versions that were replaced before the file was shared with them. For the
+    owner, `is_unpublished` marks those that a link or share would show for the first time if they were restored.
+
     Raises: Missing.
     """
     file = tree.reach_file(person, file_id)
@@ -115,6 +118,7 @@ def restore(person: Person, file_id: str, number: int, expected_version: int | N
     newest = Version.get_by_id(file.version_id)
     if _has_same_content(newest, wanted, sealing.wrapped_of(file.owner_id), person):
         return int(newest.number)
+    # A file may have `keep` versions, so the new one may push out old ones. The quota counts on their bytes.
     freed = freed_by_next(file.owner_id, file.entry_id, person, keep)
     quota.add(file.owner_id, items.NEW_VERSION, pushes_out=freed > 0, actor_id=person.account_id)
     is_overdrawn = quota.charge(person, file.owner_id, file.name, wanted.size_bytes, freed, file_id=file.entry_id)
@@ -123,6 +127,8 @@ def restore(person: Person, file_id: str, number: int, expected_version: int | N
     restored = kinds.VersionRestored(path=file.owner_path, file_id=file.entry_id, restored=number, version=added)
     record(restored, person, file.owner_id, file.seen_path, change=Change("changed", file.way))
     prune(file.owner_id, file.entry_id, file.owner_path, added, limit_for(person, file.owner_id, keep))
+    # The owner may exceed the quota if older versions of this file, or with `auto_free` the drive's oldest trash and
+    # versions, can be deleted to make up for it.
     if is_overdrawn:
         auto_free.make_way(file.owner_id, file.entry_id)
     auto_free.repay(person, file.owner_id, file.owner_path)
@@ -139,6 +145,9 @@ def make_newest(owner: Person, file_id: str, version_id: str) -> None:
     """Give an older version of a file the next number. Unlike `restore`, this adds no version and pushes none out.
 
     The file may be in the trash. The caller must have locked the drive, checked `is_older` and noted the former state.
+
+    A rewind uses this, because it must need no storage. An extra version, which was kept outside the quota, counts in
+    the quota again.
     """
     found = _older(file_id, version_id)
     if found is None:
@@ -232,7 +241,10 @@ def inherit_mode(version: Version, earlier: Version) -> None:
 
 
 def prune(owner_id: str, file_id: str, path: str, newest: int, keep: int) -> int:
-    """Apply the rules of `retention` to a file. Return how many versions were deleted.
+    """Limit a file to `keep` versions that count in the quota. Return how many versions were deleted.
+
+    Of the surplus versions, the last of some days and weeks stay as extra versions outside the quota, and the others
+    are deleted. The owner's newest version stays, as do those that a hold protects for a rewind.
 
     The caller must have locked the drive. `newest` is the number of the newest version, and `path` is the file's path
     in the owner's drive.
@@ -296,6 +308,7 @@ def prune_overfull(found: Sequence[tuple[str, str]], keep: int) -> int:
     pruned = 0
     for file_id, owner_id in found:
         if tree.is_kept(file_id):
+            # `keep + 1` stands in for the newest number, so that `prune` does not take its shortcut.
             pruned += prune(owner_id, file_id, tree.visible_path(file_id), keep + 1, keep)
     return pruned
 
@@ -326,7 +339,8 @@ def oldest_extra(needed_bytes: int, limit: int) -> dict[str, int]:
 def drop_extra(owner_id: str, limit: int, min_bytes: int = 0) -> int:
     """Delete up to `limit` of a drive's oldest extra versions, and return their number.
 
-    It stops when `min_bytes` are gone and the others fit the quota.
+    Extra versions are the daily and weekly ones beyond the limit on versions. They do not count in the quota, and may
+    use only its free part. This stops when at least `min_bytes` are gone and the others fit into that part.
     """
     tree.lock([owner_id])
     found = _extra(owner_id)
@@ -398,6 +412,7 @@ def _older(file_id: str, version_id: str) -> Any:
 
 @prepared.rows(tuple[str, str | None])
 def _overfull(after: str, last: str, keep: int) -> Any:
+    """Return the files with more than `keep` versions in a range of IDs. The owner's ID is None for a purged file."""
     # With a join, PostgreSQL may read all entries.
     owner = Entry.select(Entry.account).where(Entry.entry_id == Version.entry, Entry.purged_at.is_null())
     return (

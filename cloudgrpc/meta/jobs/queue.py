@@ -223,7 +223,11 @@ def postpone(attempt: Attempt, delay_us: int | None = None) -> None:
 
 
 def fail(attempt: Attempt, reason: str, *, is_fault: bool, delay_us: int | None = None) -> None:
-    """End an attempt that failed. By default the next one follows after the backoff of the job's kind."""
+    """End an attempt that failed. By default the next one follows after the backoff of the job's kind.
+
+    `is_fault` says that the job itself may be to blame, as for a crash of the decoder. Only faults lead to giving the
+    job up. Other failures only lengthen the backoff.
+    """
     failed_attempts = attempt.failed_attempts + 1
     faults = attempt.faults + 1 if is_fault else attempt.faults
     if attempt.kind.is_exhausted(faults):
@@ -347,6 +351,7 @@ def _insert_unless_present(
 
 @prepared.change
 def _schedule(kind: str, subject: str, *, account_id: str, moment: int, due_at: int) -> Any:
+    """Insert a job that is due at `due_at`. An existing one starts again, without its lease and its failures."""
     insertion = Job.insert(kind=kind, subject=subject, account_id=account_id, created_at=moment, due_at=due_at)
     restarted = {
         Job.created_at: moment,

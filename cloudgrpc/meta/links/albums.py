@@ -57,7 +57,11 @@ class ListedAlbum:
 
 
 def create(person: Person, name: str, entry_ids: Sequence[str]) -> ListedAlbum:
-    """Create an album, or a selection if `name` is "". Raises: as `change`, TooManyAlbums."""
+    """Create an album, or a selection if `name` is "". Raises: as `change`, TooManyAlbums.
+
+    A selection is the unlisted album behind a link to several entries. It is named after its first entry, as in "a.jpg
+    + 2".
+    """
     tree.lock([person.account_id])
     limit = quota.limit_of(person.account_id, items.ALBUMS)
     if Album.select().where(Album.account == person.account_id).count() >= limit:
@@ -111,7 +115,10 @@ def page(person: Person, after: tuple[int, str] | None, limit: int) -> tuple[lis
 def members(
     person: Person, album_id: str, after: int, limit: int, *, backwards: bool = False, only_tiles: bool = False
 ) -> tuple[dict[int, Found], int]:
-    """Return the live ones among the next `limit` members by their numbers, and the next `after` (0 at the end).
+    """Read the next `limit` members of an album. Return the live ones by their numbers, and the next `after`.
+
+    `after` is a member's number, and the next one is 0 at the end. With `backwards`, the numbers fall. `only_tiles`
+    selects the pictures and videos that have a thumbnail or are waiting for one.
 
     Raises: AlbumUnknown.
     """
@@ -165,7 +172,11 @@ def append(album_id: str, entry_id: str) -> None:
 
 
 def withdraw(album_id: str, entry: Entry) -> None:
-    """Take an entry and everything below it out of an album of a locked drive."""
+    """Take an entry and everything below it out of an album of a locked drive.
+
+    A restore from the trash calls this for albums that have got a link since the deletion, so that their visitors see
+    nothing that was deleted before.
+    """
     entry_ids = [entry.entry_id]
     if entry.kind == "folder":
         query = AlbumMember.select(Entry.entry_id, Entry.parent).join(Entry).where(AlbumMember.album == album_id)
@@ -180,6 +191,7 @@ def withdraw(album_id: str, entry: Entry) -> None:
 
 
 def _remove(album_id: str, entry_ids: Sequence[str]) -> None:
+    """Take entries out of an album. If it has a link, record a revocation, which a restored backup cannot undo."""
     is_removed = (AlbumMember.album == album_id) & AlbumMember.entry.in_(entry_ids)
     if Link.select().where(Link.album == album_id).exists():
         for member in list(AlbumMember.select().where(is_removed)):
@@ -236,7 +248,11 @@ def _entries(person: Person, entry_ids: Sequence[str]) -> dict[str, File | descr
 
 
 def _listed(person: Person, albums: Sequence[Album]) -> list[ListedAlbum]:
-    """Add up the members by their folders, because a folder decides whether all of them are live."""
+    """Return albums of one owner, each with the counts, the size and the cover of its live members.
+
+    The query groups the members by their folders, because a folder decides whether all entries in it are live. The
+    cover is the picture or video with the lowest number.
+    """
     if not albums:
         return []
     album_ids = [album.album_id for album in albums]

@@ -45,6 +45,7 @@ def withheld(guest: Guest, entries: Sequence[File | Folder]) -> list[File]:
 
 
 def _resolve(guest: Guest, names: Sequence[str]) -> File | Folder:
+    """Return what is at a path below the link. In an album, the first name is a member's number. Raises: Missing."""
     if not guest.is_of_album:
         return files.resolve(guest, "", names).entry
     if not names:
@@ -67,7 +68,11 @@ def album_page(guest: Guest, after: int, limit: int) -> tuple[list[Item], int]:
 
 
 def neighbour(guest: Guest, names: Sequence[str], file: File, *, backwards: bool) -> str:
-    """Return the step of the picture or video after or before the file at this path, or ""."""
+    """Return the last part of the address of the next picture or video, or of the previous one if `backwards`.
+
+    That is its number if `file` is itself a member of an album, and otherwise its name in the same folder. Return "" if
+    there is none. `names` is the path of `file` below the link.
+    """
     if guest.is_of_album and len(names) == 1:
         after = int(names[0])
         while True:

@@ -32,7 +32,10 @@ FOLDER_LETTERS = 60
 
 
 def album_sender(guest: Guest, limits: tree.Limits) -> Guest:
-    """Return who stores the files of an album's visitor. Its root is a folder that is made for them at the top.
+    """Return the visitor of an album as a `Guest` whose root is the folder that receives the album's uploads.
+
+    An album is no folder, so this creates one with its name in the owner's root folder, if there is none or it was
+    deleted.
 
     Raises: AlbumUnknown, TooManyEntries.
     """
@@ -48,6 +51,9 @@ def album_sender(guest: Guest, limits: tree.Limits) -> Guest:
 
 def admit(link_id: str, upload_id: str, folder_id: str, name: str, size_bytes: int) -> str:
     """Check that the link takes this file, and return a name for it that replaces nothing.
+
+    The link's other open uploads count against its limits, so that parallel uploads cannot exceed them. `upload_id` is
+    left out of those: it is this upload, or the earlier attempt that it replaces.
 
     Raises: LinkEnded, LinkFull.
     """
@@ -86,7 +92,11 @@ def _free_name(folder_id: str, name: str) -> str:
 
 
 def record(link_id: str, file_id: str, path: str, size_bytes: int, change: Change) -> None:
-    """Count a file that arrived, and tell the owner."""
+    """Count a file that arrived, and tell the owner.
+
+    A file that came through an album's link also joins that album. The owner gets an event, and a mail if the link has
+    `notify`.
+    """
     Link.update(uploads=Link.uploads + 1, uploaded_bytes=Link.uploaded_bytes + size_bytes, last_used_at=now()).where(
         Link.link_id == link_id
     ).execute()

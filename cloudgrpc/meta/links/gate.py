@@ -79,7 +79,12 @@ def admit(person: Person, file: File) -> Payer | None:
 
 
 def admit_all(person: Person, files: Sequence[File]) -> dict[str, Payer | None]:
-    """Return the payers by file ID, and leave out what was taken down. Raises: LinksSuspended, InvitationStopped."""
+    """Return the payers by file ID, and leave out what was taken down. Raises: LinksSuspended, InvitationStopped.
+
+    A payer is the account against whose daily allowance the bytes count. It is None for the owner, for a person with a
+    share by name, and for a link's visitor, whose bytes the link's route counts. A player pays through the inviting
+    owner if there is one, and otherwise through the account that gave out its address.
+    """
     payers: dict[str, Payer | None] = {file.file_id: None for file in files}
     is_member = is_invited(person)
     for file in files:
@@ -140,7 +145,11 @@ def is_invited(person: Person) -> bool:
 
 
 def _inviting_payer(person: Person, entry_id: str) -> Payer | None:
-    """Return the entry's owner if the person reaches it only by invitation links. Raises: InvitationStopped."""
+    """Return the entry's owner if the person reaches it only by invitation links. Raises: InvitationStopped.
+
+    That owner's daily allowance pays for the bytes. Return None if the person has no share of the entry, or has one by
+    name. One invitation that is neither suspended nor taken down is enough.
+    """
     way = [step_id for step_id, _ in tree.way_from_top(entry_id)]
     shares = _held_shares(person.email, now(), way) if way else []
     if not shares or not all(share.link_id for share in shares):

@@ -48,7 +48,11 @@ def find(person: Person, digest: str) -> Invitation:
 
 
 def join(person: Person, digest: str) -> Invitation:
-    """Give the person the link's permission, unless they have as much. Raises: as `find`, TooManyShares."""
+    """Give the person the link's permission, unless they have as much. Raises: as `find`, TooManyShares.
+
+    `digest` is that of the link's token. Joining also accepts the owner's shares. A share that the person already has
+    keeps its end. The result describes the state before joining.
+    """
     tree.lock([_working(digest).account_id])
     # The link is read again, because it may have ended before the lock was taken.
     link = _working(digest)

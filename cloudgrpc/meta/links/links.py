@@ -90,10 +90,14 @@ class LinkFilter:
 def create(
     person: Person, subject: Subject, chosen: Chosen, policy: LinkPolicy, *, digest: str, sealed_token: str
 ) -> ListedLink:
-    """Create a link.
+    """Create a link to an entry, to an album, or to several entries, which get an unlisted album of their own.
+
+    `chosen` has the terms that differ from the defaults of `policy`. The token itself is not stored: visitors are
+    looked up by its `digest`, and `sealed_token` is its encrypted form, which lets the owner copy the link again. A
+    link with the access "drop" only receives files, so it cannot show content that was taken down.
 
     Raises: Missing, OwnerOnly, InvalidField, LinkTooLong, TooManyLinks, LinksSuspended, ContentTakenDown, and as
-        `albums.create`.
+    `albums.create`.
     """
     entry = reach_to_change(person, subject.entry_id).check_own()
     album_id = None
@@ -124,7 +128,8 @@ def create(
         raise LinksSuspended
     if terms.access != "drop":
         takedowns.check(link)
-    # The videos of a folder or an album get their copies only when somebody plays them.
+    # A linked video gets its small copy for playback in advance. The videos of a folder or an album get theirs only
+    # when somebody plays them.
     if terms.may_read and not terms.max_downloads and entry.version_id and not album_id:
         video_copies.request(entry.version_id, video_copies.LINKED)
     return _recorded(kinds.LinkMade, person, link.link_id)
@@ -143,7 +148,10 @@ def change(person: Person, link_id: str, chosen: Chosen, policy: LinkPolicy) -> 
     if terms == link.terms and link.state != "suspended":
         return link
     Link.update(**asdict(terms), is_suspended=False).where(Link.link_id == link.link_id).execute()
+    # The record keeps a restored backup from bringing back the earlier terms.
     revocations.note(Kind.LINK, link.link_id)
+    # An expired link, or one only for uploads, showed nothing. `reopened_at` lets rewinds and restores treat its
+    # visitors as a new audience, who must not see what was deleted or replaced before.
     has_expired = link.terms.until_at is not None and link.terms.until_at <= now()
     if has_expired or link.terms.access == "drop":
         Link.update(reopened_at=now()).where(Link.link_id == link.link_id).execute()
@@ -219,7 +227,12 @@ def terms_of(link: Link | LinkTerms) -> LinkTerms:
 
 
 def state_of(link: Any, owner: Any, moment: int, *, is_live: bool) -> str:
-    """Return the state of a link from the columns of its row and of its owner's account."""
+    """Return the state of a link from the columns of its row and of its owner's account.
+
+    The first reason why the link does not work wins. "blocked" means a closed or disabled owner. "taken_down" and
+    "all_suspended" are an operator's decisions about this link and about all links of the account. "suspended" follows
+    the restore of a backup. `is_live` says that the entry is not deleted.
+    """
     if owner.closes_at is not None or owner.disabled_at is not None:
         return "blocked"
     if link.is_taken_down or owner.are_links_suspended:
@@ -256,6 +269,10 @@ def _condition(selected: LinkFilter) -> Any:
 
 
 def _page(wanted: Any, after: Place | None, limit: int) -> tuple[list[ListedLink], Place | None]:
+    """Return a page of the links that match a condition, the newest first, and the next `after` (None at the end).
+
+    A page may be short, because long paths can fill a reply, and links to permanently deleted entries are left out.
+    """
     if after is not None:
         wanted &= (Link.created_at <= after[0]) & ((Link.created_at < after[0]) | (Link.link_id < after[1]))
     found = list(with_owners().where(wanted).order_by(Link.created_at.desc(), Link.link_id.desc()).limit(limit + 1))
@@ -278,6 +295,7 @@ def _listed(found: Sequence[Link]) -> list[ListedLink]:
 
 
 def _view(link: Link, names: Sequence[str] | None, moment: int) -> ListedLink:
+    """Convert a link's row for a list. `names` is its entry's path, or None if that is in the trash."""
     return ListedLink(
         link_id=link.link_id,
         sealed_token=link.sealed_token,
@@ -300,6 +318,7 @@ def _view(link: Link, names: Sequence[str] | None, moment: int) -> ListedLink:
 
 
 def _recorded(kind: type[kinds.LinkMade], person: Person, link_id: str) -> ListedLink:
+    """Record the event `kind` for a link that was just created or changed, and return the link as it is now."""
     link = _own(person, link_id)
     terms = link.terms
     event = kind(
@@ -316,6 +335,10 @@ def _recorded(kind: type[kinds.LinkMade], person: Person, link_id: str) -> Liste
 
 
 def _end(link: Link, visitor: Visitor | None = None, operator: str = "") -> None:
+    """Delete a link and record its end, also as a revocation, so that a restored backup does not bring it back.
+
+    `operator` and `visitor` say who ended it and from where, if that was an operator.
+    """
     entry_id = "" if link.album_id else link.entry_id
     is_invitation = terms_of(link).is_invitation
     ended = kinds.LinkEnded(path=described(link), link_id=link.link_id, entry_id=entry_id, is_invitation=is_invitation)

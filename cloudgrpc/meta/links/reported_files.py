@@ -41,7 +41,11 @@ class _Target:
 
 
 def remember(link: Link, path: str) -> None:
-    """Take the snapshot for a report. A path that does not exist stands for the whole link, and reveals nothing."""
+    """Take the snapshot for a report. A path that does not exist stands for the whole link, and reveals nothing.
+
+    The snapshot has the size and the digest of each file's newest version at or below `path`. What an earlier report of
+    that path has recorded is not added again. A link that only receives files ("drop") shows nothing.
+    """
     if link.access == "drop":
         return
     target = _find(link, path) or _whole(link)
@@ -118,7 +122,10 @@ def _whole(link: Link) -> _Target:
 
 
 def _find(link: Link, path: str) -> _Target | None:
-    """Return what is at a path below the link, also if the link's folder is in the trash."""
+    """Return what is at a path below the link, also if the link's folder is in the trash.
+
+    Return None if nothing is there. The result has the path in one spelling, so that reports of the same file agree.
+    """
     names = [name for name in tree.sound(path).split("/") if name]
     if not names:
         return _whole(link)

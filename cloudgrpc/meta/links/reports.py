@@ -61,7 +61,11 @@ class Handled:
 
 
 def add(digest: str, path: str, note: str, limits: list[RateLimit]) -> None:
-    """Open the report of a working link, and add a visitor's note about a path. Raises: LinkEnded, TooManyCalls."""
+    """Open the report of a working link, and add a visitor's note about a path. Raises: LinkEnded, TooManyCalls.
+
+    `digest` is that of the link's token. `limits` are the rate limits that the report uses up. This also takes a
+    snapshot of the contents at `path`, so that a takedown blocks them even if the owner changes the files.
+    """
     found, _ = links.everybodys(links.LinkFilter(digest=digest), after=None, limit=1)
     if not found or found[0].state not in {"active", "used_up"}:
         raise LinkEnded
@@ -101,7 +105,11 @@ def count_open() -> int:
 
 
 def handle(selected: links.LinkFilter, decision: Decision, operator: str) -> Handled:
-    """Carry out an operator's decision about a link, and record it. Raises: LinkUnknown, InvalidField."""
+    """Carry out an operator's decision about a link, and record it. Raises: LinkUnknown, InvalidField.
+
+    "take_down" and "restore" stop and revive this link, and block and unblock its contents. "suspend" and "resume" act
+    on all links of its owner. "dismiss" closes the report. "review" only checks that the operator may open the link.
+    """
     link_id = tree.sound(selected.link_id) or Link.select(Link.link_id).where(Link.digest == selected.digest).scalar()
     report = _lock_report(link_id)
     if decision.paths and decision.action != "take_down":
@@ -130,7 +138,10 @@ def handle(selected: links.LinkFilter, decision: Decision, operator: str) -> Han
 
 
 def follow_links() -> None:
-    """Make reports and blocked contents agree with the links, which a later backup has taken down or restored."""
+    """Make reports and blocked contents agree with the links' own `is_taken_down`, after the restore of a backup.
+
+    A link may have been taken down or restored after that backup was made.
+    """
     taken_down_ids = Report.select(Report.link_id).where(Report.is_taken_down)
     disagreeing = Link.select().where(Link.is_taken_down != Link.link_id.in_(taken_down_ids))
     for link in list(disagreeing):

@@ -66,7 +66,10 @@ def check(link: Link) -> None:
 
 
 def check_below(account_id: str, entry_ids: Sequence[str]) -> None:
-    """Check that nothing in these files and folders of an account was taken down. Raises: ContentTakenDown."""
+    """Check that nothing in these files and folders of an account was taken down. Raises: ContentTakenDown.
+
+    Only the newest versions count. Their sizes are compared first, so that few digests must be decrypted.
+    """
     if not _has_blocklist(account_id):
         return
     blocked_sizes = TakenDown.select(TakenDown.size_bytes).where(TakenDown.account == account_id)

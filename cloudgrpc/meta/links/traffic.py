@@ -54,9 +54,10 @@ def payer(account_id: str, link_id: str) -> Payer:
 
 
 def count(account_id: str, bytes_by_link: Mapping[str, int], allowance_of: Callable[[int], int]) -> bool:
-    """Add sent bytes, and tell the owner when they reach the allowance. Return whether it has been used twice.
+    """Add sent bytes to an account and its links. Return whether today's bytes have reached twice the daily allowance.
 
-    `allowance_of(quota_bytes)` returns the daily allowance, or 0 for no limit.
+    The owner gets a mail when the allowance is reached. `allowance_of(quota_bytes)` returns the daily allowance, or 0
+    for no limit.
     """
     today = now() // DAY_US
     added_bytes = sum(bytes_by_link.values())

@@ -33,6 +33,7 @@ if TYPE_CHECKING:
 # For this long, all files that a browser fetches count as one download.
 SAME_US = DAY_US
 
+# For this long, a counted download can be resumed without counting again.
 RESUME_US = 7 * DAY_US
 
 # One address has only so many visits or unlimited downloads counted, so that nobody can fill the database.
@@ -135,7 +136,11 @@ def find_to_review(link_id: str) -> OpenLink:
 
 
 def check_still_open(guest: Guest, *, is_upload: bool) -> None:
-    """Check during a transfer that the link still allows it, with the same password or none. Raises: LinkEnded."""
+    """Check during a transfer that the link still allows it, with the same password or none. Raises: LinkEnded.
+
+    A download also ends if the owner has meanwhile chosen to hide where pictures were taken, because it began with that
+    information in it.
+    """
     link = (find_to_review if guest.is_operator and not is_upload else find_by_id)(guest.link_id)
     is_allowed = link.terms.may_upload if is_upload else link.terms.may_read
     if not is_allowed or link.terms.password_hash not in {"", guest.password_hash}:
@@ -161,9 +166,13 @@ def may_continue(link_id: str, who: Downloader) -> bool:
 
 
 def count_download(link_id: str, who: Downloader, portion: Portion, host: str, first_bytes: int) -> str:
-    """Count a download, unless the portion continues one. Count `first_bytes` as sent.
+    """Count a download against the link's limit, unless the request continues one. Count `first_bytes` as sent.
 
-    Return the name under which `count_sent` counts more bytes. Raises: LinkEnded, LinkUsedUp.
+    `portion` is the range of bytes that the response will send. All files that one browser fetches within a day count
+    as one download, but fetching the same file too often counts again. Without a limit, the count is only a statistic,
+    which skips resumed downloads and floods from one `host`.
+
+    Return the key of the visitor's row, under which `count_sent` counts more bytes. Raises: LinkEnded, LinkUsedUp.
     """
     _lock(link_id)
     link = find_by_id(link_id)
@@ -193,6 +202,10 @@ def count_sent(link_id: str, name: str, more_bytes: int, size_bytes: int) -> Non
 
 
 def _count_new(link: OpenLink, who: Downloader) -> None:
+    """Count one more download of a link, and remember the browser. Raises: LinkUsedUp if none is left.
+
+    If that was the last one, the owner gets an event, and a revocation keeps a restored backup from reopening the link.
+    """
     link_id = link.link_id
     limit = link.terms.max_downloads
     if link.is_used_up:
@@ -208,6 +221,11 @@ def _count_new(link: OpenLink, who: Downloader) -> None:
 
 
 def _open(link: _Row | None, *, is_operator: bool = False) -> OpenLink:
+    """Check that a link works, and return it with the `Guest` as whom its visitor reads. Raises: LinkEnded.
+
+    A link that is used up still opens, so that downloads can be resumed. An invitation link (JOINS) opens nothing to
+    visitors. With `is_operator`, the link opens in any state, for the review of a report.
+    """
     moment = now()
     state = link and state_of(link, link, moment, is_live=tree.is_within(link.root_id, link.entry_id))
     if link is None or not (is_operator or state in {"active", "used_up"}) or link.access in JOINS:
@@ -288,7 +306,11 @@ def _is_worth_counting(link_id: str, what: str, host: str) -> bool:
 
 
 def _earlier(link_id: str, who: Downloader) -> dict[str, Sent]:
-    """Return the visitor's own download of the content, by name. For a stranger with its ETag, the least advanced."""
+    """Return the counted download of this content that the visitor may be resuming, by the key of its row.
+
+    That is their own, if they have one. A visitor who is not recognized, but names the content's ETag, must have begun
+    a download, and gets the one that has sent the least. The result has one item or none.
+    """
     since = now() - RESUME_US
     if own := _download(link_id, who.resumer, since):
         return {who.resumer: own}
@@ -303,6 +325,7 @@ def _earlier(link_id: str, who: Downloader) -> dict[str, Sent]:
 
 @prepared.change
 def _remember(link_id: str, visitor: str, content: str, sent_bytes: int, moment: int) -> Any:
+    """Create a visitor's row with one download, or add a download and its bytes to it and renew its time."""
     more = {
         LinkDownload.downloads: LinkDownload.downloads + 1,
         LinkDownload.sent_bytes: LinkDownload.sent_bytes + sent_bytes,

@@ -123,6 +123,7 @@ def retry() -> int:
 
 def note_decoders(fingerprint: str) -> int:
     """Do as `retry`, unless a gateway has had these decoders before."""
+    # A fingerprint stands for a gateway's set of decoders. Another set may read the files that have failed so far.
     known = locked(Cluster.select(Cluster.decoders)).scalar().split()
     if fingerprint in known:
         return 0
@@ -150,7 +151,12 @@ def plan(chunks: Sequence[tuple[str, int]], *, is_sealed: bool) -> None:
 
 
 def finish(claimed: Claimed, facts: Facts, pictures: Sequence[Picture], grace_us: int) -> bool:
-    """Make the pictures extents of their version. Return False if it is too late; garbage collection takes them."""
+    """Make the pictures extents of their version. Return False if it is too late; garbage collection takes them.
+
+    The pictures are the version's thumbnail and preview, and replace earlier ones. `facts` are stored with them. It is
+    too late if the version is deleted or no longer waits, or if a chunk has no copy or was planned more than `grace_us`
+    ago, after which garbage collection may delete it.
+    """
     version_id = claimed.version_id
     # The lock keeps the version from being copied or purged meanwhile.
     tree.lock([claimed.owner_id])

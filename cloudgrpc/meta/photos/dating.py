@@ -74,6 +74,8 @@ def redate(version_id: str, written: Sequence[str] = ()) -> bool:
 def correct(person: Person, file_id: str, taken_at: int | None) -> None:
     """Set the date of a photo, of its versions and of its Live Photo's video. With None, they are read again.
 
+    The correction outranks all other sources. `taken_at` None removes it, and queues the content to be read again.
+
     Raises: Missing, ReadOnlyShare, InvalidField.
     """
     file = reach_to_change(person, file_id).check_writable()
@@ -98,7 +100,11 @@ def correct(person: Person, file_id: str, taken_at: int | None) -> None:
 
 
 def note_side_file(version_id: str, owner_id: str, taken_at: int | None) -> None:
-    """Record what a side file says, finish its job, and date the photos that were uploaded before it."""
+    """Record what a side file says, finish its job, and date the photos that were uploaded before it.
+
+    A side file is the JSON file that Google Takeout puts beside a photo, under a similar name. `taken_at` is its date
+    in UTC, or None if it has none.
+    """
     tree.lock([owner_id])
     prepared.update_row(SideFile.version, version_id, is_read=True, taken_at=taken_at)
     queue.remove(SIDE_FILE, version_id)
@@ -116,6 +122,7 @@ def note_side_file(version_id: str, owner_id: str, taken_at: int | None) -> None
 
 
 def _best_date(photo: _Photo, written: Sequence[str]) -> _Date:
+    """Return the date from the source with the highest rank. `written` has the dates just read from the content."""
     corrected_at = _corrected_at(photo.entry_id)
     if corrected_at is not None:
         return _Date(corrected_at, dated_by="owner")

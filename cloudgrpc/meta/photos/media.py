@@ -170,6 +170,9 @@ def _add_row(file: Described, version_id: str, stored_at: int, modified_at: int)
     """Add a version's row in `Media` or `SideFile`, and return the kind and the priority of the job that it needs.
 
     Return None for all other versions, which get no row.
+
+    A side file is the JSON file in which Google Takeout has a photo's date. Until its job has read the content, a
+    photo's date is guessed from its name or its time of change.
     """
     kind = kind_of(file.name, file.mime_type) if file.size_bytes and not file.link_target else ""
     if not kind:

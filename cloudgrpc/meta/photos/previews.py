@@ -37,7 +37,10 @@ class Found:
 
 
 def find_of_file(person: Person, file_id: str, version: int, size: Size) -> tuple[File, Found]:
-    """Find a file as `files.find_file` does, or with its newest version in the person's trash, and its picture."""
+    """Find a file and its thumbnail or preview, as `size` says. `version` is a number, or 0 for the newest.
+
+    A file in the person's trash is found too, but only with its newest version. Raises: Missing, VersionUnknown.
+    """
     try:
         file = files.readable(tree.reach_file(person, file_id), person)
         if version not in {0, file.version}:
@@ -50,7 +53,10 @@ def find_of_file(person: Person, file_id: str, version: int, size: Size) -> tupl
 
 
 def find(version_id: str, size: Size, seal: Seal | None = None) -> Found:
-    """`seal`: as for `chunk_lists.pieces`. Raises: KeyDamaged."""
+    """Return a version's thumbnail or preview, or else the thumbnail that a client has sent, if one was asked for.
+
+    `seal` is as for `chunk_lists.pieces`. Raises: KeyDamaged.
+    """
     # The state first: if the pictures are stored in between, they are found.
     owner_id, state = _state(version_id) or ("", "")
     for piece in chunk_lists.pieces(version_id, POSITIONS[size] - 1, 1, seal):
@@ -66,7 +72,10 @@ def lost(after: str) -> tuple[list[str], str]:
 
 
 def discard(version_id: str) -> None:
-    """Let go of a version's pictures, so that they are made again."""
+    """Let go of a version's pictures, so that they are made again.
+
+    This deletes the extents of its thumbnail, its preview and a video's small copy, and queues the job for previews.
+    """
     row = _state(version_id)
     if row is None or is_read_only():
         return

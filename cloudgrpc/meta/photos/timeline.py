@@ -32,7 +32,8 @@ class PhotoFilter:
     before: int | None = None
     # The list is ordered by the time of change instead, because the sync apps page by that.
     is_by_change: bool = False
-    # The list has only the files of such a type that have no `Media` row, ordered by their time of change.
+    # The list has only the files with the MIME type of an image or video that have no `Media` row, ordered by their
+    # time of change.
     is_undecoded: bool = False
     # The videos of Live Photos are not listed on their own, but come with their pictures.
     joins_live_photos: bool = False
@@ -53,6 +54,8 @@ def months(person: Person, wanted: PhotoFilter) -> list[tuple[str, int]]:
     folder = tree.reach_folder(person, wanted.folder_id)
     prefer_indexes()
     plain = replace(wanted, joins_live_photos=False)
+    # For a whole drive without a filter, the running totals spare reading every photo. They count the videos of Live
+    # Photos too, which are subtracted if those are not listed on their own.
     if folder.depth == 0 and plain == PhotoFilter(wanted.folder_id):
         counts = _months_of_drive(folder)
         if wanted.joins_live_photos:
@@ -74,6 +77,8 @@ def page(
         undecoded = searching.falling(_undecoded(folder, wanted), after, limit + 1)
         return searching.newest_first(person, folder, rows(undecoded), limit)
     prefer_indexes(for_order=not wanted.only_favourites)
+    # The query is prepared once for each shape of filter. A shape keeps only whether each bound is set, and whether the
+    # folder is the root. The real values are passed as parameters.
     bounds = wanted.since, wanted.before
     since, before = (None if one is None else 1 for one in bounds)
     shape = replace(wanted, folder_id="", since=since, before=before)
@@ -125,6 +130,10 @@ def _by_month(photos: Any) -> Counter[str]:
 
 
 def _photos(account_id: str, folder: Reached | _Folder, wanted: PhotoFilter) -> Any:
+    """Return a query for the newest versions of the pictures and videos below a folder that match the filter.
+
+    `account_id` is the person whose favourites count, and need not own the folder.
+    """
     if wanted.only_favourites:
         query = _joined(Favourite, Entry, Version, Media)
         query = query.where(Favourite.account == account_id, Entry.entry_id == Favourite.entry)
@@ -138,7 +147,10 @@ def _photos(account_id: str, folder: Reached | _Folder, wanted: PhotoFilter) -> 
 
 
 def _undecoded(folder: Reached, wanted: PhotoFilter) -> Any:
-    """No index has these files, so this reads all entries of the drive."""
+    """Return a query for the files below a folder that have an image's or video's MIME type, but no row in `Media`.
+
+    No index has these files, so this reads all entries of the drive.
+    """
     moment = fn.COALESCE(Version.modified_ns / 1000, Entry.modified_at)
     query = Entry.select(moment, Entry.entry_id, Entry.parent, Entry.name).where(Entry.account == folder.owner_id)
     query = query.join(Version, JOIN.CROSS).where(Version.version_id == Entry.version_id)

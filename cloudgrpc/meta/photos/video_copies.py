@@ -68,6 +68,11 @@ def stored(version_id: str) -> Any:
 
 
 def status(version_id: str) -> Status:
+    """Return whether a video's copy is "ready", "waiting" or "none", and whether a player should request it.
+
+    "none" also covers a job that was given up. Asking again is pointless for a day after that. Asking for a waiting
+    copy helps only if its job does not have a player's priority yet.
+    """
     # One transaction deletes the job and stores the copy. Reading the job first means that one of them is found.
     job = queue.state(VIDEO_COPY, version_id)
     if stored(version_id):
@@ -111,7 +116,11 @@ def has_impossible(limits: Limits) -> bool:
 
 
 def claim(due: queue.Due) -> ClaimedVideo | None:
-    """Begin an attempt. Return None if another one is running, or if the video gets no copy now."""
+    """Begin an attempt. Return None if another one is running, or if the video gets no copy now.
+
+    This first evicts the account's oldest copies, to make room for the largest copy that this duration can give. If
+    that is not possible, the job is given up for a day.
+    """
     version_id = due.subject
     tree.lock([due.account_id])
     attempt = queue.take(VIDEO_COPY, version_id)

@@ -43,6 +43,7 @@ def set_consent(email: str, owner_email: str, answer: str) -> None:
         Contact.insert(email=email, other_email=owner_email, consent=answer).on_conflict_ignore().execute()
 
     not_accepted = shares_from(email, owner_email) & (Share.consent != ACCEPTED)
+    # Accepted shares reach the person's sync apps, so each needs a tombstone when it ends.
     if answer == ACCEPTED:
         # This comes before the update, after which the condition would match nothing.
         ended_shares.watch(not_accepted)

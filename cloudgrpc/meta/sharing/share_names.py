@@ -38,6 +38,9 @@ def reserve(email: str, owner_email: str, entry_id: str, wanted: str) -> str:
     """Return the name under which `email` finds an entry: the one that it had before, or else a free one.
 
     The caller has locked the owner's drive.
+
+    `wanted` is the name to try first. The row with "" as owner and entry reserves the name of the folder that holds all
+    shares of `email`, and is created with the first of them.
     """
     if not _renewed(email, "", ""):
         _insert(email, "", "", _free_folder_name(email, avoids_trash=True))
@@ -85,7 +88,11 @@ def forget(email: str) -> None:
 
 
 def expire(limit: int) -> int:
-    """Check up to `limit` names, and free those that had no share at two checks in a row. Return their number."""
+    """Check up to `limit` names that are due, and return how many were checked.
+
+    A name is freed if it had no share at two checks in a row, which lie RESERVED_US apart. A row without `entry_id` is
+    the folder with all of a person's shares, and is in use while they have any.
+    """
     due = _due(confirmed_now(), limit)
     for email, owner, entry_id in due:
         is_due = _is(email, owner, entry_id) & (ShareName.check_at <= confirmed_now())
@@ -143,7 +150,10 @@ def _give_exactly(email: str, owner: str, entry_id: str, wanted: str, given: set
 
 
 def _free_folder_name(email: str, *, avoids_trash: bool, also: str = "") -> str:
-    """Avoid the person's own entries. A program may still sync to the path of one that was just deleted."""
+    """Return a name for the folder with a person's shares that no entry of their root folder has, and is not `also`.
+
+    With `avoids_trash`, deleted entries count too, because a program may still sync to the path of one.
+    """
     root_id = Account.select(Account.root_id).where(Account.email == email).scalar()
 
     def is_taken(name: str) -> bool:
@@ -158,7 +168,7 @@ def _unique(name: str, is_taken: Callable[[str], bool]) -> str:
 
 
 def _renewed(email: str, owner: str, entry_id: str) -> str:
-    """Return the reserved name, or "" if there is none."""
+    """Return the reserved name, or "" if there is none. Clear its mark as unused, so that `expire` does not free it."""
     row = _name(email, owner, entry_id)
     if row is None:
         return ""

@@ -41,7 +41,8 @@ def owner_ids(person: Person) -> list[str]:
 def origin(person: Person, folder_id: str) -> Origin | None:
     """Return the folder that the person deleted something from, or None if they may no longer change it.
 
-    A folder that they deleted afterwards still counts.
+    A folder that they deleted afterwards still counts. The search then continues at the folder from which that one was
+    deleted, and collects the names on the way, until it reaches a live folder.
     """
     names: tuple[str, ...] = ()
     for _ in range(tree.MAX_STEPS):

@@ -44,7 +44,10 @@ def first_number(person: Person, file: Reached) -> int:
 
 
 def note_move(entry_id: str, from_id: str | None, to: Reached) -> None:
-    """Record that an entry is moving from the folder `from_id` into the folder `to`, if that lies in a share."""
+    """Record that an entry is moving from the folder `from_id` into the folder `to`, if that lies in a share.
+
+    It sets `Entry.entered_at`. The members of the shares above do not see the versions that were replaced before then.
+    """
     if from_id == to.entry_id:
         return
     shared_above_target = _shared(to.owner_ids)

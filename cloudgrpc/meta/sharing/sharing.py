@@ -125,7 +125,10 @@ def share(person: Person, entry_id: str, email: str, terms: Terms, *, notify: bo
 
 
 def share_with_all(person: Person, entry_id: str, emails: Sequence[str], terms: Terms, *, notify: bool) -> list[str]:
-    """Do what `share` does for each address, or for none. Return the new ones that exceed the day's mails."""
+    """Share an entry with all addresses, or with none if one fails.
+
+    With `notify`, each new receiver gets a mail. Return those who got none because the person's daily limit is reached.
+    """
     entry = _to_share(person, entry_id, terms)
     new = [email for email in emails if give(person, entry, email, terms)[1]]
     return [email for email in new if notify and not _notify(person, entry, email)]
@@ -163,8 +166,11 @@ def give(person: Person, entry: Reached, email: str, terms: Terms, *, link_id: s
             return share_id, False
         change = Share.update(permission=terms.permission, until_at=terms.until_at, is_suspended=False)
         change.where(Share.share_id == share_id).execute()
+        # The record keeps a restored backup from bringing back the earlier terms.
         revocations.note(Kind.SHARE, share_id)
+    # An accepted share reaches the receiver's sync apps, so it needs a tombstone when it ends.
     ended_shares.watch((Share.share_id == share_id) & (Share.consent == ACCEPTED))
+    # An owner who names a person also accepts that person's shares, unless the owner has blocked them.
     if not link_id and contacts.consent(entry.owner_email, email) == WAITING:
         contacts.set_consent(entry.owner_email, email, ACCEPTED)
     event = (kinds.ShareChanged if existing else kinds.Shared)(
@@ -180,7 +186,10 @@ def give(person: Person, entry: Reached, email: str, terms: Terms, *, link_id: s
 
 
 def unshare(person: Person, share_id: str) -> None:
-    """End a share that the person gave or received. Raises: ShareUnknown."""
+    """End a share that the person gave or received. Raises: ShareUnknown.
+
+    A receiver who leaves a share gets no tombstone for it, so their sync apps delete their copies.
+    """
     found = Share.get_or_none(Share.share_id == share_id)
     if found is not None:
         # Without this lock, an upload could check the share before it ends and still commit afterwards.
@@ -222,6 +231,7 @@ def answer(person: Person, owner_email: str, verb: str) -> None:
         contacts.set_consent(person.email, owner_email, BLOCKED)
     elif verb == "accept" or (verb, before) == ("unblock", BLOCKED):
         contacts.set_consent(person.email, owner_email, ACCEPTED if verb == "accept" else WAITING)
+    # The record keeps a restored backup from undoing a block, or the end of one.
     if (contacts.consent(person.email, owner_email) == BLOCKED) != (before == BLOCKED):
         revocations.note(Kind.BLOCK_LIST, person.account_id)
 
@@ -308,7 +318,11 @@ def _to_share(person: Person, entry_id: str, terms: Terms) -> Reached:
 
 
 def _notify(person: Person, entry: Reached, email: str) -> bool:
-    """Queue a mail about a new share. Return False if the person has caused too many today."""
+    """Queue a mail about a new share. Return False if the person has caused too many today.
+
+    The daily number of mails depends on the sender's seniority: whether the account has storage, is old, or has paid. A
+    receiver who has blocked the sender gets no mail, and the result does not reveal that.
+    """
     earned = mail_budget.seniority(person.email) or WITHOUT_STORAGE
     if not earned.share_mails or rate_limits.take([per_day(f"share mails of {person.account_id}", earned.share_mails)]):
         return False
@@ -390,7 +404,11 @@ def _view(row: _ShareRow) -> WithMe:
 
 
 def _end(person: Person, which: Any) -> bool:
-    """End the shares that match the condition `which`. Return False if there is none."""
+    """End the unexpired shares that match the condition `which`. Return False if there is none.
+
+    `person` is the owner or the receiver. Each end is recorded as a revocation, so that a restored backup does not
+    bring the share back.
+    """
     found = records(_ShareRow, _shares().where(which & _is_active()))
     deleted = [row for row in found if Share.delete().where(Share.share_id == row.share_id).execute()]
     for row in deleted:

@@ -19,7 +19,9 @@ if TYPE_CHECKING:
 
 
 def check_person(person: Person, *, is_upload: bool = False) -> Person:
-    """Return the person as they are now.
+    """Check that a running transfer's link, access key or session is still valid. Return the person as they are now.
+
+    For a link's visitor, `is_upload` says whether the link must allow uploading or reading.
 
     Raises: SessionEnded, AccountDisabled, LinkEnded, and what `key_holders.find` raises.
     """

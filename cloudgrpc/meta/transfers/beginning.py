@@ -124,7 +124,10 @@ def look_back(requests: Sequence[UploadRequest]) -> Callable[[UploadRequest], Up
 
 
 def claim_for(request: UploadRequest, target: Target, keep: int) -> quota.Claim:
-    """Return what an upload needs of the quota, if a file may have `keep` versions."""
+    """Return what an upload needs of the quota, if a file may have `keep` versions.
+
+    Its credit is the size of the old versions that its commit will push out, and reduces what must be free now.
+    """
     freed_bytes = target.freed_bytes(request.person, keep)
     credit_bytes = quota.credit(target.owner_id, target.existing_id or "", request.size_bytes, freed_bytes)
     is_by_owner = request.person.account_id == target.owner_id and not request.link_id
@@ -141,6 +144,11 @@ def credited_id(target: Target, granted: quota.Claim) -> str | None:
 def _begin_round(
     wanted: Sequence[PlannedUpload], targets: Targets, lease_us: int, limits: Limits
 ) -> dict[str, Answer | Opened | CloudError]:
+    """Begin uploads that do not depend on each other, and return the result or the error of each by its ID.
+
+    Three stages can refuse an upload: the rules of `_admit`, the drive's limits on the number of items, and the quota
+    of bytes. An upload that was committed before gets its earlier reply.
+    """
     earlier_of = look_back([one.request for one in wanted])
     key_of = cache(sealing.wrapped_of)
     outcomes: dict[str, Answer | Opened | CloudError] = {}
@@ -181,7 +189,12 @@ def _admit(
     earlier_of: Callable[[UploadRequest], UploadRow | None],
     key_of: Callable[[str], str],
 ) -> _Admitted | Answer:
-    """Apply every rule but the quota to one upload. What this writes stays even if the upload is refused."""
+    """Apply every rule but the quota to one upload. What this writes stays even if the upload is refused.
+
+    `earlier_of` finds an earlier upload with the same request_id. If that was committed, this returns its reply. If it
+    is still open, its connection broke, and it is abandoned. `key_of` gives an account's wrapped key, under which the
+    upload gets a new data key.
+    """
     request = upload.request
     earlier = earlier_of(request)
     name = request.name
@@ -204,6 +217,11 @@ def _admit(
 
 
 def _open(admitted: _Admitted, claim: quota.Claim, moment: int, lease_us: int) -> Opened:
+    """Write the row of an upload whose quota is reserved, and record its first chunks before they are sent.
+
+    `claim` is the reservation as it was granted. While the upload is open, `entry_id` is the file on whose old versions
+    its credit counts. `key_id` and `shell_id` name the sending device.
+    """
     upload = admitted.upload
     request = admitted.upload.request
     queries.new_upload(

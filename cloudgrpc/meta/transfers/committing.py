@@ -255,6 +255,11 @@ def _chunks_of(sent: Sequence[Sent]) -> dict[str, list[Stored] | None]:
 def _in_order(
     recorded: Mapping[int, Sequence[_ChunkRow]], stored: Sequence[Stored], nodes: set[str]
 ) -> list[Stored] | None:
+    """Return an upload's chunks by position, or None if a position is missing or a chunk was replaced.
+
+    `recorded` has the rows of each position, one for each receipt. `stored` are the last chunks, whose receipts arrive
+    with the commit and take the place of their rows. Receipts count only from `nodes`, which still exist.
+    """
     last = {chunk.chunk_id: chunk for chunk in stored}
     chunks = []
     for position in range(len(recorded)):
@@ -273,6 +278,11 @@ def _in_order(
 
 
 def _check(upload: OpenUpload, sent: Sent, chunks: Sequence[Stored] | None, targets: Targets, keep: int) -> _Checked:
+    """Apply the rules that can refuse one upload at its commit, and encrypt its digest and checksums. Write nothing.
+
+    The target, the access and the expected version are checked again, because they may have changed during the upload.
+    `chunks` is None if one is missing. `keep` is how many versions a file may have.
+    """
     if upload.link_id:
         name = drops.admit(upload.link_id, upload.upload_id, upload.parent_id, upload.name, upload.size_bytes)
         # The owner is not the author of a file that a visitor sends.
@@ -284,9 +294,11 @@ def _check(upload: OpenUpload, sent: Sent, chunks: Sequence[Stored] | None, targ
     except Missing as error:
         raise UploadEnded from error
     target.check_version(upload.expected_version if sent.expected_version is None else sent.expected_version)
+    # The reservation counted on old versions that this commit would push out (its credit). They may be gone by now.
     is_overdrawn = upload.credit_bytes > 0 and quota.check_credit(
         replace(upload.claim, file_id=target.existing_id), target.freed_bytes(upload, keep)
     )
+    # A deduplicated upload has sent nothing, and uses the chunks of an existing version.
     chunks = sent.shared or chunks
     # The caller has stored all chunks. So if one is missing, the upload was changed in the meantime.
     if chunks is None or sum(chunk.length for chunk in chunks) != upload.size_bytes:
@@ -311,7 +323,11 @@ def _check(upload: OpenUpload, sent: Sent, chunks: Sequence[Stored] | None, targ
 
 
 def _count(checked: Sequence[_Checked]) -> dict[str, CloudError]:
-    """Count the new files and versions that fit, and return the errors of the other uploads by their IDs."""
+    """Count the new files and versions that fit, and return the errors of the other uploads by their IDs.
+
+    This applies the drive's limits on the number of items, not on bytes. An upload with a credit pushes out an old
+    version, which the limit on versions allows for.
+    """
     additions = [
         quota.Addition(one.upload.owner_id, one.target.items, bool(one.upload.credited_id), one.upload.account_id)
         for one in checked
@@ -329,6 +345,11 @@ def _count(checked: Sequence[_Checked]) -> dict[str, CloudError]:
 
 
 def _write(checked: Sequence[_Checked], keep: int) -> dict[str, Answer]:
+    """Store checked uploads as new versions, and return their replies by upload ID. None of them can be refused now.
+
+    The rows are inserted in batches, and the reserved quota becomes used. Each version is then joined with the earlier
+    steps of an editor's save, gets its event, and pushes out the versions beyond `keep`.
+    """
     moment = now()
     sizes = Counter[str]()
     tables = queries.new_file, new_versions.add_uploaded, queries.new_chunk, queries.new_copy, queries.new_extent
@@ -406,7 +427,12 @@ def _add_version(checked: _Checked, moment: int) -> tuple[str, int]:
 
 
 def _settle(checked: _Checked, file_id: str, number: int, has_vacated: Callable[[str], bool]) -> Answer:
-    """Join the new version with the earlier steps of its save. Most new files have none, and cost no query here."""
+    """Join the new version with the earlier steps of an editor's save, and return the upload's reply.
+
+    The version may become that of a document which has just left this name, so the file's ID and the number can change.
+    `has_vacated` says whether an access key has lately moved or deleted any file. Most new files are no step of a save,
+    and cost no query here.
+    """
     upload = checked.upload
     is_step = checked.writing.is_placeholder or (
         upload.key_id and (is_temporary(upload.name) or has_vacated(upload.key_id))
@@ -417,6 +443,10 @@ def _settle(checked: _Checked, file_id: str, number: int, has_vacated: Callable[
 
 
 def _report(checked: _Checked, answer: Answer) -> None:
+    """Mark the upload as committed, with its reply for a repeated request, and record its event.
+
+    An upload through a link gets its event in `_conclude` instead.
+    """
     upload = checked.upload
     target = checked.target
     entry_id = answer.file_id
@@ -428,7 +458,10 @@ def _report(checked: _Checked, answer: Answer) -> None:
 
 
 def _conclude(checked: _Checked, answer: Answer, keep: int) -> None:
-    """Do what follows from a new version, whose rows are written and charged."""
+    """Count a file that came through a link and tell the owner, or else prune the file's versions to `keep`.
+
+    An upload through a link always creates a new file, so it has nothing to prune.
+    """
     upload = checked.upload
     path = checked.target.owner_path
     if upload.link_id:
@@ -474,6 +507,7 @@ def _add_chunks(chunks: Sequence[Stored], moment: int, *, is_sealed: bool) -> No
 
 @prepared.rows(OpenUpload)
 def _open(ids: Sequence[str], moment: int) -> Any:
+    """Lock and return those of the uploads that are open and whose lease has not expired, each with its sender."""
     return locked(
         Upload.select(
             Upload.upload_id,

@@ -68,7 +68,9 @@ def commit(request: UploadRequest, version_id: str, digest: str, lease_us: int, 
     begun = beginning.begin(upload_id, request, [], lease_us, limits)
     if isinstance(begun, Answer):
         return begun
+    # The shared chunks are encrypted with the source's data key, which replaces the upload's new one.
     update_row(Upload.upload_id, upload_id, wrapped_key=source.wrapped_key)
+    # No chunk was sent, so no receipts are needed. A digest that was only claimed for the source stays a claim.
     sent = committing.Sent(
         upload_id,
         stored=[],

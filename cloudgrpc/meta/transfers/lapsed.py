@@ -46,6 +46,9 @@ def drives(after: str, limit: int) -> tuple[list[str], str]:
     """Examine up to `limit` drives after the ID `after`. Return those for `end`, and the next `after` ("" at the end).
 
     There are none while the time is in doubt, because a wrong clock lets shares, links and keys seem expired.
+
+    Those are the drives with an upload or lock whose holder has lost the permission to write. An upload that the owner
+    began in a session is never examined.
     """
     used = {
         *_drives_with_uploads(after, limit),
@@ -91,6 +94,10 @@ def _may_write(actor_id: str, key_id: str, link_id: str, parent_id: str) -> bool
 
 
 def _sender(actor_id: str, key_id: str, link_id: str) -> Person | None:
+    """Return an upload's sender as they are now, or None if their account is closed or disabled.
+
+    This raises if the sender's link or access key has ended, or if the link no longer takes uploads.
+    """
     if link_id:
         link = visits.find_by_id(link_id)
         if not link.terms.may_upload:
@@ -100,6 +107,8 @@ def _sender(actor_id: str, key_id: str, link_id: str) -> Person | None:
 
 
 def _locks(owner_id: str) -> list[str]:
+    """Return the tokens of other people's locks in a drive that lie outside all shares which they may still write."""
+
     @cache
     def shared_paths(holder_id: str) -> tuple[str, ...]:
         guest = _guest(holder_id)

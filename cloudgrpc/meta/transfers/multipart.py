@@ -76,7 +76,10 @@ class Layout:
 
 
 def begin(name: str, request: UploadRequest, lease_us: int, limits: Limits) -> None:
-    """Open an upload, unless it is open already. `request.size_bytes` is 0 if the size is unknown.
+    """Open an upload under the client's `name` for it, unless it is open already.
+
+    An earlier upload of that name is replaced if it has finished, has expired or has lost its target.
+    `request.size_bytes` is 0 if the size is unknown.
 
     Raises: as `beginning.begin`.
     """
@@ -109,6 +112,10 @@ def begin_part(
 ) -> tuple[Part, Piece | None]:
     """Reserve quota and slots for a part, and return it with its lead. This ends a running try to send the same part.
 
+    A slot is the number under which the upload records a chunk until its position in the file is certain. The part's
+    offset is guessed from the other parts. If it lies inside a chunk, the lead is the last, incomplete chunk of the
+    part before, with whose bytes this part's first chunk begins. `keep` is how many versions a file may have.
+
     Raises: UploadEnded, Missing (the folder), ReadOnlyShare, QuotaExceeded, TooManyParts.
     """
     row = _lock(upload.upload_id)
@@ -131,7 +138,10 @@ def begin_part(
 
 
 def set_aside(upload_id: str, refused_part_bytes: int, lease_us: int) -> None:
-    """Free the quota of an upload that does not fit, and let it begin again only when as much fits as was refused.
+    """Drop all parts of an upload that does not fit into the quota, and free its reservation.
+
+    The upload stays open, and remembers the size at which it was refused: its parts plus `refused_part_bytes`. Its next
+    part must reserve that much, so the client cannot send everything again until it would fit.
 
     Raises: UploadEnded.
     """
@@ -180,6 +190,9 @@ def lay_out(upload: Multipart, parts: Sequence[Part], quorum: int) -> Layout:
     """Plan the chunks of the file that consists of these parts, and find those that are already stored.
 
     What an earlier call has put together is used again. Raises: UploadEnded, UploadBusy if a part has been replaced.
+
+    Chunks are recorded by slot, a number that is unique in the upload. A chunk that no part has exactly must be put
+    together from cuts of others, and is stored in the special part JOINED. A chunk counts with `quorum` copies.
     """
     row = _lock(upload.upload_id)
     present = _all_parts(row.upload_id)
@@ -239,6 +252,8 @@ def finish(
     chunks = [piece for piece in layout.ready if piece]
     if len(chunks) < len(layout.ready) or not content.is_of(piece.chunk_id for piece in chunks):
         raise UploadBusy
+    # An ordinary upload to the final target takes over the quota, the chunks, the data key and the request ID. With
+    # that ID, a client that repeats its request finds the reply.
     quota.unreserve(row.account_id, row.size_bytes)
     prepared.update_row(Upload.upload_id, row.upload_id, state="abandoned", request_id=None)
     final_id = new_id()
@@ -277,7 +292,12 @@ def _lock(upload_id: str) -> UploadRow:
 
 
 def _reserve(person: Person, row: UploadRow, parts: Sequence[Part], keep: int) -> None:
-    """Make the upload's reservation fit these parts. Raises: QuotaExceeded, and as `find_target`."""
+    """Make the upload's reservation fit these parts. Raises: QuotaExceeded, and as `find_target`.
+
+    It is the largest of the announced size, the size at which the upload was once refused, and the size of the parts.
+    To grow, it is released and made again, because its credit must be computed again. The credit is the size of the old
+    versions beyond `keep` that the commit will push out.
+    """
     size_bytes = max(row.announced_bytes, row.refused_bytes, rules.held_bytes(parts))
     if size_bytes < row.size_bytes:
         quota.unreserve(row.account_id, row.size_bytes - size_bytes)

@@ -106,7 +106,12 @@ class _Survey:
         self._by_size: dict[int, dict[str, list[Holder]]] = {}
 
     def state_of(self, file: DeviceFile) -> tuple[State, str]:
-        """Return the state, and the ID of the version that gives it, or ""."""
+        """Return what the drive has of a device's file, and the ID of the version that gives this state, or "".
+
+        The file's mark, by which the device recognizes it, stands in for its digest if it was remembered before.
+        Without either, the state is UNSURE if some content has this size, and the device must compute the digest. A new
+        match is added to `learned`, so that the mark suffices next time.
+        """
         marks = self._keying.forms(file.mark)
         known = next((self._by_mark[mark] for mark in marks if mark in self._by_mark), None)
         digests = self._keying.forms(file.digest) if file.digest else []
@@ -163,7 +168,11 @@ def check(
 
 
 def record(person: Person, sent: Sequence[Sent]) -> None:
-    """Remember uploaded files. Those that are not in the person's own drive or its trash are left out."""
+    """Remember uploaded files. Those that are not in the person's own drive or its trash are left out.
+
+    Each file's mark and digest are stored as keyed digests, with the version that holds the file. For a smaller copy,
+    only the device knows the original's digest. Without it, the file is left out.
+    """
     holders = Holders(person)
     keying = _Keying(holders.owners_key)
     rows = [_version(file_id=tree.sound(one.file_id), number=one.version) for one in sent]

@@ -232,6 +232,8 @@ def finish(
     digest = session.answer.digest if session.answer else content.digest
     if checksum not in {"", digest}:
         raise UploadDiffers(name=session.name)
+    # The gateway has not seen the bytes of a direct upload. So the digest is stored as the sender's claim, until the
+    # gateway has verified it.
     claimed_by = sender_id(person) if isinstance(content, ReportedContent) else ""
     return session.answer or committing.commit(
         upload_id, [], digest, quorum, keep, expected_version=expected_version, claimed_by=claimed_by
@@ -252,6 +254,10 @@ def cancel(person: Person, upload_id: str) -> None:
 
 
 def _listed(person: Person, row: UploadRow, quorum: int) -> Session:
+    """Describe an upload for the owner's list of everything that holds their quota, with who sends it and how.
+
+    An upload in parts has `next_slot`. Its chunks have no final positions yet, so only its bytes are reported.
+    """
     is_own = row.actor_id == person.account_id
     origin = Origin(
         sender_email="" if is_own else "".join(_email(row.actor_id)),
@@ -301,6 +307,10 @@ def _load(query: Callable[[str, str, str], UploadRow | None], person: Person, up
 
 
 def _session(row: UploadRow, quorum: int) -> Session:
+    """Convert an upload's row to a `Session`, with the ranges of chunks that have `quorum` receipts.
+
+    A finished upload has no rows of chunks any more, and counts as stored in full.
+    """
     answer = row.answer()
     count = chunk_count(row.size_bytes)
     whole = [(0, count, row.size_bytes)] if count else []

@@ -42,7 +42,10 @@ def describe(upload_id: str, metadata: str) -> None:
 
 
 def progress(person: Person, upload_id: str, quorum: int) -> Progress:
-    """Raises: as `upload_sessions.find`."""
+    """Return an upload with the offset at which its client must continue. Raises: as `upload_sessions.find`.
+
+    The offset covers the stored chunks from the start of the file up to the first gap, and the tail after them.
+    """
     session = upload_sessions.find(person, upload_id, quorum)
     metadata = Upload.select(Upload.metadata).where(Upload.upload_id == upload_id).scalar()
     if session.answer:
@@ -55,7 +58,11 @@ def progress(person: Person, upload_id: str, quorum: int) -> Progress:
 
 
 def append(person: Person, upload_id: str, offset: int, data: bytes, *, quorum: int, lease_us: int) -> None:
-    """Add bytes that do not complete their chunk. Raises: as `progress`, UploadMoved, TooManySlow."""
+    """Add bytes that do not complete their chunk. Raises: as `progress`, UploadMoved, TooManySlow.
+
+    They are stored in the database, in pages of PAGE_BYTES. The last, incomplete page is written again with the new
+    bytes, and the tails of earlier chunks are deleted. `offset` must be where the upload stands.
+    """
     uploads.lock_drive(upload_id)
     uploads.receive(upload_id, [], [], lease_us)
     before = progress(person, upload_id, quorum)

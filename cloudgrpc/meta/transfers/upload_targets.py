@@ -113,7 +113,10 @@ class Targets:
         return self._reached[key]
 
     def find(self, person: Person, parent_id: str, name: str) -> Target:
-        """Find the file that an upload creates or replaces. Raises: Missing, ReadOnlyShare, NameTaken (by a folder)."""
+        """Find the file that an upload creates or replaces. Raises: Missing, ReadOnlyShare, NameTaken (by a folder).
+
+        If `parent_id` is a file, that file gets the new version, and `name` is ignored.
+        """
         reached = self.reach(person, parent_id).check_writable()
         if not reached.is_folder:
             owner_path = reached.owner_path

@@ -27,7 +27,10 @@ APP_TIMES_S = range(1, (1 << 32) - 1)
 
 
 def check_conditions(request: DavRequest, place: Place, *others: Place) -> None:
-    """Check the conditions. `others`: further paths that the request changes. Raises: ConditionFailed."""
+    """Check the request's HTTP preconditions and its If header against the present ETags, dates and lock tokens.
+
+    `others` are further paths that the request changes, such as the destination of a move. Raises: ConditionFailed.
+    """
     if request.conditions == NO_CONDITIONS:
         return
 
@@ -89,6 +92,10 @@ def modified_s(entry: File | Folder, request: DavRequest) -> int:
 
 
 def _state(request: DavRequest, place: Place, *others: Place) -> State:
+    """Return what conditions are compared with: a place's ETags and date, and the tokens of the locks near it.
+
+    The locks near `others` count too. A file's earlier dates are read only if the request has a condition on a date.
+    """
     tokens = frozenset(lock.token for one in (place, *others) for lock in locks.near(one))
     if place.entry is None or place.is_hidden:
         return State(Validators(exists=place.exists), tokens)

@@ -35,7 +35,11 @@ def near(place: Place, *, below: bool = True) -> list[Lock]:
 
 
 def add(place: Place, holder_id: str, terms: LockTerms) -> Lock:
-    """Lock a path. Raises: PathLocked, TooManyLocks."""
+    """Lock a path. Raises: PathLocked, TooManyLocks.
+
+    `holder_id` is the account that takes the lock. A drive's ID is its owner's account ID, so the two are equal for the
+    owner's own locks. This also deletes the drive's expired locks.
+    """
     lock = Lock(f"opaquelocktoken:{uuid.uuid4()}", holder_id, place.lock_path, terms)
     others = near(place)
     if any(map(lock.conflicts_with, others)):

@@ -158,7 +158,11 @@ class Place:
 
 
 def locate(person: Caller, names: Names, *, is_by_app: bool = False) -> Place:
-    """Return what is at a path. Raises: Missing if the person's root folder is gone, ShareEnded for an app."""
+    """Return what is at a path. Raises: Missing if the person's root folder is gone, ShareEnded for an app.
+
+    `virtual` is the name of the folder with all shares. An own entry of that name is reached by its alias. With
+    `is_by_app`, ended shares still appear, so that a sync app does not delete its copy of them.
+    """
     virtual = shared_name(person) if names and names[0].startswith(SHARED) else None
     if virtual:
         if names[0] == virtual:
@@ -220,6 +224,13 @@ def shares(person: Caller, *, is_by_app: bool) -> Members:
 
 
 def _among_shares(person: Caller, names: Names, found: Members) -> Place:
+    """Return what is at a path that begins with the folder of all shares: shared, shared/OWNER or shared/OWNER/NAME/….
+
+    `found` are the person's shares. A NAME that is no share may be an editor's temporary file beside a document that is
+    shared without its folder. Such a file lies in the person's own drive, see `shared_files`.
+
+    Raises: ShareEnded.
+    """
     if len(names) == 1:
         return Place(names, members=found or None, is_in_virtual=True)
     owner = name_key(names[1])
@@ -246,6 +257,10 @@ def _own_place(person: Caller, names: Names) -> Place:
 
 
 def _walk(person: Caller, names: Names, entry_id: str, steps: Names) -> Place:
+    """Follow the names `steps` down from an entry, and return the result as the place with the full path `names`.
+
+    If only the last name is missing, the place has the folder in which it could be created.
+    """
     for number, name in enumerate(steps, 1):
         child = tree.live_child(entry_id, name)
         if child is None:

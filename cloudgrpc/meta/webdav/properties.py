@@ -43,7 +43,10 @@ def change(entry_id: str, changes: Mapping[str, str | None]) -> None:
 
 
 def copy(source_id: str, copy_id: str) -> None:
-    """Give a new copy and its contents the properties of their originals. Raises: PropertiesFull."""
+    """Give a new copy and its contents the properties of their originals. Raises: PropertiesFull.
+
+    The copies below `copy_id` have new IDs, so each is found by the path that its original has below `source_id`.
+    """
     below = tree.entries_of(tree.below(Entry.entry_id == source_id), Entry.entry_id, DavProperties.content)
     found = dict(rows(below.join(DavProperties, on=(DavProperties.entry == Entry.entry_id))))
     ancestry = Ancestry()

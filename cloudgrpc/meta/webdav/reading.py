@@ -101,6 +101,9 @@ def find(request: DavRequest, *, with_usage: bool) -> tuple[Place, Resource]:
 def members(request: DavRequest, place: Place, usage: StorageUsage | None, *, with_digests: bool) -> Listing:
     """Return all members of a folder. Sync apps delete what a list lacks, so it comes from one snapshot.
 
+    `place` is the folder as an earlier transaction found it. `usage` is the quota to report on each subfolder. All
+    pages are read now, and those after the first are kept compressed until the client reads them.
+
     Raises: Missing, also if another folder has taken the place.
     """
     present = locate(request.person, place.names, is_by_app=request.is_by_app)
@@ -129,7 +132,11 @@ def upload_target(request: DavRequest) -> UploadTarget | None:
 
 
 def target_at(request: DavRequest, place: Place) -> UploadTarget:
-    """Return where a PUT goes. Raises: NameTaken by a folder, ConditionFailed, PathLocked, as `Place.writable`."""
+    """Return where a PUT goes. Raises: NameTaken by a folder, ConditionFailed, PathLocked, as `Place.writable`.
+
+    If the conditions rely on a certain content (`pins_content`), the result has the file's present version number, or 0
+    for no file. The commit then fails if somebody else writes during the upload.
+    """
     parent = place.writable()
     if place.entry and place.entry.is_folder:
         raise NameTaken(name=place.path)
@@ -144,7 +151,11 @@ def target_at(request: DavRequest, place: Place) -> UploadTarget:
 
 
 def upload_limit(person: Caller, target: UploadTarget, keep: int) -> int:
-    """Return how many bytes an upload may have."""
+    """Return how many bytes an upload may have, if a file keeps `keep` versions.
+
+    Anybody may use the free quota and the bytes of the versions that the upload pushes out. The owner may also use what
+    the drive would delete to make room: this file's versions, or with `auto_free` all trash and older versions.
+    """
     usage = storage_use.storage_usage(target.drive_id)
     freed = 0 if target.is_new else versions.freed_by_next(target.drive_id, target.parent_id, person, keep)
     newest_bytes, all_bytes = past.replaceable(None if target.is_new else target.parent_id)
@@ -176,6 +187,11 @@ def _entry_id(place: Place) -> str:
 def _pages(
     request: DavRequest, place: Place, folder: Reached, usage: StorageUsage | None, *, with_digests: bool
 ) -> Iterator[list[Resource]]:
+    """Yield the members of a real folder in pages, each with its locks, dead properties and permission.
+
+    The first page of the root folder also has the virtual folder with all shares, and an own entry of that name appears
+    under its alias. In a read-only share, a member that is itself shared for writing is reported as writable.
+    """
     person = request.person
     near = locks.near(place)
     path = place.lock_path
@@ -211,6 +227,7 @@ def _pages(
 
 
 def _marked(resource: Resource, entry: File | Folder, permission: str) -> Resource:
+    """Fill in a resource's permission, number, size and stamp. The stamp also changes with the permission."""
     resource.permission = permission
     resource.number = entry.entry_number
     resource.size_bytes = entry.size_bytes
@@ -220,7 +237,11 @@ def _marked(resource: Resource, entry: File | Folder, permission: str) -> Resour
 
 
 def resource_at(person: Caller, place: Place, *, is_by_app: bool = False) -> Resource:
-    """Return what is at a place that exists."""
+    """Return what is at a place that exists.
+
+    The root folder's stamp also covers the shares, so that a sync app notices changes in them. With `is_by_app`, that
+    includes the ended shares.
+    """
     if place.entry is None:
         return _virtual(place.names, place.members or Members([], []), stamps.fingerprint())
     covering = [shown(lock, place) for lock in locks.near(place, below=False) if lock.covers(place.lock_path)]

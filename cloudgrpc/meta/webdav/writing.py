@@ -50,6 +50,7 @@ class Destination:
 
 
 def make_folder(request: DavRequest, attributes: Attributes, limits: Limits) -> Written:
+    """Create a folder for MKCOL. Return its number and whether the person owns it, for the reply to a sync app."""
     (place,) = _locate_to_create(request, limits)
     check_spelling(request, place)
     if place.entry or place.exists:
@@ -62,7 +63,10 @@ def make_folder(request: DavRequest, attributes: Attributes, limits: Limits) -> 
 
 
 def make_way_for_upload(request: DavRequest, limits: Limits) -> UploadTarget:
-    """Do the same as `reading.upload_target`, but create the folder for an editor's file, or the missing parents."""
+    """Create what the path of a PUT still lacks, and return where the upload goes, as `reading.upload_target` does.
+
+    That may be the missing parents, if the request asks for them, or the folder for an editor's temporary files.
+    """
     for length in range(1, len(request.names)) if request.makes_parents else ():
         parent = replace(request, names=request.names[:length], conditions=NO_CONDITIONS)
         if not locate_to_change(parent.person, parent.names)[0].exists:
@@ -88,6 +92,8 @@ def delete(request: DavRequest, limits: Limits, *, is_retry: bool = False) -> No
     (place,) = locate_to_change(request.person, request.names, is_by_app=request.is_by_app)
     place.existing()
     check_conditions(request, place)
+    # An editor that saves a file which is shared without its folder deletes it on the way. The file then only looks
+    # absent to this key, and stays in its owner's drive.
     if place.is_lone_share and shared_files.is_saving(request.person, place.names[1]):
         _hide(request, place)
     else:
@@ -130,6 +136,8 @@ def move(request: DavRequest, to: Destination, limits: Limits) -> bool:
         changes.move(request.person, _release(request, source).entry_id, changes.Move(None, target.name), limits)
         return False
     _make_way(request, source, target, to)
+    # An editor renames a file that is shared without its folder to a backup name. The backup becomes a copy in the
+    # person's own drive, and the original only looks absent until it is written again.
     if source.is_lone_share and source.existing().entry_id in target.documents:
         _hide(request, source)
         _copy(request, source, target, to, limits)
@@ -154,7 +162,11 @@ def move(request: DavRequest, to: Destination, limits: Limits) -> bool:
 def patch(
     request: DavRequest, dead: Mapping[str, str | None], modified_ns: int | None, is_favourite: bool | None
 ) -> None:
-    """Change dead properties, the time of change, and the person's mark. Raises: PropertiesTooLarge."""
+    """Change dead properties, the time of change, and the person's mark. Raises: PropertiesTooLarge.
+
+    Dead properties are those that clients store and the gateway does not interpret. A value None in `dead` removes one.
+    The mark says whether the entry is a favourite. None leaves `modified_ns` or `is_favourite` as it is.
+    """
     if is_favourite is not None:
         entry_id = locate(request.person, request.names).existing().entry_id
         favourites.mark(request.person, entry_id, is_favourite=is_favourite)
@@ -208,7 +220,12 @@ def unlock(request: DavRequest, token: str) -> None:
 
 
 def _locate_to_create(request: DavRequest, limits: Limits, *destination: Names) -> list[Place]:
-    """Do the same as `locate_to_change`, for a request that may create an entry at its last path."""
+    """Lock the drives, and return the places of the request's path and its destination. The last may get a new entry.
+
+    Two cases need preparing. An editor's temporary file beside a shared document needs its folder in the person's own
+    drive. And if the person wants the name that is reserved for the folder with all shares, and has no shares, that
+    folder takes another name.
+    """
     person = request.person
     found = locate_to_change(person, request.names, *destination, is_by_app=request.is_by_app)
     if found[-1].lacks_folder:
@@ -221,7 +238,11 @@ def _locate_to_create(request: DavRequest, limits: Limits, *destination: Names) 
 
 
 def _hold_name(request: DavRequest, place: Place, mime_type: str, limits: Limits) -> None:
-    """Put a placeholder at a free name."""
+    """Put a placeholder at a free name.
+
+    A placeholder is an empty file whose version the first real content replaces. A shared file that only looks absent
+    during a save needs none, and appears again instead.
+    """
     nearest = place.writable()
     if place.is_hidden:
         vacated_names.forget(nearest.entry_id)
@@ -240,6 +261,7 @@ def _end_steps(request: DavRequest, left: Place) -> None:
 
 
 def _hide(request: DavRequest, place: Place) -> None:
+    """Let a file that is shared without its folder look absent to this key for a moment, and end its locks."""
     entry = place.existing().check_writable()
     check_unlocked(request, place)
     locks.remove_within(place)
@@ -273,7 +295,10 @@ def _becomes_version(source: Place, target: Place) -> bool:
 
 
 def _make_way(request: DavRequest, source: Place, target: Place, to: Destination) -> None:
-    """Check the destination of a copy or move, and trash what cannot get a version."""
+    """Check the destination of a copy or move, and move an entry that is in the way to the trash.
+
+    A file that another file replaces stays, because it gets that content as a new version.
+    """
     source.existing()
     nearest = target.writable()
     outer, inner = sorted((source.lock_path, target.lock_path))
@@ -293,6 +318,10 @@ def _folder_id(place: Place) -> str:
 
 
 def _copy(request: DavRequest, source: Place, target: Place, to: Destination, limits: Limits) -> None:
+    """Copy the source to a destination that `_make_way` has checked. An existing file there gets a new version.
+
+    Without `to.is_deep`, the copy of a folder is empty. Dead properties are copied too.
+    """
     entry = source.existing()
     folder_id = _folder_id(target)
     if _becomes_version(source, target):
