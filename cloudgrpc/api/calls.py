@@ -108,6 +108,12 @@ class Guard:
         return stream if inspect.isasyncgenfunction(serve) else answer
 
     async def _caller(self, method: MethodDescriptor, rule: pb.Rule, request: Any) -> Caller | Operator | None:
+        """Check the credentials in a request against its RPC's rule. Return the account's caller, an operator, or None.
+
+        A proof is a secret in the request, such as a verification token. `reader` and `writer` accept a session or an
+        access key, and `writer` refuses a read-only key. `caller` and `owner` accept only a session, and `owner` also
+        that of a closed account.
+        """
         is_anonymous = rule.callers == pb.Rule.ANYBODY_OR_SESSION and not request.session_token
         # A proof is checked by the action that uses it.
         if is_anonymous or rule.callers in {pb.Rule.ANYBODY, pb.Rule.PROOF}:
@@ -178,9 +184,12 @@ class Calls:
         if visitor.host and not method.startswith(NODE_SERVICE):
             self._limiter.take(visitor)
         if method.startswith(DEFERRABLE):
+            # Under overload, these calls wait for their turn or are refused.
             await self._overload.admit(visitor.host)
         rule = rules().get(method.removeprefix(PREFIX))
         is_reading = rule is None or rule.effect == pb.Rule.READS
+        # If the drive stops for a move during this call, its later transactions fail, so that the last backup misses
+        # nothing.
         self._restore_mode.guard_changes(is_on=not is_reading and not method.startswith(WHILE_STOPPED))
         if is_change(method):
             await self._restore_mode.check()

@@ -159,6 +159,7 @@ class ChunkConnection:
             on_sent(sent)
 
     def _send_without_copy(self, descriptor: int, offset: int, length: int) -> int:
+        """Wait until the socket is writable, call sendfile once, and return how many bytes it sent."""
         writable = select.poll()
         writable.register(self.socket, select.POLLOUT)
         while writable.poll(self._set_timeout() * 1000):

@@ -74,6 +74,10 @@ class FailoverChannel:
             channel.close()
 
     def _choose_again(self) -> None:
+        """Probe the gateways, and switch to the best one.
+
+        If a gateway served at the last probe and none does now, the probes are repeated for up to RECONNECT_S.
+        """
         until_s = time.monotonic() + (RECONNECT_S if self._state is State.SERVING else 0)
         while True:
             self.address, self._state = self._best()
@@ -82,6 +86,7 @@ class FailoverChannel:
             time.sleep(0.2)
 
     def _best(self) -> tuple[str, State]:
+        """Probe the gateway in use and then the others, until one serves. Return the best address with its state."""
         states = {}
         for address in sorted(self.channels, key=lambda address: address != self.address):
             states[address] = _probe(self.channels[address])
@@ -130,6 +135,7 @@ def may_repeat(failure: grpc.Call, request: object) -> bool:
 
 
 def _probe(channel: grpc.Channel) -> State:
+    """Ask a gateway's health service, and classify the result. ANSWERING means that it is there but does not serve."""
     try:
         reply = health_pb2_grpc.HealthStub(channel).Check(health_pb2.HealthCheckRequest(service=PROBED), PROBE_S)
     except grpc.RpcError as error:

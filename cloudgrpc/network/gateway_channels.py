@@ -53,6 +53,7 @@ class GatewayChannels:
                 reply = await _call(channel, method, request, secret, timeout_s)
             except OF_ONE_GATEWAY as error:
                 errors.append(error)
+                # The gateway that failed moves to the end, so that the next call begins with another one.
                 self._channels.rotate(-1)
                 await self._note(channel, is_silent=isinstance(error, CallTooSlow))
             else:
@@ -72,6 +73,7 @@ class GatewayChannels:
             await channel.close()
 
     async def _note(self, channel: ClusterChannel[Any], *, is_silent: bool) -> None:
+        """Count the timeouts of a gateway in a row, and replace its connection after MAX_SILENCES of them."""
         self._silences[channel.address] = self._silences[channel.address] + 1 if is_silent else 0
         if self._silences[channel.address] >= MAX_SILENCES:
             self._silences[channel.address] = 0

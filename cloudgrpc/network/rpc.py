@@ -318,6 +318,7 @@ def trailers_of(error: CloudError) -> tuple[tuple[str, str], ...]:
 
 
 def facts_of(error: CloudError) -> str:
+    """Return an error's facts as JSON for the trailing metadata. Long texts are cut, and other long values dropped."""
     facts = error.facts
     for name in [name for name, fact in facts.items() if len(json.dumps(fact)) > FACT_BYTES]:
         if isinstance(fact := facts.pop(name), str):

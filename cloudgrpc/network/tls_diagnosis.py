@@ -43,7 +43,8 @@ NOT_YET = 9
 OTHER_NAME = 62
 OTHER_ADDRESS = 64
 PLAINTEXT = {"WRONG_VERSION_NUMBER", "HTTP_REQUEST", "RECORD_LAYER_FAILURE"}
-# A proxy does that while its server is away. Which of these is raised depends on the version of Python.
+# These errors mean that the peer closed the connection, as a proxy does while its server is away. Which of them is
+# raised depends on the version of Python.
 HUNG_UP = (ssl.SSLEOFError, ssl.SSLZeroReturnError, ssl.SSLSyscallError, ConnectionError)
 WAY_OUT = "turn it off here, too."
 
@@ -70,6 +71,11 @@ def diagnose(host: str, port: int, tls: Tls | None, expected: str = "", way_out:
 
 
 def _diagnose_tls(host: str, port: int, tls: Tls, wanted: str, way_out: str) -> CloudError | None:
+    """Make a TLS handshake, and return the error that explains its failure, or None if the server answers.
+
+    `wanted`: the name that the server's certificate must contain. `way_out`: advice for the user if the server uses
+    plaintext. Raises: OSError if the server cannot be reached or hangs up during the handshake.
+    """
     address = rpc.address(host, port)
     try:
         answer = _first_answer(host, port, _context(tls), wanted)
@@ -110,6 +116,7 @@ def _context(tls: Tls) -> ssl.SSLContext:
 
 
 def _speaks_tls(host: str, port: int) -> bool:
+    """Return whether the server answers a TLS handshake in TLS, even if it then refuses the handshake."""
     try:
         with _connect(host, port) as raw, _unverified().wrap_socket(raw, server_hostname=host.strip("[]")):
             return True
@@ -120,6 +127,7 @@ def _speaks_tls(host: str, port: int) -> bool:
 
 
 def _names_at(host: str, port: int) -> str:
+    """Return the names and IP addresses in the server's certificate, unverified, for an error message."""
     from cryptography import x509
 
     with _connect(host, port) as raw, _unverified().wrap_socket(raw, server_hostname=host.strip("[]")) as connection:

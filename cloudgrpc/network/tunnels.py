@@ -186,6 +186,11 @@ class Tunnels:
         await asyncio.gather(*self._listening, return_exceptions=True)
 
     def _supersede(self, origin: Origin) -> None:
+        """End the tunnels that a new one from this origin replaces.
+
+        Among those from the same node to the same address, these are the unused one and all with an earlier `line_id`,
+        which the node has given up. If the node still has too many unused tunnels, its oldest ends, too.
+        """
         for old in self._open:
             is_same_way = (old.origin.folder, old.origin.dialed) == (origin.folder, origin.dialed)
             if is_same_way and (old.is_unused or old.origin.line_id != origin.line_id):
@@ -198,6 +203,7 @@ class Tunnels:
         return next((one for one in reversed(self._open) if one.origin.folder == folder and one.is_unused), None)
 
     async def _listen(self, folder: Folder, listener: socket.socket) -> None:
+        """Accept the gateway's own connections on a node's loopback port, and join each to a tunnel of that node."""
         async with asyncio.TaskGroup() as joining:
             while True:
                 try:
@@ -209,10 +215,12 @@ class Tunnels:
                     joining.create_task(self._join(folder, local))
 
     async def _join(self, folder: Folder, local: socket.socket) -> None:
+        """Hand a local connection to the node's newest unused tunnel, or close it if none arrives in time."""
         with contextlib.suppress(TimeoutError), contextlib.ExitStack() as closing:
             closing.enter_context(local)
             async with asyncio.timeout(BUSY_WAIT_S if self.has(folder) else WAIT_S), self._arrived:
                 while not (tunnel := self._unused(folder)):
                     await self._arrived.wait()
                 tunnel.connection.set_result(local)
+                # From here on, `serve` carries the connection and closes it.
                 closing.pop_all()

@@ -173,6 +173,10 @@ class ClientSocket(asyncio.Protocol):
         self._writable.set()
 
     async def _wait_readable(self, min_bytes: int) -> None:
+        """Wait for data. For a large `min_bytes`, Linux first gathers so many, which saves wake-ups (SO_RCVLOWAT).
+
+        After `gather_s`, a single byte is enough again, so that a slow sender is not taken for a silent one.
+        """
         if min_bytes <= TLS_RECORD_BYTES or sys.platform != "linux":
             await self._readable.wait()
             return
@@ -203,11 +207,13 @@ class ClientSocket(asyncio.Protocol):
                     raise asyncio.CancelledError from None
 
     def _count_ahead(self, change_bytes: int) -> None:
+        """Adjust the count of received but unread bytes, and pause reading while it exceeds AHEAD_BYTES."""
         was_full = self._ahead_bytes > AHEAD_BYTES
         self._ahead_bytes += change_bytes
         if was_full != (self._ahead_bytes > AHEAD_BYTES) and not self._transport.is_closing():
             (self._transport.resume_reading if was_full else self._transport.pause_reading)()
 
     def _progress(self, moved_bytes: int, ahead_s: float) -> None:
+        """Credit the connection with the time that these bytes take at the minimum speed, up to `ahead_s` from now."""
         if not self.is_idle:
             self._useful_until = min(self._useful_until + moved_bytes / MIN_BYTES_PER_S, clock.monotonic() + ahead_s)

@@ -110,6 +110,8 @@ class _Exchange:
 
     async def _skip_body(self) -> None:
         """Read what the app has left, because many clients read no response before they have sent everything."""
+        # Each piece costs PIECE_COST_BYTES and earns its length. So skipping stops early only for a body in tiny
+        # chunks.
         credit_bytes = SKIPPED_PIECES * PIECE_COST_BYTES
         with self._client.idle():
             async with asyncio.timeout(None if self._http.our_state is h11.DONE else LINGER_S):
@@ -155,6 +157,7 @@ class _Exchange:
         }
 
     async def _respond(self, app: ASGIApp, scope: Scope) -> None:
+        """Run the app for one request. If it leaves the response unfinished, answer 500 or cut the connection."""
         try:
             await app(scope, self._receive, self._send)
         except Exception as error:
@@ -162,6 +165,7 @@ class _Exchange:
                 log.exception("an HTTP request failed")
         finally:
             self._client.cancel_when_lost(None)
+            # This does nothing after a complete response.
             self._refuse(HTTPStatus.INTERNAL_SERVER_ERROR)
 
     def _refuse(self, status: HTTPStatus) -> None:
@@ -184,6 +188,8 @@ class _Exchange:
             data = await self._client.read(self._step_bytes, self._coming_bytes)
             step_lines = 0 if self._has_length else data.count(b"\n")
             if step_lines > STEP_LINES:
+                # So many lines could be trailers, which h11 would parse in one go. The bytes are read again in smaller
+                # steps.
                 self._client.unread(data)
                 self._step_bytes = STEP_LINES
             else:
@@ -194,6 +200,7 @@ class _Exchange:
         return event
 
     async def _receive(self) -> Message:
+        """Return the next piece of the body, as ASGI's `receive`. After the body, wait until the client disconnects."""
         if self._http.they_are_waiting_for_100_continue:
             self._write(h11.InformationalResponse(status_code=100, headers=[], reason=b"Continue"))
         try:
@@ -216,6 +223,7 @@ class _Exchange:
             raise asyncio.CancelledError
         if message["type"] == "http.response.start":
             self._begin(message["status"], list(message.get("headers", ())))
+            # The head is sent in the next turn of the event loop, unless a body takes it along before.
             asyncio.get_running_loop().call_soon(self._write)
             self._client.cancel_when_lost(asyncio.current_task())
             return
@@ -231,6 +239,7 @@ class _Exchange:
     def _begin(self, status: int, headers: list[tuple[bytes, bytes]]) -> None:
         """Begin a response. Every refusal passes here, be it of a route, a limit or this server."""
         if status >= HTTPStatus.BAD_REQUEST:
+            # Android's app gives a photo up after most failures, so it gets a status after which it retries.
             status = phones.status_for(self._agent, self._method, self._path, status, has_condition=self._has_condition)
             self._is_cut = self._coming_bytes > PHONE_SKIPPED_BYTES and phones.phone_of(self._agent) == phones.ANDROID
         # The rest of the request's body may never come, so the connection cannot be reused (RFC 9110, 10.1.1).

@@ -36,6 +36,7 @@ async def keep_renewed(credentials: Credentials, renew: Renew, clock: Callable[[
     wait_s = LOOK_S
     logged = ""
     while True:
+        # The pause shrinks as the expiry comes near, so that several more attempts fit before it.
         await asyncio.sleep(min(wait_s, max(0.2, (credentials.expires_at - clock()) / 10)))
         if not credentials.is_due(clock()):
             continue

@@ -148,6 +148,11 @@ class TlsFailureLog:
                     log.exception("could not parse the output of gRPC")
 
     def _read_line(self, line: bytes) -> None:
+        """Pass a line on to the real standard error, or collect it if it belongs to gRPC's trace of handshakes.
+
+        A message of gRPC spans several lines. It is reported as soon as the collected lines describe a failed
+        handshake.
+        """
         beginning = BEGINNING.match(line)
         if beginning:
             self._record = b""
@@ -164,6 +169,7 @@ class TlsFailureLog:
             self._report_once(FailedHandshake(failed["peer"].decode(), port, words_of(failed["why"].decode())))
 
     def _report_once(self, failed: FailedHandshake) -> None:
+        """Report a failure, unless the same host has failed on this port for the same reason within QUIET_S."""
         key = (failed.peer.rpartition(":")[0], failed.port, failed.reason)
         moment = clock.monotonic()
         if moment - self._reported_at.get(key, -QUIET_S) < QUIET_S:

@@ -148,12 +148,14 @@ class Authority:
         from cryptography.hazmat.primitives.hashes import SHA256
         from cryptography.x509.oid import ExtendedKeyUsageOID
 
+        # Unlike `bundle`, signing fails if the files are damaged, instead of using what was read last.
         self._reload()
         signer = self._trusted[0]
         request = read_request(csr_pem)
         key = self._signing_key(signer)
         moment = self._clock()
         life_s = self._days * DAY_S
+        # A certificate never outlives its authority. The added second makes up for `_moment`, which rounds down.
         expires = min(_moment(moment + life_s) + dt.timedelta(seconds=1), signer.not_valid_after_utc)
         names = [x509.DNSName(identity.host), *map(general_name, dict.fromkeys(extra_names))]
         certificate = (
@@ -198,6 +200,7 @@ class Authority:
         with private_files.changing(self._folder):
             self._reload()
             chosen = self._find(ca_id)
+            # This raises an error if the authority's private key is missing, before any file changes.
             self._signing_key(chosen)
             self._write_trusted([chosen, *(each for each in self._trusted if each is not chosen)])
         self._reload()
@@ -269,6 +272,7 @@ class Authority:
         self._file_state = mark
 
     def _self_signed(self, key: EllipticCurvePrivateKey) -> Certificate:
+        """Return the root certificate of an authority with this key. Its name contains the authority's ID."""
         from cryptography import x509
         from cryptography.hazmat.primitives.hashes import SHA256
 
@@ -330,6 +334,7 @@ def general_name(name: str) -> GeneralName:
 
 
 def _usage(**allowed: bool) -> Any:
+    """Return the X.509 extension KeyUsage that allows only the named uses. Its constructor demands all nine flags."""
     from cryptography import x509
 
     nothing = dict.fromkeys(

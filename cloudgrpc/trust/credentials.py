@@ -211,7 +211,11 @@ class Credentials:
             private_files.rename(self._next_key, self._key)
 
     def _current(self) -> _Snapshot:
-        """Return the current credentials. Raises: SettingsWrong if no valid ones were ever read."""
+        """Return the current credentials, after reading the files again if they have changed.
+
+        If the changed files are invalid, this logs one warning and keeps the previous credentials.
+        Raises: SettingsWrong if no valid ones were ever read.
+        """
         file_state = self._current_file_state()
         if self._snapshot is None:
             self._snapshot, self._file_state = self._read()
@@ -253,6 +257,7 @@ class Credentials:
             trusted = authorities(bundle)
         except ValueError as error:
             raise SettingsWrong(faults=f"{self._trusted}: is damaged: {error}") from error
+        # After a crash in `accept`, the key of the new certificate may still have its temporary name.
         for key_path in (self._key, self._next_key):
             pem = private_files.read(key_path)
             if pem is not None and _fits(key_path, pem, certificate):
@@ -280,6 +285,7 @@ def lifetime_s(certificate: Certificate) -> float:
     Certificates are already valid SKEW_S before their issue, because clocks differ. That time is not counted.
     """
     span_s = (certificate.not_valid_after_utc - certificate.not_valid_before_utc).total_seconds()
+    # `Authority.issue` backdates a very short certificate by its own lifetime instead, which doubles the span.
     return span_s - SKEW_S if span_s > 2 * SKEW_S else span_s / 2
 
 

@@ -97,6 +97,7 @@ def public_certificate(config: Config, credentials: Credentials) -> tuple[bytes,
         raise SettingsWrong(faults=f"[tls] certificate_file: {path} is not a certificate") from error
     # Trust the certificate itself, not its authority, because a public authority also signs certificates of others.
     name = next(iter(dns_names(own)), config.gateway.host)
+    # A wildcard is no name to connect to, so an arbitrary label takes its place.
     return own.public_bytes(Encoding.DER), name.replace("*", "join")
 
 

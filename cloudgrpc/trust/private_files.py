@@ -156,6 +156,10 @@ def changing(folder: Path) -> Iterator[None]:
 
 
 def _check(path: Path, facts: os.stat_result, open_words: str) -> None:
+    """Raise SettingsWrong if another user owns the path, or if group or others have any access to it.
+
+    `open_words` is the message for the second case.
+    """
     # Windows has no modes. There, a file is as private as its folder.
     if sys.platform == "win32":
         return

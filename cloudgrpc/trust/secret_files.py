@@ -106,6 +106,7 @@ class SecretFile:
         """
         with private_files.changing(self._folder):
             lines = self._lines()
+            # This is the index of the secret's line. The line at index 0 is in use already.
             place = rotation.place_of(self.fingerprints(), fingerprint)
             if place:
                 self._write(rotation.made_first(lines, place))

@@ -123,6 +123,8 @@ def watched_master_keys(config: Config, clock: Callable[[], float] = time.monoto
         lines = rotation.lines_of(_text(config, MASTER, make))
         return rotation.master_keys("\n".join([*lines, *config.encryption.old_master_keys]), place)
 
+    # `read` looks at `may_lack`. At the first read, the key may be absent only if encryption at rest is off. At later
+    # reads, it may be absent only if it was absent then.
     may_lack = not config.encryption.at_rest
     may_lack = read(new_master_key) is NO_KEYS
     return WatchedFile(path, read, clock)

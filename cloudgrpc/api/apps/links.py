@@ -141,6 +141,10 @@ def _number(link: ListedLink) -> str:
 
 
 def _options(fields: Mapping[str, str]) -> dict[str, object]:
+    """Translate the fields of Nextcloud's share API into the options of a link. Absent fields set no option.
+
+    Raises: InvalidField for features that links do not have.
+    """
     options: dict[str, object] = {name: fields[name] for name in ("password", "label") if name in fields}
     # ownCloud calls the label "name".
     if "name" in fields:
@@ -151,6 +155,7 @@ def _options(fields: Mapping[str, str]) -> dict[str, object]:
         raise InvalidField(field="note", reason="is not offered")
     if "publicUpload" in fields:
         options["access"] = "upload" if fields["publicUpload"].lower() == "true" else "read"
+    # Nextcloud has five permission bits, and only those for reading and creating count here.
     if (bits := fields.get("permissions", "")) in map(str, range(1, 32)):
         options["access"] = {value: name for name, value in PERMISSIONS.items()}.get(int(bits) & (READ | CREATE), "")
     if "expireDate" in fields:
@@ -166,6 +171,7 @@ def _end_of(day: str) -> str:
 
 
 def _share(caller: Caller, link: ListedLink, entry: Resource, url: str) -> object:
+    """Describe a public link with the fields of a share in Nextcloud's API."""
     terms = link.terms
     path = "/" + "/".join(entry.names)
     until = terms.until_at and datetime.fromtimestamp(terms.until_at // 10**6, UTC).strftime("%Y-%m-%d 00:00:00")

@@ -53,6 +53,7 @@ def routes(keys: KeyCalls, resources: Resources, previews: Previews) -> list[Rou
         # Android asks for half the size of its screen, both for the viewer and for each tile of the media tab.
         is_screen = 1 < short < long
         size: Size = "thumbnail" if long <= TILE_PIXELS and not is_screen else "preview"
+        # The last argument spares reading the picture if the request's entity tag shows that the app has it already.
         picture = await previews.read(caller, file_id, 0, size, conditional.is_settled(request))
         if is_screen and long <= HALF_SCREEN_PIXELS:
             picture = await previews.shrunk(caller.account_id, picture, min(max(long, MIN_PIXELS), MAX_PIXELS))
@@ -62,6 +63,7 @@ def routes(keys: KeyCalls, resources: Resources, previews: Previews) -> list[Rou
             request,
             picture,
             size,
+            # An address that names the file's current version may be cached without asking again.
             names_version=f'"{etag}"' in etags(picture.file, DavRequest(caller, (), is_by_app=True)),
         )
 

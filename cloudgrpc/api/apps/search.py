@@ -104,11 +104,17 @@ class Search:
         return {"name": "Files", "isPaginated": has_more, "entries": entries, "cursor": skipped + len(found)}
 
     async def _ids(self, dav: DavRequest, query: Query) -> list[str]:
+        """Return the IDs of the entries that a query finds, after its offset and up to its limit.
+
+        Results by name and favourites are sorted by name, folders first. A query for MIME types returns media, and any
+        other returns recent files.
+        """
         if query.number is not None:
             with suppress(Missing):
                 return [await self._resources.id_by_number(dav.person, query.number)]
             return []
         place, _ = await self._resources.find(dav, with_usage=False)
+        # A path without an entry of its own has no folder to search, but `_media` still searches the shares below it.
         folder_id = place.entry.entry_id if place.entry else None
         end = query.skipped + query.limit
         pages = _nothing if folder_id is None else self._pages(dav.person, folder_id, query)

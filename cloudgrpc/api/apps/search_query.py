@@ -69,6 +69,7 @@ def report_in(body: bytes) -> Query:
 
 
 def _add(query: Query, conditions: Element | None) -> None:
+    """Add the comparisons in a tree of conditions to the query."""
     for one in () if conditions is None else conditions:
         operator = one.tag.removeprefix(DAV)
         name = next((prop.tag for prop in one.iterfind(f"{DAV}prop/*")), "")
@@ -80,6 +81,10 @@ def _add(query: Query, conditions: Element | None) -> None:
 
 
 def _compare(query: Query, operator: str, name: str, value: str) -> None:
+    """Add one comparison of the property `name` with `value` to the query. Unknown properties are ignored.
+
+    A comparison of times counts only for the time by which the results are ordered. "%" is the wildcard of `like`.
+    """
     is_time = name == (CHANGED if query.is_by_change else TAKEN)
     if name == f"{DAV}getcontenttype":
         query.types += (value.partition("%")[0].lower(),)

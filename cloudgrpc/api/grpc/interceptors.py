@@ -61,6 +61,7 @@ class RequestMeter(grpc.aio.ServerInterceptor):
         return handler._replace(**{kind: self._metered(getattr(handler, kind), method)})
 
     def _metered(self, behaviour: Callable[..., Any], method: str) -> Callable[..., Any]:
+        """Wrap an RPC's handler function so that its status and duration are counted when it ends."""
         began = clock.monotonic()
 
         def record(context: Context, failure: BaseException | None) -> None:
@@ -143,6 +144,7 @@ class ErrorsToStatuses(grpc.aio.ServerInterceptor):
         return guarded
 
     async def _fail(self, context: Context, method: str, error: Exception) -> NoReturn:
+        """End a failed call with the gRPC status for its error. An AbortError has set its status already."""
         if isinstance(error, grpc.aio.AbortError):
             raise error
         # This error means that a write failed before gRPC had cancelled the call.

@@ -1,1 +1,1 @@
-"""The HTTP endpoints: Campay's webhook, metrics and health."""
+"""The HTTP endpoints: the page and its calls, transfers, public links, the console, Campay's webhook, monitoring."""

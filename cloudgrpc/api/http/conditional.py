@@ -68,6 +68,7 @@ def select(request: Request, current: Validators, size_bytes: int, headers: Mapp
     wanted = requested_range(request.headers.get("range", ""), size_bytes)
     if wanted is None or not conditions.allows_range(current):
         return Selection(range(size_bytes), HTTPStatus.OK, headers)
+    # The request guards its range only by a date that another version has too, so the client could join parts of both.
     if conditions.may_join_versions(current):
         return _failed()
     if not wanted:

@@ -75,6 +75,7 @@ class Conversions:
             for offset in range(chosen.part.start, end, SLOW_PIECE_BYTES):
                 length = min(SLOW_PIECE_BYTES, end - offset)
                 piece = await asyncio.to_thread(jpeg.spool.read_at, offset, length)
+                # The bytes count against the traffic limit that applies to the original, such as that of a public link.
                 self._downloads.gate.count(original.payer, length, has_more=offset + length < end)
                 await self._downloads.pass_on(write, piece, write.delivered_bytes)
 

@@ -57,7 +57,8 @@ class FileDownload:
         response = await self.answer(
             request, opened, file_etags(file.digest, file.version_id), file.modified_at // 10**6
         )
-        # Not what an editor opens: after a restore from a backup, a version's number may stand for other bytes.
+        # Browsers may cache a numbered version of a media file. Other files, which an editor may open, are checked each
+        # time: after a restore from a backup, a version's number may stand for other bytes.
         if version and file.media and response.status_code < HTTPStatus.BAD_REQUEST:
             response.headers.update(conditional.KEPT)
         return response
@@ -83,6 +84,7 @@ class FileDownload:
         return await self._send(request, part, chosen.headers, chosen.status)
 
     async def _send(self, request: Request, opened: Opened, headers: dict[str, str], status: int) -> Response:
+        """Return the response with the opened range: from memory for a small file, and streamed for any other."""
         content = await self._downloads.small(opened) if request.method != "HEAD" else None
         if content is not None:
             return Response(content, status, headers)

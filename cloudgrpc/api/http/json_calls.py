@@ -80,6 +80,10 @@ class JsonCall:
         return self._calls.route(f"/api/{self._name}", self.respond, self._name, ["POST"])
 
     async def respond(self, request: Request) -> Response:
+        """Run the RPC with the JSON in the body and the session token from the cookie.
+
+        A session token in the answer is moved into the cookie, so that no script of the page sees it.
+        """
         message = await message_in(request, self._request, await self._max_bytes(request))
         if getattr(message, TOKEN, "") or is_access_key(getattr(getattr(message, "metadata", None), TOKEN, "")):
             raise InvalidField(field="sessionToken", reason="is not allowed here, because the session is in a cookie")

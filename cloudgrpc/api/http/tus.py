@@ -126,6 +126,10 @@ class TusUploads:
         self._senders: dict[str, _Sender] = {}
 
     async def begin(self, request: Request) -> Response:
+        """Create an upload, or find the unfinished one with the same fingerprint, and store a body that comes with it.
+
+        An empty file is finished at once, because no PATCH will follow.
+        """
         caller = await self._calls.caller_of(request)
         about = _metadata(request.headers.get("upload-metadata", ""))
         expected = about.get("expected_version", "")
@@ -142,6 +146,7 @@ class TusUploads:
         )
         fingerprint = valid_fingerprint(about.get("fingerprint", ""))
         session = await self._sessions.begin(upload_stream.request_of(caller, metadata), fingerprint, is_resumed=True)
+        # The metadata is stored, because tus returns it in the answer to HEAD.
         await self._uploads.describe(session.upload_id, _kept(request.headers.get("upload-metadata", "")))
         if not session.size_bytes:
             await self._sessions.finish(caller, session.upload_id, "")

@@ -157,6 +157,8 @@ class Guard:
                     caching = headers.get("cache-control", "")
                     headers.update(LINK_HEADERS | ({"Cache-Control": caching} if "max-age" in caching else {}))
                 is_page = headers.get("content-type", "").startswith("text/html")
+                # A browser gets its device cookie with its first page, so that rate limits can tell devices behind one
+                # address apart.
                 cookie = self._devices.first_header(HTTPConnection(scope)) if is_page else None
                 if cookie:
                     headers.append("Set-Cookie", cookie)

@@ -48,7 +48,10 @@ MINUTE_US = 60_000_000
 
 class Payments(Protocol):
     async def ring(self, external_reference: str, reference: str) -> None:
-        """Read this payment's record at Campay; an unknown payment is ignored. Raises: CloudError."""
+        """Have Campay's record of this payment read in the background. Unknown payments are ignored.
+
+        `external_reference` is our ID of the payment, and `reference` is Campay's. Raises: CloudError.
+        """
 
 
 def build_app(

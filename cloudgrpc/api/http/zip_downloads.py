@@ -100,6 +100,10 @@ class ZipDownload:
         return StreamedResponse(write_body, {**headers, "Cache-Control": "no-store"})
 
     async def _send(self, caller: Person, selected: Sequence[File | Folder], write: Write) -> None:
+        """Write the archive entry by entry. Folders and small files come as bytes, and larger files are streamed.
+
+        A content of None stands for a file whose GPS position cannot be removed, and a text file explains its absence.
+        """
         archive = ZipWriter(self._archiving.utc_offset_s)
         output = _Output(write)
         async with aclosing(self._archiving.contents(caller, selected, self._downloads)) as members:
@@ -158,6 +162,7 @@ def _entry(path: str, entry: File | Folder) -> ZipEntry:
     seconds = entry.modified_at // 1_000_000 if modified_ns is None else modified_ns // 1_000_000_000
     # Windows has neither modes nor links, so unzip applies the umask to an entry that claims to come from there.
     if entry.attributes.is_foreign:
+        # Somebody else chose this entry's mode or link target, so neither is passed on.
         return ZipEntry(path, seconds, WINDOWS, WINDOWS_FILE if is_file else WINDOWS_FOLDER)
     return ZipEntry(path, seconds, UNIX, _mode(path, entry) << 16 | (0 if is_file else WINDOWS_FOLDER))
 

@@ -34,7 +34,7 @@ SHARE_DEPTH = 3
 # The apps use this number for a public link.
 LINK_SHARE = 3
 
-# Android ignores one without an ID or a name.
+# Android ignores a sharee without an ID or a name.
 _LINK_SHAREE = (
     f"<nc:sharee><nc:id>link</nc:id><nc:display-name>Link</nc:display-name><nc:type>{LINK_SHARE}</nc:type></nc:sharee>"
 )

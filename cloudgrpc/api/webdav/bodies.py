@@ -40,6 +40,7 @@ class Wanted:
 # The cache helps, because a client sends the same body every time.
 @lru_cache(maxsize=32)
 def wanted_in(body: bytes) -> Wanted:
+    """Return the properties that the body of a PROPFIND asks for. An empty body asks for all, as RFC 4918 says."""
     if not body.strip():
         return Wanted(is_all=True)
     root = parse(body, "{DAV:}propfind")
@@ -77,6 +78,7 @@ def changes_in(body: bytes) -> dict[str, Element | None]:
 
 
 def lock_terms_in(body: bytes, seconds: int, *, is_deep: bool) -> LockTerms:
+    """Return the lock that the body of a LOCK asks for. `is_deep`: it also covers everything below a folder."""
     root = parse(body, "{DAV:}lockinfo")
     scopes = [one.tag for one in root.iterfind("{DAV:}lockscope/*")]
     if scopes not in (["{DAV:}exclusive"], ["{DAV:}shared"]) or root.find("{DAV:}locktype/{DAV:}write") is None:

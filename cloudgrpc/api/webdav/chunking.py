@@ -82,6 +82,7 @@ class Chunking:
         return Response(status_code=201)
 
     async def _list(self, request: Request, caller: Caller) -> Response:
+        """List the parts of an open upload with their sizes, so that an app can resume it."""
         name = _name(request)
         upload = await self._parts.find_open(caller, name)
         folder = (caller.account_id, name)
@@ -98,6 +99,7 @@ class Chunking:
         return await self._store(request, caller, _name(request), int(name[1]), name[0])
 
     async def _store(self, request: Request, caller: Caller, name: str, number: int, part_name: str) -> Response:
+        """Store the body as one part of the upload `name`. `number` orders the parts, and listings show `part_name`."""
         if (size_bytes := headers.size_of(request)) is None:
             return replies.failure(InvalidField(field="Content-Length", reason="is required"), 411)
         upload = await self._parts.find_open(caller, name)
@@ -105,7 +107,8 @@ class Chunking:
         try:
             await self._parts.put(caller, upload, number, part_name, size_bytes, read=read)
         except QuotaExceeded:
-            # The parts would keep out photos that fit. Only Android is known to ask at each try which are there.
+            # This drops the stored parts and frees their quota, which would keep out photos that fit. It is done only
+            # for Android, because only that app is known to ask at each try which parts are there.
             if headers.is_android(request) and not upload.announced_bytes:
                 await self._parts.set_aside(upload, size_bytes)
             raise

@@ -72,6 +72,10 @@ class KeyCall:
         await self.keys.calls.run(request, self.rpc, self._respond, send, partial(self.report, request))
 
     async def _respond(self, request: Request) -> Response:
+        """Check the access key and run the endpoint.
+
+        If a device's upload is refused for a lasting reason, the file is recorded as missing from that device's backup.
+        """
         caller = await self.keys.accounts.key_holder(headers.key_of(request))
         if caller.key and caller.key.is_read_only and is_change(self.rpc):
             raise AccessKeyReadOnly
@@ -85,7 +89,8 @@ class KeyCall:
                 await self.keys.access_keys.note_refused(caller, name, error)
             raise
         except Missing:
-            # Android gives a photo up if it cannot create its folder. So it hears that one is missing only if it can.
+            # Android gives a photo up if it cannot create its folder. So if creating one would be refused now, `admit`
+            # raises that refusal in place of the 404.
             if request.method == "HEAD" and request.scope["path"].endswith("/") and headers.is_android(request):
                 await self.keys.calls.admit(request, "FileService/CreateFolder")
             raise

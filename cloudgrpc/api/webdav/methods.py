@@ -164,6 +164,11 @@ class Methods:
         return response
 
     async def propfind(self, request: Request, dav: DavRequest) -> Response:
+        """Answer PROPFIND with the properties of an entry, and for a folder with depth 1 those of its members.
+
+        The answer is streamed if it lists members or needs checksums, which may take long to compute.
+        Raises: DepthInfinite for a folder with infinite depth.
+        """
         depth = headers.depth_of(request, "0", "1", INFINITY)
         wanted = bodies.wanted_in(await xml_of(request))
         place, resource = await self._resources.find(dav, with_usage=not properties.QUOTA.isdisjoint(wanted.names))
@@ -237,6 +242,11 @@ class Methods:
             one.checksums = found[version_id]
 
     async def proppatch(self, request: Request, dav: DavRequest) -> Response:
+        """Change all properties of the request or none, and answer with a status for each.
+
+        If one is refused, the others get 424 (Failed Dependency). Dead properties are those that a client stores
+        freely.
+        """
         changes = bodies.changes_in(await xml_of(request))
         patch = properties.patch_of(dav, changes)
         # The empty patch is still applied, so that the errors of locks and permissions are reported.
@@ -254,6 +264,7 @@ class Methods:
         )
 
     async def lock(self, request: Request, dav: DavRequest) -> Response:
+        """Lock a path, which creates the file if the name is free. A LOCK without a body refreshes an existing lock."""
         body = await xml_of(request)
         seconds = headers.timeout_of(request)
         if not body:

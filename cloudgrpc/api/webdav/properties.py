@@ -49,6 +49,10 @@ class Patch:
 
 
 def patch_of(dav: DavRequest, changes: Mapping[str, Element | None]) -> Patch:
+    """Sort the changes of a PROPPATCH into the time of change, the favourite mark, dead properties and refusals.
+
+    Dead properties are those that the server only stores for clients. A value of None removes a property.
+    """
     patch = Patch()
     letters = 0
     for name, value in changes.items():

@@ -72,6 +72,10 @@ def _target(config: Config, url: str | None) -> settings.Database:
 
 
 def _copy(source: Source, target: settings.Database, path: Path, args: argparse.Namespace) -> int | None:
+    """Show source and target, ask for confirmation, then copy and compare the rows, and print the next steps.
+
+    An interrupted copy is continued, unless --restart is given.
+    """
     counts = {heading.table: source.count(heading) for heading in source.headings}
     print(f"from  SQLite in {path}\n      {sum(counts.values()):,} rows in {len(counts)} tables")
     print(f"to    {_description(target)}", flush=True)
@@ -96,6 +100,10 @@ def _copy(source: Source, target: settings.Database, path: Path, args: argparse.
 
 
 def _fill(source: Source, counts: dict[str, int], before: int) -> Copied:
+    """Copy the remaining rows in batches, compare all rows, and only then create indexes and foreign keys.
+
+    `counts`: the rows of each table. `before`: the rows that an interrupted run has copied already.
+    """
     total = max(sum(counts.values()), 1)
     done = before
     progress = ProgressLine()

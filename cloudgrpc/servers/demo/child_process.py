@@ -110,6 +110,7 @@ class Child:
         return time.monotonic() - self._started_at >= self._pause_s
 
     def start_again(self) -> None:
+        """Restart the child now, and set the pause before the next restart, which doubles while it keeps failing."""
         ran_s = time.monotonic() - self._started_at
         self._pause_s = FIRST_PAUSE_S if ran_s > STEADY_S else min(self._pause_s * 2, LONGEST_PAUSE_S)
         self.start()

@@ -145,6 +145,10 @@ def _free_port() -> int:
 
 
 def environment_of(config: Config, plan: Plan, is_self_test: bool) -> dict[str, str]:
+    """Return the environment variables that give the child processes their ports and the demo's short intervals.
+
+    An interval is shortened only if the user has left it at its default.
+    """
     defaults = {"cluster": Cluster(), "links": Links(), "upkeep": Upkeep()}
     wanted = {**DEMO, **(SELF_TEST if is_self_test else {})}
     variables = {

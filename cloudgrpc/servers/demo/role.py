@@ -112,6 +112,7 @@ class DemoCluster:
         for child in self._children():
             if child not in self.nodes.values():
                 child.start()
+        # With TLS, the nodes need join codes, and only a running gateway can issue them.
         if self.trust:
             self._wait({self.gateway.name})
             self.trust.invite(self.plan.gateway, list(self.nodes))
@@ -182,6 +183,11 @@ class DemoCluster:
         return [*([self.sandbox] if self.sandbox else []), self.gateway, *self.nodes.values()]
 
     def _read_line(self, name: str, line: str) -> None:
+        """Handle one line of a child's standard output.
+
+        Sign-in codes and mails are shown to the user. The addresses of page and console are kept for the start message,
+        and a line that announces readiness is passed to `_wait`.
+        """
         code = OTP_LINE.match(line)
         if code:
             self._report(line)
@@ -279,6 +285,7 @@ def _shell_goes_elsewhere(plan: Plan) -> bool:
 
 
 def _start_message(plan: Plan, trust: DemoTrust | None, cluster: DemoCluster) -> str:
+    """Return the addresses of the running cluster, and commands that the user can try next."""
     gateway_flag = (
         f" --gateway {plan.gateway}" if plan.gateway_port != Gateway().port or _shell_goes_elsewhere(plan) else ""
     )

@@ -73,6 +73,7 @@ def build_alerts(
     *,
     figures: Callable[[], Awaitable[list[str]]],
 ) -> Alerts:
+    """Create the alerts for operators, with a channel for each e-mail address and one for the webhook, if set."""
     settings = config.alerts
     name = config.site.name or urlsplit(config.web.public_url).hostname or "CloudGrpc"
     channels: dict[str, Send] = {f"mail to {email}": partial(_mail, external, name, email) for email in settings.emails}

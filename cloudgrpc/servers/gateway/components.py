@@ -242,8 +242,10 @@ class ClusterComponents:
                 current_tls=tls,
                 expected=node_identity(node.node_id).host,
                 watch=partial(watch.note, node.node_id),
+                # For a node behind tunnels, only the tunnels' own connections show whether a call makes progress.
                 carriers=partial(self.tunnels.peers, (node.host, node.port)),
             ),
+            # This decides whether the gateway calls a node at its address, or through the tunnels that the node opens.
             ways=Ways(self.tunnels, partial(callback.answers, current_tls=tls)),
         )
         self.node_admin = NodeAdmin(database, self.nodes)
@@ -494,6 +496,11 @@ class MonitoringComponents:
 
 
 def _build_upkeep(base: Foundation, built: GatewayComponents) -> Upkeep:
+    """List the periodic maintenance tasks by name.
+
+    `chores` may create or delete data, so they rest while `paused` returns true. `harmless` tasks do neither, and keep
+    running. Each task in `apart` has a lease of its own, so it may run on another gateway than the rest.
+    """
     database = base.database
     cluster = built.cluster
     drive = built.drive

@@ -40,6 +40,8 @@ def build_joining(config: Config, database: Database, secret: AnySecret) -> Join
         if credentials is None:
             raise AuthorityMissing
         if _is_behind_public_proxy(config):
+            # The proxy has a public certificate. So the join code names no root, and the node trusts its system's
+            # authorities.
             place = urlsplit(config.web.public_url)
             return JoinEndpoint(place.hostname or "", place.port or 443, place.hostname or "", b"")
         root, name = public_certificate(config, credentials)
@@ -51,6 +53,7 @@ def build_joining(config: Config, database: Database, secret: AnySecret) -> Join
         authority_of(config),
         endpoint,
         secret,
+        # With an empty host, the node uses the host in its join code for the cluster port, too.
         cluster_place=(host if config.cluster.listen and host not in EVERYWHERE else "", port),
         tries_per_hour=config.limits.join_tries_per_hour,
     )

@@ -100,7 +100,9 @@ async def serve(config: Config, *, exit_with_parent: bool = False, config_file: 
         components = GatewayComponents(Foundation(config, database, secret, cluster_id, external, trust, config_file))
         _log_warnings(await components.monitoring.placeholders.concerns())
         await components.cluster.clock.check()
+        # If a decoder has changed, this queues the previews and video copies that failed before.
         await components.photos.scheduler.note_decoders()
+        # From here on, failed TLS handshakes go to the audit log.
         cleanup.enter_context(heard(lambda failed: _note_handshake(components, config, failed)))
         people = build_services(components)
         server = build_server(components, config, secret, people, hears_nodes=trust is None)
@@ -124,6 +126,8 @@ async def serve(config: Config, *, exit_with_parent: bool = False, config_file: 
             config, port, http, pool, trust=trust, is_key_unsaved=components.monitoring.overviews.is_key_unsaved()
         )
         try:
+            # This event is never set. `rotation.drained` waits for the signal, so the background work goes on while
+            # requests drain.
             await until_stopped(asyncio.Event(), rotation.drained(http.is_busy), *_work(config, components, trust))
         finally:
             if mailer is not None:
@@ -154,6 +158,11 @@ def _log_warnings(concerns: Iterable[Concern]) -> None:
 
 
 def _work(config: Config, components: GatewayComponents, trust: GatewayTrust | None) -> list[Coroutine[Any, Any, None]]:
+    """Return the background loops that run for as long as the gateway serves.
+
+    Of several gateway processes on one machine, only the first runs maintenance, converts videos and renews the
+    certificate. While an upgrade is on trial and may still be undone, maintenance only marks silent nodes as offline.
+    """
     renewal = min(config.upkeep.round_s, config.cluster.heartbeat_s), lease_us(config.upkeep.round_s)
     work = [
         components.cluster.clock.run(),
@@ -167,7 +176,7 @@ def _work(config: Config, components: GatewayComponents, trust: GatewayTrust | N
         components.transfers.cache_upkeep.run(),
         components.monitoring.health.run(),
     ]
-    # Only the first gets heartbeats, so only it can tell that a node is offline.
+    # Only the first process gets heartbeats, so only it can tell that a node is offline.
     if config.gateway.number == 1 and (config.data_folder / ON_TRIAL).exists():
         work.append(components.upkeep.run_on_trial())
     elif config.gateway.number == 1:
@@ -282,6 +291,11 @@ def _campay(config: Config) -> Campay | None:
 def _announce(
     config: Config, port: int, http: HttpServers, pool: int, *, trust: GatewayTrust | None, is_key_unsaved: bool
 ) -> None:
+    """Print the gateway's addresses and settings at its start. `demo-cluster` reads some of these lines.
+
+    `pool`: the capacity of all nodes in bytes. `is_key_unsaved`: the only copy of the master key may be on this
+    machine.
+    """
     more = "" if pool else ", grows as nodes join"
     own_host = config.gateway.own_host
     lines = [
@@ -307,6 +321,7 @@ def _announce(
 
 
 def _master_key(config: Config, *, is_unsaved: bool) -> list[str]:
+    """Return the lines of the start message about encryption, with a warning if the master key has no backup."""
     at_rest = config.encryption.at_rest
     lines = [] if at_rest else ["  at rest     new data is stored unencrypted"]
     if at_rest or is_unsaved:

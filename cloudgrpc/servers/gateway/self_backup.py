@@ -22,7 +22,11 @@ if TYPE_CHECKING:
 
 
 def sealing_keys(config: Config) -> Callable[[], list[bytes]]:
-    """Return a function for the keys of backups. Without encryption at rest, there may be only the digest key."""
+    """Return a function that lists the keys of backups. The first encrypts new backups, and all are tried to read.
+
+    The current master key comes first, then the other master keys, and last the digest key. Without encryption at rest,
+    there may be only the digest key.
+    """
     watched = watched_master_keys(config)
     last = shared_secret(config, DIGEST).encode()
 
@@ -56,6 +60,7 @@ async def try_restore(config: Config, config_file: Path | None, pieces: AsyncIte
             # Not by the event loop: uvloop forks, which runs gRPC's fork handlers, and reaps the child at any moment.
             doctor = start_own(words, os.environ, stdout=subprocess.PIPE, pass_fds=[file.fileno()])
             try:
+                # 19 is the lowest priority, so that the trial does not slow down the gateway.
                 os.setpriority(os.PRIO_PROCESS, doctor.pid, 19)
                 report, _ = await asyncio.to_thread(doctor.communicate)
             finally:

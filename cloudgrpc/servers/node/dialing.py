@@ -86,6 +86,7 @@ class Dialer:
     def learn(self, reported: Iterable[str]) -> None:
         """Also dial these gateways, of which another gateway has told."""
         moment = clock.monotonic()
+        # A reported loopback address leads to that gateway only if this node runs on the gateways' machine.
         is_here = all(map(rpc.are_loopback, self._named))
         self._reported_at |= {one: moment for one in reported if is_here or not rpc.are_loopback(one)}
         self._reported_at = {one: at for one, at in self._reported_at.items() if moment - at < FORGET_S}
@@ -121,6 +122,7 @@ class Dialer:
 
     async def _use_line(self, address: str) -> None:
         """Open one tunnel after the other until the gateway cannot be reached, and then end all of them."""
+        # The new `line_id` tells the gateway that all earlier tunnels of this node to that address are dead.
         hello = pb.TunnelRequest(instance_id=self._instance_id, dialed=address, line_id=secrets.token_hex(8))
         used: set[asyncio.Task[None]] = set()
         try:
@@ -184,6 +186,10 @@ class Dialer:
         return (call, first) if first else None
 
     async def _carry(self, call: Call, first: bytes, closing: contextlib.AsyncExitStack) -> None:
+        """Connect a tunnel that the gateway has begun to use to this node's own gRPC port, and pass bytes both ways.
+
+        `first`: the bytes that have arrived already. `closing` closes the tunnel's channel at the end.
+        """
         loop = asyncio.get_running_loop()
         (host, port) = self._own
         async with closing:

@@ -105,6 +105,7 @@ class DirectRequests:
         length = ticket.length if method == tickets.WRITE else 0
         if headers.get("content-length", "0") != str(length) or "transfer-encoding" in headers:
             return HTTPStatus.BAD_REQUEST
+        # The holder is a pseudonym of the account, so that the node can limit each account without knowing it.
         if not self._running.take(ticket.holder):
             return HTTPStatus.TOO_MANY_REQUESTS
         try:
@@ -116,6 +117,7 @@ class DirectRequests:
             self._running.release(ticket.holder)
 
     def _read(self, connection: ChunkConnection, ticket: Ticket) -> HTTPStatus | None:
+        """Send a chunk from its file without verifying it. Return the status of a refusal, or None if it was sent."""
         try:
             descriptor = self._store.open_unverified(ticket.chunk_id, ticket.length)
         except CloudError:
@@ -131,6 +133,10 @@ class DirectRequests:
     def _write(
         self, connection: ChunkConnection, ticket: Ticket, key: bytes, headers: Mapping[str, str]
     ) -> HTTPStatus | None:
+        """Store a client's chunk, pass it on to the next node if the request names one, and send the signed receipts.
+
+        `key` is the one that signed the ticket. Return the status of a refusal, or None if the response was sent.
+        """
         hop = tickets.hop_in(headers.get("onward", ""), key, ticket.chunk_id)
         try:
             with self._buffer(ticket.length) as data:

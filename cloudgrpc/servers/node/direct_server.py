@@ -99,6 +99,7 @@ class DirectServer:
                 thread.join(self._limits.head_s)
 
     def _start(self, requests: DirectRequests, accepted: socket.socket, peer: str) -> None:
+        """Serve a new connection in a thread of its own, or close it if its address or the node has too many."""
         if not self._connection_limit.take(peer):
             accepted.close()
             return

@@ -112,6 +112,7 @@ async def join(config: Config, node_id: str, code_text: str) -> bool:
         raise FolderForeign(folder=folder, owner="a node of another cluster")
     if record is not None and credentials.is_certified:
         use = record.uses.get(node_id)
+        # If the key of that use is still pending, a crash interrupted the join, and it must be repeated.
         if use is not None and use.code == digest and use.key != credentials.pending:
             print(f"{node_id} has joined with this code before; it is not needed any more", flush=True)
             return False
@@ -134,6 +135,12 @@ async def join(config: Config, node_id: str, code_text: str) -> bool:
 
 
 async def _request_certificate(code: JoinCode, request: pb.JoinRequest) -> pb.JoinResponse:
+    """Send the join request to the gateway that the code names, and return its answer.
+
+    The node trusts only the certificate in the code, or its system's authorities if the code has none. If the gateway
+    cannot be reached, a TLS diagnosis finds the reason.
+    Raises: JoinCodeElsewhere if the server is not the one that the code was made for; other CloudErrors.
+    """
     from cryptography import x509
     from cryptography.hazmat.primitives.serialization import Encoding
 

@@ -189,6 +189,7 @@ class Membership:
         while True:
             try:
                 response = await self._call(channel, "RegisterNode", await self._registration(), REGISTER_S)
+                # This binds the store to the cluster, and raises NodeForeign if it belongs to another one.
                 await self._store.adopt(response.cluster_id)
                 self._set_revoked(response.revoked_serials)
             except FINAL as error:
@@ -215,6 +216,12 @@ class Membership:
             wait_s = min(wait_s * 2, LONGEST_WAIT_S)
 
     async def _heartbeat_while_registered(self, channel: GatewayChannels, heartbeat_s: float) -> None:
+        """Send heartbeats, and return when the node must register again.
+
+        That is so if the gateway no longer accepts the registration, this machine's address has changed, or the gateway
+        has a new name. Errors in FINAL are raised, except a wrong cluster secret, which may be in the middle of a
+        rotation. Other errors are logged and retried.
+        """
         sent_at = clock.monotonic()
         address = self.gateway
         while address == self.gateway:
@@ -237,7 +244,8 @@ class Membership:
             else:
                 if self._logged:
                     log.info("the gateway at %s answers again", self.gateway)
-                # Some providers give each connection another address, so that alone does not count.
+                # Some providers give each connection another address. So a new address counts only after a failed
+                # heartbeat, which `_logged` shows.
                 has_moved = self._logged and response.peer != self._peer
                 self._logged = None
                 if has_moved or self._own.host != self._host:
@@ -249,6 +257,11 @@ class Membership:
                 await self._follow(channel, response)
 
     async def _heartbeat(self, channel: GatewayChannels) -> pb.HeartbeatResponse:
+        """Send one heartbeat, and apply the upgrade order, revoked certificates and trusted authorities in the answer.
+
+        The heartbeat also reports the calls that this node has refused, for the gateway's audit log. They are forgotten
+        only once the gateway has answered.
+        """
         refused = self._trust.refusals.waiting() if self._trust else []
         request = await self._heartbeat_request()
         request.refused.extend(
@@ -268,7 +281,11 @@ class Membership:
         return response
 
     def _learn(self, response: pb.RegisterNodeResponse | pb.HeartbeatResponse) -> None:
-        """Dial the gateways that the response names, and print the way if it is new. An older gateway names neither."""
+        """Dial the other gateways that the response names, and print how the gateway reaches this node if that is new.
+
+        `way` says whether the gateway calls the node at its address or through tunnels. An older gateway names neither
+        other gateways nor a way.
+        """
         if self._dialer:
             self._dialer.learn(response.other_gateways)
         if response.way not in {"", self._way}:
@@ -289,6 +306,11 @@ class Membership:
             self._trust.revoked = frozenset(serials)
 
     async def _registration(self) -> pb.RegisterNodeRequest:
+        """Look up this machine's address again, and return the request that describes the node and its store.
+
+        `clock_id` is equal for all processes of one machine. `instance_id` tells this store from another with the same
+        node ID.
+        """
         await self._own.look()
         self._host = self._own.host
         usage = await self._store.usage()

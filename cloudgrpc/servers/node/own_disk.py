@@ -26,6 +26,8 @@ def remember(folder: Path) -> None:
     """Record on which disk a node's folder lies, now that it is in use."""
     mount_point = _mount_point(folder)
     places = _records(folder)
+    # The record must lie on another disk than the folder, or it would vanish with that disk. A folder on the system's
+    # disk needs no record.
     record = next((one for one in places if _mount_point(one.parent) != mount_point), None)
     for place in places:
         if place != record or mount_point == Path("/"):

@@ -214,6 +214,7 @@ def _build_server(
     trust: Trust | None,
     direct: DirectServer,
 ) -> grpc.aio.Server:
+    """Build the node's gRPC server, which serves chunks to gateways and other nodes. `trust`: None for plaintext."""
     interceptors = [
         RequestMeter(meters),
         ErrorsToStatuses(trust.refusals.note) if trust else ErrorsToStatuses(),
@@ -223,6 +224,7 @@ def _build_server(
     ]
     server = grpc.aio.server(interceptors=interceptors, options=rpc.cluster_options() if trust else rpc.SERVER_OPTIONS)
 
+    # The node uses this to fetch a chunk from another node, when a gateway tells it to make a copy.
     def reach(node_id: str, host: str, port: int) -> RemoteStore:
         tls, expected = (trust.tls, node_identity(node_id).host) if trust else (None, "")
         return RemoteStore(

@@ -93,6 +93,10 @@ def _folder(config: Config, node_id: str) -> Path:
 
 
 async def _wait_for(bucket: Bucket, node_id: str, capacity_bytes: int, instance_id: str) -> BucketStore:
+    """Open the node's object store, and retry for as long as its errors are transient. Raises: StoreUnusable.
+
+    `instance_id`: that of the store which the node used before, or "" at its first start.
+    """
     logged_status = None
     while True:
         try:

@@ -21,6 +21,11 @@ UNMEASURED = -1.0
 
 
 def status(overview: Status, speeds: Speeds, started_at: int) -> pb.SystemStatusResponse:
+    """Describe the cluster to operators. `started_at`: when this gateway started, in microseconds since 1970.
+
+    `promised_bytes` is the sum of all quotas with the payments under way, and `promisable_bytes` the limit for that
+    sum. `zone_safe_bytes` is how many bytes of files fit with each copy in another zone.
+    """
     figures = overview.figures
     now = speeds.now
     return pb.SystemStatusResponse(
@@ -82,6 +87,12 @@ def _concern(concern: Concern) -> pb.Concern:
 
 
 def node_info(node: NodeView) -> pb.NodeInfo:
+    """Describe a node to operators.
+
+    `copies_left` must still leave a draining node, and `copies_stuck` are those of them that have no good copy
+    anywhere. `way` is "inbound" or "tunnel". `earned` is how much of its share of chunks the node's proofs have earned,
+    from 0 to 1. `offered_bytes` is the capacity that the node reports, and `limit_bytes` an operator's cap on it.
+    """
     row = node.record.row
     health = node.health
     return pb.NodeInfo(
@@ -163,6 +174,12 @@ def user_details(details: Details) -> pb.UserDetailsResponse:
 
 
 def _chunk_counts(overview: Status) -> pb.ChunkCounts:
+    """Return the counts of chunks by the state of their copies.
+
+    `whole` chunks have all their copies, `missing` ones too few, and `lost` ones no good copy. `unreachable` are the
+    missing ones whose good copies are all on offline nodes. `unsealed` ones are not encrypted. `copies_promised` is the
+    replication factor, which exceeds `copies_wanted` while there are too few nodes.
+    """
     count = overview.count
     return pb.ChunkCounts(
         whole=count.whole,

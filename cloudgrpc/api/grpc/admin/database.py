@@ -58,6 +58,11 @@ class AdminCare:
     async def ListNodeBackups(
         self, request: pb.ListNodeBackupsRequest, _operator: Operator
     ) -> pb.ListNodeBackupsResponse:
+        """List the database backups that the nodes hold. `make_first` makes a new one before.
+
+        A backup is whole if the nodes were told to keep all chunks that its files need. Suspect nodes hold pieces that
+        no gateway wrote, and unreadable backups are later ones that no key of this gateway opens.
+        """
         if request.make_first:
             await self.node_backups.make()
         found = await self.node_backups.find()
@@ -83,6 +88,11 @@ class AdminCare:
     async def RestoreMetadata(
         self, first: pb.RestoreMetadataRequest, operator: Operator, messages: AsyncIterator[pb.RestoreMetadataRequest]
     ) -> pb.RestoreMetadataResponse:
+        """Restore the database from a backup, which the nodes hold or the stream brings. The drive is then read-only.
+
+        With `is_later` nothing is restored. The stream then brings a newer backup than the restored one, and the links,
+        shares and accounts that had ended in it are ended here, too.
+        """
         if first.is_later:
             header, ended = await self.backups.apply_later(operator, _data(first, messages))
             return pb.RestoreMetadataResponse(
@@ -92,6 +102,8 @@ class AdminCare:
                 cluster_id=header.cluster_id,
                 ended=pb.AccessCounts(**asdict(ended)),
             )
+        # The journals hold what happened after the backup. They are read first, because a restore marks all nodes as
+        # offline.
         journals = await self.journal.read_before_restore(first.node_backup)
         if first.node_backup:
             restored = await self.node_backups.restore(operator, first.node_backup, journals)
@@ -106,6 +118,11 @@ class AdminCare:
         )
 
     async def MoveDrive(self, request: pb.MoveDriveRequest, operator: Operator) -> pb.MoveDriveResponse:
+        """Take one step of moving the drive to another server.
+
+        On the old server, "stop" makes the drive read-only and leaves a last backup on the nodes, and "cancel" undoes
+        that. On the new server, "take_over" restores that backup.
+        """
         name = ""
         if request.action == "stop":
             name = await self.moving.stop(operator)
@@ -123,6 +140,7 @@ class AdminCare:
     async def ReviewRestoredAccess(
         self, request: pb.ReviewRestoredAccessRequest, operator: Operator
     ) -> pb.ReviewRestoredAccessResponse:
+        """List the links, shares and accounts that a restore brought back, and apply the operator's action to them."""
         selection = Selection(request.user, request.with_accounts)
         found = await self.backups.review(operator, selection, request.action, request.page_size, request.page_token)
         return pb.ReviewRestoredAccessResponse(
@@ -139,6 +157,12 @@ class AdminCare:
     async def ReconcileCluster(
         self, request: pb.ReconcileClusterRequest, operator: Operator
     ) -> pb.ReconcileClusterResponse:
+        """Report how far nodes and payments were checked since a restore. With `open`, also allow changes again.
+
+        `force` opens the drive even if something was not checked yet.
+        """
+        # The replay takes over what the nodes' journals recorded after the backup. An unreadable journal fails only a
+        # call that would open the drive without `force`.
         with suppress(*[] if request.open and not request.force else [BackupUnreadable]):
             await self.journal.replay()
         found = await self.restore_mode.reconcile(operator, is_opening=request.open, force=request.force)

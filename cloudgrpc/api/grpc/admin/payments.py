@@ -100,6 +100,11 @@ class AdminPayments:
 
 
 def _totals(totals: Totals, mode: str) -> pb.PaymentTotalsResponse:
+    """Return the sums of payments. `mode`: that of the Campay account in use, such as "production".
+
+    `collected_xaf` is what reached the balance at Campay in this mode, after its fees. `unclear` counts the payments
+    for which it is unknown whether money moved, and `attention` those that need an operator.
+    """
     ended = sum(totals.by_state.get(state, 0) for state in ENDED)
     paid_xaf, fees_cents = totals.by_mode.get(mode, (0, 0))
     return pb.PaymentTotalsResponse(

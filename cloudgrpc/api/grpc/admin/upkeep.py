@@ -26,6 +26,11 @@ class AdminUpkeep:
         return pb.ConfirmClockResponse(success=True)
 
     async def ReclaimSpace(self, request: pb.ReclaimSpaceRequest, operator: Operator) -> pb.ReclaimSpaceResponse:
+        """Delete unused chunks before their grace period ends, or with `dry_run` only report what that frees and costs.
+
+        The cost is the content that recent backups lose. `until_us` comes from a dry run, so that no more is deleted
+        than it showed. `waiting_bytes` lie on absent nodes, which delete them when they return.
+        """
         price = await self.reclaiming.price(request.until_us if request.HasField("until_us") else None)
         waiting = 0 if request.dry_run else await self.reclaiming.reclaim(operator, price.until_at)
         return pb.ReclaimSpaceResponse(

@@ -44,6 +44,11 @@ class AuthService(AccessKeyCalls):
         self._own_account = own_account
 
     async def SendOTP(self, request: pb.SendOTPRequest, _caller: None) -> pb.SendOTPResponse:
+        """Send a sign-in code by mail, or print it in the gateway's output if mail is not configured.
+
+        With `accept_recent`, a request that comes too early succeeds without a new code while the last one is valid.
+        `accounts_only` means that few mails are left today, so only addresses with an account get one.
+        """
         # With a valid token, rate limits count the rest of this call against that device.
         self._accounts.recognize(request.device_token)
         wait_s = await self._accounts.wait_with_valid_code(request.email) if request.accept_recent else 0
@@ -61,6 +66,10 @@ class AuthService(AccessKeyCalls):
         return pb.SendOTPResponse(success=True, message=f"A code was sent to {email}; it is valid for 5 minutes.")
 
     async def VerifyOTP(self, request: pb.VerifyOTPRequest, _caller: None) -> pb.VerifyOTPResponse:
+        """Check a mailed code or the token of a mailed link. Return the token that Login and Enroll take as proof.
+
+        The device token in the answer identifies this device to the rate limits of later sign-ins.
+        """
         # With a valid token, rate limits count the rest of this call against that device.
         self._accounts.recognize(request.device_token)
         if request.link_token:
@@ -128,6 +137,7 @@ class AuthService(AccessKeyCalls):
             created_at=rfc3339(caller.created_at),
             session_expires_at=rfc3339(caller.session_expires_at),
             closes_at=rfc3339(caller.closes_at),
+            # This is the time of this call, by the server's clock.
             asked_at=rfc3339(caller.read_at),
             key_name=caller.key.name if caller.key else "",
             key_read_only=caller.key is not None and caller.key.is_read_only,

@@ -60,6 +60,11 @@ class DirectService:
     async def GetDownloadTickets(
         self, request: pb.GetDownloadTicketsRequest, caller: Caller
     ) -> pb.GetDownloadTicketsResponse:
+        """Return the tickets with which a client reads a part of a file from the nodes, and the key to decrypt it.
+
+        With `doubted_node_id` there are no tickets. That node is asked to verify its copy of the chunk at `offset`
+        instead.
+        """
         file_id = serializers.file_id(request.file_id)
         opened = await self._downloads.open(caller, file_id, request.version, request.offset, request.length)
         if request.doubted_node_id:
@@ -78,6 +83,7 @@ class DirectService:
         )
 
     async def RecordReceipts(self, request: pb.RecordReceiptsRequest, caller: Caller) -> pb.RecordReceiptsResponse:
+        """Record the chunks that a client has sent to nodes, and return the IDs of those that miss their quorum."""
         if len(request.chunks) > PAGE_CHUNKS:
             raise InvalidField(field="chunks", reason=f"must be at most {PAGE_CHUNKS} per call")
         upload_id = valid_upload_id(request.upload_id)

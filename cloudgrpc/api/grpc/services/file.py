@@ -81,6 +81,8 @@ class FileService:
         info = serializers.info(opened.file, opened.offset, opened.length)
         info.suits_direct = opened.suits_direct
         await context.write(pb.DownloadFileResponse(file_info=info).SerializeToString())
+        # A client that prefers it gets no content here for a large encrypted part, and fetches it from the nodes
+        # instead.
         if not (info.suits_direct and request.prefers_direct):
             await self._downloads.send(opened, lambda piece: context.write(pack_data(piece)))
 
@@ -89,6 +91,11 @@ class FileService:
         return pb.DownloadFilesResponse(success=True, files=[small_files.downloaded(*one) for one in found])
 
     async def ListFiles(self, request: pb.ListFilesRequest, caller: Caller) -> pb.ListFilesResponse:
+        """Return a page of a folder's entries, or only the folder's stamp if it equals the client's `known_stamp`.
+
+        `is_brief` asks for a faster list with few fields. If `rename_count` differs between two pages, a renamed entry
+        may have been missed. For the root folder, `with_shares` adds the newest shares from other people.
+        """
         folder_id = serializers.folder_id(request.folder_id)
         # The stamp is read first. After a change in between, the next stamp then differs.
         stamp = await self._files.stamp(caller, folder_id) if request.with_stamp or request.known_stamp else ""

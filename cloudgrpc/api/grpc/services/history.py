@@ -50,6 +50,10 @@ class HistoryService(NoticeCalls):
         )
 
     async def PreviewRewind(self, request: pb.PreviewRewindRequest, caller: Caller) -> pb.PreviewRewindResponse:
+        """Report what putting a folder back to an earlier moment would change, without changing it.
+
+        `reaches_others` means that a link or share would get a file or folder back.
+        """
         moment = micros_of(request.moment, "moment") if request.moment else None
         preview = await self._rewinds.preview(
             caller, serializers.folder_id(request.folder_id), moment, _options(request.options)
@@ -141,6 +145,11 @@ def _trash_entry(entry: TrashedEntry) -> pb.TrashEntry:
 
 
 def _version_entry(content: Content) -> pb.VersionEntry:
+    """Describe one version of a file.
+
+    An extra version is kept beyond the version limit while storage is free, and does not count in the quota. An
+    unpublished one was never shown by a link or share of the file, and would be once it is restored.
+    """
     return pb.VersionEntry(
         version=content.version,
         file_size=content.size_bytes,

@@ -60,6 +60,11 @@ class NodeService(NodeServiceServicer):
         self._joining = joining
 
     async def RegisterNode(self, request: pb.RegisterNodeRequest, _context: Context) -> pb.RegisterNodeResponse:
+        """Register a node, and tell it the cluster's ID, the interval of heartbeats and the revoked certificates.
+
+        `way` says whether this gateway calls the node at its address or through tunnels. `peer` is the node's address
+        as the gateway sees it, by which the node notices that its router's address has changed.
+        """
         pool, way = await self._nodes.register(
             check_introduction(
                 node_id=request.node_id,
@@ -93,6 +98,11 @@ class NodeService(NodeServiceServicer):
         )
 
     async def Heartbeat(self, request: pb.HeartbeatRequest, _context: Context) -> pb.HeartbeatResponse:
+        """Record a node's usage, clock, refused calls and version, and answer with what the node must know or do.
+
+        `new_host` is set if the node still calls the drive by a former name. `is_stopped` means that the drive is
+        moving to another server. `authorities` is empty unless the node must trust other ones.
+        """
         await self._nodes.heartbeat(
             request.node_id,
             request.instance_id,
@@ -125,6 +135,10 @@ class NodeService(NodeServiceServicer):
         )
 
     async def Tunnel(self, requests: AsyncIterator[pb.TunnelRequest], context: Context) -> None:  # type: ignore[override]
+        """Offer a node's stream as a tunnel through which this gateway can call it. See `network/tunnels.py`.
+
+        The first message says which store of the node opened it. The call lasts until the tunnel has ended.
+        """
         node_id = node_named(requests, context)
         hello = await anext(requests, pb.TunnelRequest())
         if not could_be_a_node(node_id, hello.instance_id):

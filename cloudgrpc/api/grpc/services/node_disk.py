@@ -173,6 +173,10 @@ class NodeReadyInterceptor(grpc.aio.ServerInterceptor):
 
 
 def add_node_disk(disk: NodeDisk, server: grpc.aio.Server, meters: Meters, direct: Direct | None = None) -> None:
+    """Serve a node's chunks on this server. `direct` returns what gateways need to issue tickets to clients.
+
+    StoreChunk and RetrieveChunk get handlers of their own, which avoid protobuf's copies of the chunk's bytes.
+    """
     service = NodeDiskService(disk, meters, direct)
     handlers: dict[str, Any] = {
         "RetrieveChunk": grpc.unary_unary_rpc_method_handler(service.RetrieveChunk, pb.RetrieveChunkRequest.FromString),

@@ -24,6 +24,11 @@ class PaymentService:
     async def GetStorageTiers(
         self, request: pb.GetStorageTiersRequest, caller: Caller | None
     ) -> pb.GetStorageTiersResponse:
+        """Return the tiers for sale, and for a signed-in caller also their quota, its sources and the plan to renew.
+
+        `waiting_bytes` is the size of files that the caller wants to add, and `needed_bytes` the further quota that
+        would hold them. `is_freeing_enough` means that switching on SetAutoFree would do instead of a purchase.
+        """
         reply = pb.GetStorageTiersResponse(
             success=True,
             mode=self._payments.mode,
@@ -87,6 +92,7 @@ class PaymentService:
     ) -> pb.GetPaymentHistoryResponse:
         found, token = await self._payments.history(caller, request.limit, request.page_token)
         records = list(map(views.record, found))
+        # A request to buy joins an open payment instead of starting another. Its ID is listed with that payment.
         joined = await self._payments.joined_requests(caller)
         for record in records:
             record.joined_request_ids.extend(joined.get(record.payment_id, ()))

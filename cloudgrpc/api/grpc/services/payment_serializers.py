@@ -102,6 +102,10 @@ def source(part: Source) -> pb.StorageSource:
 
 
 def plan(row: Plan, renewal: Payment, phone: str) -> pb.StoragePlan:
+    """Describe an account's time-limited storage. `renewal` is the earlier purchase whose tier is offered again.
+
+    `is_ending` means that it is time to remind the customer of the end.
+    """
     return pb.StoragePlan(
         storage_bytes=row.storage_bytes,
         until=rfc3339(row.until_at) if row.storage_bytes else "",
@@ -130,6 +134,7 @@ def full_record(payment: Payment) -> pb.PaymentRecord:
 
 
 def _coded(stored: str, text: str, find: Callable[[str], Entry | None]) -> pb.Coded | None:
+    """Return a reason as code and facts. For a row that has only the sentence `text`, `find` looks up its code."""
     if stored:
         return pb.Coded(**json.loads(stored))
     return pb.Coded(**found.coded()) if (found := find(text)) else None

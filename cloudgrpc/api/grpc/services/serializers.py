@@ -65,6 +65,7 @@ def file_attributes(kept: Attributes) -> pb.FileAttributes | None:
         modified_ns=kept.modified_ns,
         mode=kept.mode,
         link_target=kept.link_target,
+        # This warns a client that somebody else chose the mode or the link's target, so that it applies them with care.
         is_foreign=kept.is_foreign and (kept.mode is not None or bool(kept.link_target)),
     )
 
@@ -120,6 +121,10 @@ def folder_entry(folder: Folder, *, with_stamp: bool = False) -> pb.FolderEntry:
 
 
 def brief_list(page: BriefPage, next_token: str, stamp: str) -> pb.ListFilesResponse:
+    """Return a listing whose files have only ID, name, size, time and link target, which is much faster to build.
+
+    `is_foreign` means that somebody other than the caller chose the link's target.
+    """
     folders = map(folder_entry, page.folders)
     response = pb.ListFilesResponse(
         success=True, folders=folders, next_page_token=next_token, stamp=stamp, rename_count=page.rename_count
@@ -152,6 +157,7 @@ def info(file: File, offset: int, length: int) -> pb.FileInfo:
         mime_type=file.mime_type,
         total_chunks=file.chunk_count,
         checksum=file.digest or file.claimed_digest,
+        # A claimed digest was reported by a client, and the gateway has not verified it yet.
         is_checksum_claimed=bool(file.claimed_digest),
         version=file.version,
         offset=offset,

@@ -17,6 +17,10 @@ class StorageService:
         self._files = files
 
     async def GetStorageInfo(self, _request: pb.StorageInfoRequest, caller: Caller) -> pb.StorageInfoResponse:
+        """Return the caller's quota and its use, and the mass deletions or overwrites that their devices have made.
+
+        `freeable_bytes` is the part of `used_bytes` that `auto_free` may delete to make an upload fit.
+        """
         storage = await self._files.storage_usage(caller)
         return pb.StorageInfoResponse(
             success=True,

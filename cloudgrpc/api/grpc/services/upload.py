@@ -58,6 +58,11 @@ class UploadService:
         return pb.ListUploadsResponse(success=True, uploads=map(_status, page), next_page_token=token)
 
     async def FinishUpload(self, request: pb.FinishUploadRequest, caller: Caller) -> pb.FinishUploadResponse:
+        """Turn an upload whose chunks are all stored into a version of its file.
+
+        If `chunk_ids_digest` matches the upload's chunks, the gateway accepts `checksum` without reading the content
+        back.
+        """
         upload_id = valid_upload_id(request.upload_id)
         checksum = _checksum(request.checksum)
         expected_version = serializers.expected_version(request)
@@ -95,6 +100,11 @@ class UploadService:
         return pb.CopyContentResponse(success=True, file_id=answer.file_id, version=answer.version)
 
     async def CheckBackup(self, request: pb.CheckBackupRequest, caller: Caller) -> pb.CheckBackupResponse:
+        """Return for each file of a device whether the drive has it, and with `with_durability` whether it is durable.
+
+        `is_durable` stays empty if no file can be durable now: too few copies, no remote node, or an unsaved master
+        key.
+        """
         _check_count(request.files, "files")
         required = await self._deduplication.requirement() if request.with_durability else None
         found = await self._deduplication.check_backup(caller, [_device_file(one) for one in request.files], required)

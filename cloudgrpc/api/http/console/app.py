@@ -121,6 +121,7 @@ class ConsoleApp:
         # SignIn checks the key in its body, which may be a guess.
         session = None if name == "SignIn" else self._cookie.session_in(request)
         request.state.session = session
+        # With this, the check of the admin key also checks that the session was not signed out, and counts no guess.
         before = CONSOLE_SESSION.set(session.session_id if session else "")
         try:
             await self._calls.run(request, f"AdminService/{name}", self._endpoints[name], send, self._report)
@@ -162,6 +163,7 @@ class ConsoleApp:
         return JSONResponse({"name": operator.name, "role": operator.role, "nodeOptions": self._node_options})
 
     async def _call(self, rpc: GuardedRpc, request: Request) -> Response:
+        """Run an RPC of AdminService with the JSON in the body and the admin key from the cookie."""
         key = self._key_in(request)
         method = rpc.method
         message: Any = await json_calls.message_in(request, GetMessageClass(method.input_type), json_calls.MAX_BYTES)

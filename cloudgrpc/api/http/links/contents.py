@@ -83,6 +83,8 @@ class LinkContents:
         # A picture that the gateway has made itself has no metadata. Any other must be cleaned.
         if not picture.tag:
             picture = replace(picture, content=await clean_jpeg(picture.content))
+        # Browsers may cache the pictures of a link without a password: for long if the address names the version, and
+        # otherwise briefly.
         is_open = not visit.link.terms.password_hash
         names_version = is_open and request.query_params.get("v") == visit.entry.version_id[:VERSION_DIGITS]
         response = picture_response(request, picture, size, names_version=names_version)

@@ -45,6 +45,7 @@ class Receiver:
         self._spooled_bytes: Counter[str] = Counter()
 
     async def body(self, request: Request, visit: Visit) -> None:
+        """Store the body of a PUT as one file. The query gives its name, and in `from` the sender's name."""
         size = length_of(request)
         query = request.query_params
         if size is None:
@@ -70,6 +71,10 @@ class Receiver:
                         sender = text
 
     async def _store(self, visit: Visit, sender: str, name: str, events: AsyncIterator[Event]) -> None:
+        """Store one file of a form. It is spooled to disk first, because an upload needs the size and a form omits it.
+
+        Raises: LinkFull if the file exceeds what the link may still take, or the owner's links spool too much together.
+        """
         owner = visit.link.guest.account_id
         held_bytes = 0
         try:

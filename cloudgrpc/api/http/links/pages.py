@@ -77,6 +77,11 @@ class LinkPages:
         return self._render(request, "file", **await self._of_file(visit, entry), **facts)
 
     async def _of_folder(self, request: Request, visit: Visit, folder: Folder) -> dict[str, Any]:
+        """Return the template's values for one page of a folder or album: subfolders, picture tiles and other files.
+
+        Files that were taken down are left out. `more` is the token of the next page, and `is_whole` means that there
+        is only this page.
+        """
         after = request.query_params.get("after", "")
         if visit.is_album:
             items, more = await self._visits.album_page(visit, after, ROWS)
@@ -97,6 +102,12 @@ class LinkPages:
         return {**found, "more": more, "is_whole": not (after or more)}
 
     async def _of_file(self, visit: Visit, file: File) -> dict[str, Any]:
+        """Return the template's values for the page of one file.
+
+        `is_given` is false if the link hides positions and this file's cannot be removed. `is_tile` means that visitors
+        see a picture of it. `copy` is the state of a video's small copy, and asking for it here also requests that
+        copy.
+        """
         # A preview would use up a download, also that of a messenger which only looks at the link.
         view = "" if visit.link.terms.max_downloads else _view(file)
         is_tile = has_tile(visit, file)
@@ -151,7 +162,8 @@ class LinkPages:
             has_report=hasattr(request.state, "link_id") and template != "report",
             **facts,
         )
-        # Their addresses contain the token, but nothing that a request could add to guess it.
+        # These pages contain the link's token. Compressing them is still safe from BREACH, because a request can add no
+        # text to them by which to guess it.
         return Compressed(HTMLResponse(text)) if template in {"folder", "file"} else HTMLResponse(text)
 
     @functools.cached_property

@@ -116,6 +116,7 @@ class LinkRoutes:
         return "SharingService/OpenShare", self._page
 
     async def _page(self, request: Request) -> Response:
+        """Return the page of a link, and count a visit if the browser has no visitor cookie of this link yet."""
         visit = await self._enter(request)
         await self._visits.check_not_used_up(visit)
         browser = visit.browser or self._visits.new_browser(visit.link)
@@ -129,6 +130,11 @@ class LinkRoutes:
         return response
 
     async def _content(self, request: Request) -> Response:
+        """Return a file or a folder's archive, and count the download against the link's limit.
+
+        `has_tag` means that the request names the file's entity tag, as one that resumes a download does. Such a
+        download may continue even if the link's downloads are used up.
+        """
         visit = await self._enter(request)
         entry = visit.entry
         if not visit.link.terms.may_read:
@@ -197,6 +203,11 @@ class LinkRoutes:
         return link
 
     async def _enter(self, request: Request) -> Visit:
+        """Find the link and the entry that a request names, and check the link's password and traffic limit.
+
+        The password is proved by a cookie, or sent with Basic authentication. Setting `request.state.payer` makes the
+        bytes of the response count against the traffic limit.
+        """
         link = await self._find(request)
         path = request.path_params.get("path", "")
         if request.method == "GET" and link.terms.may_read and not link.guest.is_operator:
