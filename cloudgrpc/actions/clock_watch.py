@@ -95,6 +95,10 @@ class ClockWatch:
         return [*doubts, GatewayClockOff(offset=offset_words(self._off_us))] if self._off_us else doubts
 
     def _read(self, wall_before: int, now: int) -> Reading:
+        """Compare the database's time `now` with this gateway's clock, and collect the times of independent clocks.
+
+        `wall_before` is this gateway's time before the transaction began.
+        """
         wall = self._clocks.wall()
         monotonic = self._clocks.monotonic()
         # The database read its clock between our two readings, however long the process was held up.
@@ -118,6 +122,7 @@ class ClockWatch:
 
 
 def _spans(config: Config) -> Spans:
+    """Return how far ahead each kind of stored deadline can lie, so that later ones can be corrected."""
     look_s = max(config.payments.look_s, config.campay.timeout_s * TIMEOUTS_OF_ONE)
     return Spans(
         lease_us=lease_us(config.upkeep.round_s),

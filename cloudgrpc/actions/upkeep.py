@@ -121,7 +121,10 @@ class Upkeep:
                 loops.create_task(loop)
 
     async def run_on_trial(self) -> None:
-        """Only mark silent nodes as offline, which changes nothing outside the database."""
+        """Only mark silent nodes as offline, which changes nothing outside the database.
+
+        This replaces `run` while an upgrade is on trial, because `upgrade` may still put the earlier database back.
+        """
         await self._repeat(Task(self._watch_nodes, lease=None))
 
     async def run_round(self, name: str) -> None:
@@ -203,6 +206,7 @@ class Upkeep:
             return state.leads
 
     async def _watch_nodes(self) -> None:
+        """Mark nodes without recent heartbeats as offline, unless this gateway itself has just started or woken up."""
         silence = self._nodes.settings.offline_after_s
         moment = clock.monotonic()
         if moment - self._last_round > max(2 * self._settings.round_s, silence):

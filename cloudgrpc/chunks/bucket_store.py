@@ -211,6 +211,7 @@ class BucketStore:
             self._is_probe_due = False
 
     async def _put(self, chunk: Chunk) -> None:
+        """Store a chunk unless it is stored intact. Any other readable object under its ID goes into quarantine."""
         chunk_id = chunk.chunk_id
         await self._confirm(chunk_id)
         # Look first, because some servers ignore the condition of a conditional write.
@@ -292,6 +293,7 @@ class BucketStore:
                 await self._confirm(chunk_id)
 
     async def _confirm(self, chunk_id: str) -> None:
+        """Correct the usage counters if a write or deletion of this chunk ended without an answer."""
         if chunk_id in self._unconfirmed:
             if await self._bucket.size(_key(chunk_id)) is None:
                 self._count(-1, -self._unconfirmed[chunk_id])

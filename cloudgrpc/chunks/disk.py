@@ -220,6 +220,11 @@ class DiskStore:
         return await asyncio.get_running_loop().run_in_executor(self._threads, work)
 
     def _put_each(self, chunks: Sequence[Chunk], *, may_replace: bool = True) -> list[CloudError | None]:
+        """Write chunks durably with shared flushes, and return None or the error for each.
+
+        `may_replace` is False for a client's chunk, which must neither replace another intact chunk nor bring back one
+        that was just deleted.
+        """
         outcomes: dict[int, CloudError | None] = {}
         files: dict[int, NewFile] = {}
         with contextlib.ExitStack() as locks:
@@ -291,6 +296,7 @@ class DiskStore:
         return False
 
     def _get(self, chunk_id: str, make: Callable[[Chunk], Answer]) -> Answer:
+        """Return what `make` returns for the verified chunk, and move a damaged file into quarantine."""
         path = self._folder.of(chunk_id)
         with self._failures():
             try:

@@ -117,6 +117,7 @@ class Lane:
         return self.bytes_s if clock.monotonic() - self._measured_at < TRUSTED_S else 0.0
 
     async def _in_turn(self, length: int, work: Callable[[], Awaitable[Answer]]) -> Answer:
+        """Wait until the lane has capacity for `length` bytes, run the transfer, and update the measured speed."""
         if length < MEASURED_BYTES:
             return await work()
         turn: asyncio.Future[None] = asyncio.get_running_loop().create_future()

@@ -101,6 +101,10 @@ class Line:
         await asyncio.gather(*tasks, return_exceptions=True)
 
     async def _watch(self) -> None:
+        """Extend the time limits of running calls while the connection's TCP counters show that bytes move.
+
+        For calls whose bytes cannot be counted, ping the node once a third of their time limit has passed.
+        """
         now = asyncio.get_running_loop().time
         self._counters.restart()
         while self._calls:

@@ -36,7 +36,7 @@ def build_chunk(
 
 
 def saved_bytes(seal: Seal | None, chunk: Chunk, length: int) -> int:
-    """Return by how much `closed` has shortened a content of this length."""
+    """Return by how much `build_chunk` has shortened a content of this length."""
     return length + TAG_BYTES - len(chunk.data) if seal else 0
 
 

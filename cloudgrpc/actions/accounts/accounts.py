@@ -143,6 +143,7 @@ class Accounts:
         grant = kept.grant
         (code, token) = self._code_and_token(kept.seed)
         link = sign_in_link(self._page, token) if self._page and link_path else ""
+        # The reserve is the part of the daily mail budget that only addresses with an account can use.
         if grant is Grant.RESERVE:
             _start(
                 self._mail(address, code, link, mail_id, language), self._mailing, "a sign-in code was not delivered"

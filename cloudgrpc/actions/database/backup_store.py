@@ -100,6 +100,9 @@ class BackupStore:
         """Write a backup onto one node more than a chunk gets, other machines first. One copy is better than none.
 
         Raises: NodesTooFew, LocalFile; as `ChunkStore.put`.
+
+        The manifest records `whole`, the names of the backups whose chunks are all still stored, and `is_last`, which
+        marks the last backup before a move. The result is the nodes that took the backup.
         """
         wanted, _ = await self._nodes.copies()
         view = await self._nodes.view()
@@ -240,6 +243,7 @@ class BackupStore:
 
 async def _pieces_on(store: ChunkStore, prefix: str) -> list[Piece] | None:
     """Return the pieces that a node lists, or None if it does not answer."""
+    # The list begins after the highest ID below the prefix, and so skips the chunks of users' files.
     chunk_ids = [f"{int(prefix, 16) - 1:x}".ljust(32, "f")]
     try:
         for _ in range(MAX_PAGES):

@@ -65,7 +65,11 @@ class Backups:
     async def snapshot(
         self, *, with_keys: bool = False, is_last: bool = False
     ) -> AsyncIterator[tuple[BinaryIO, Made, str]]:
-        """Yield a temporary file with a new backup, its facts, and its ID in `recent_backups`. Raises: LocalFile."""
+        """Yield a temporary file with a new backup, its facts, and its ID in `recent_backups`. Raises: LocalFile.
+
+        `with_keys` includes the users' access keys. `is_last` marks the last backup before the drive moves to another
+        server, which has further tables.
+        """
         with self._spool() as file:
             async with self._lock:
                 backup_id = await self._db.run(recent_backups.begin)
@@ -106,6 +110,9 @@ class Backups:
         """Restore a backup with the revocations of `journals` into this empty gateway, which is read-only from then on.
 
         Raises: GatewayNotEmpty, BackupUnreadable, LocalFile.
+
+        `with_keys` also restores the users' access keys. `is_move` means that nothing has changed since the backup,
+        because the old server was stopped for a move.
         """
 
         def restore_and_revoke(file: BinaryIO) -> Restored:

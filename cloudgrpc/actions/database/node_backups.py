@@ -86,7 +86,10 @@ class NodeBackups:
             await self.make()
 
     async def make(self, *, is_stopped: bool = False, is_last: bool = False) -> str:
-        """Make a backup now, and return its name. `is_stopped`: although the drive is. `is_last`: before a move.
+        """Make a backup now, and return its name.
+
+        `is_stopped` allows the backup although the drive is stopped for a move. `is_last` marks it as the one from
+        which the new server takes over. Some backups, and each after a failure, are tested by a trial restore.
 
         Raises: DriveRestored, DriveMoving, NodesTooFew, PoolFull, LocalFile, BackupUnreadable.
         """
@@ -149,6 +152,10 @@ class NodeBackups:
         return []
 
     async def _write(self, name: str, *, is_last: bool) -> int:
+        """Write a backup onto the nodes, and return its number in the series.
+
+        The journal then drops the changes that this backup contains.
+        """
         changes = await self._db.read(journal_changes.ids)
         async with self._backups.snapshot(with_keys=True, is_last=is_last) as (file, made, hold_id):
             try:

@@ -96,6 +96,7 @@ class Sealer:
         self._last_version, given = await self._give_keys(
             plain_data.versions, plain_data.give_key, self._last_version, until
         )
+        # An answer is the record of a finished upload. It contains the file's digest, which is encrypted too.
         self._last_answer, remembered = await self._give_keys(
             plain_data.answers, plain_data.seal_answer, self._last_answer, until
         )

@@ -73,6 +73,7 @@ class Audit:
         self._reported[node_id] = since, count
 
     def _note(self, key: tuple[str, str], refusal: RefusedCall, visitor: Visitor) -> None:
+        """Record a refusal in the background, or only count it if one with this key was recorded within QUIET_S."""
         moment = clock.monotonic()
         recorded_at, repeats = self._recorded.get(key, (-QUIET_S, 0))
         if moment - recorded_at < QUIET_S:

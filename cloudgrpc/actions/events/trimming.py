@@ -23,6 +23,7 @@ class Trimming:
         self._unchecked = Counter[str]()
 
     async def round(self) -> None:
+        """Count each account's new events, and trim an account's records once a tenth of its limit is new."""
         while True:
             before = self._after_id
             found, last_id = await self._db.read(trimming.activity, before)
@@ -36,6 +37,7 @@ class Trimming:
                 return
 
     async def _trim(self, account_id: str, limit: int) -> None:
+        # The limit applies separately to events about files, other events, and ended uploads.
         for pile in trimming.PILES:
             is_more = True
             while is_more:

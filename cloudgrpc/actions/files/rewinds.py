@@ -65,7 +65,10 @@ class Rewinds:
         self._limits = limits_of(settings)
 
     async def preview(self, person: Person, folder_id: str, moment: int | None, options: Options = CAUTIOUS) -> Preview:
-        """Return what a rewind would change. Raises: see `rewinding.job_for`."""
+        """Return what a rewind would change. Raises: see `rewinding.job_for`.
+
+        If `moment` is None, the rewind undoes the drive's last rewind.
+        """
         job = await self._db.read(rewinding.job_for, person, folder_id, moment, options)
         changes, reaches_others = await self._db.read(rewinding.preview, job)
         shown = []

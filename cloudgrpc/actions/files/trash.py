@@ -66,7 +66,10 @@ class Trash:
         return await self._db.run(trash.restore, person, entry_id, place, self._limits)
 
     async def restore_since(self, person: Person, since: int, key_id: str = "") -> Restored:
-        """Restore everything that was deleted at the moment `since` or later, in batches. See `trash.page`."""
+        """Restore everything that was deleted at the moment `since` or later, in batches.
+
+        With `key_id`, restore only what this access key deleted.
+        """
         total = trash.Restored()
         after = None
         while True:

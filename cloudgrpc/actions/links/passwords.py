@@ -71,6 +71,7 @@ class Passwords:
                 raise LinkPasswordWrong
 
     async def _is_right(self, password: str, stored: str) -> bool:
+        """Compare a password with its stored hash. Once the right one is known, a cheap keyed digest is used."""
         digest = hmac.digest(self._key, normalized(password), "sha256")
         if stored in self._remembered:
             return hmac.compare_digest(digest, self._remembered[stored])

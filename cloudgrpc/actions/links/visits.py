@@ -167,7 +167,10 @@ class Visits:
             raise LinkUsedUp(most=link.terms.max_downloads)
 
     async def check_may_download(self, visit: Visit, *, has_tag: bool) -> None:
-        """Check that a download is left, or that the visitor may resume one. Raises: LinkUsedUp."""
+        """Check that a download is left, or that the visitor may resume one. Raises: LinkUsedUp.
+
+        `has_tag` means that the request names the file's ETag, which only an earlier download can have revealed.
+        """
         link = visit.link
         who = self._downloader(visit, has_tag=has_tag)
         if link.is_used_up and not await self._db.read(visits.may_continue, link.link_id, who):
@@ -179,6 +182,8 @@ class Visits:
         """Count a download, and return a check to call with the length of each piece before it is sent.
 
         A preview counts only if downloads are limited. Both this and the check raise: LinkEnded, LinkUsedUp.
+
+        `has_tag` means that the request names the file's ETag, and so may resume an earlier download.
         """
         link = visit.link
         step = max(MIN_STEP_BYTES, portion.length // STEPS)

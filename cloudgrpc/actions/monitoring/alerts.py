@@ -88,6 +88,10 @@ class Alerts:
             await self._ping()
 
     async def _tell(self, channel: str, send: Send, concerns: list[Concern], facts: list[str], now: int) -> None:
+        """Update one channel's record of problems, and send the alert or the weekly report that is due.
+
+        The message counts as sent only afterwards, so a failed one is tried again.
+        """
         if channel not in self._unsaved:
             with suppress(DatabaseUnavailable):
                 self._states[channel] = await self._db.read(alert_logs.read, channel)

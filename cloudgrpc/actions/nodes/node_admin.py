@@ -62,6 +62,7 @@ class NodeAdmin:
         """
         forgotten = 0
         after = ""
+        # The rows of copies that other nodes also have are deleted in batches first, outside the last transaction.
         while is_lost:
             count, after = await self._db.run(node_admin.forget_spare, node_id, after)
             forgotten += count
@@ -73,7 +74,10 @@ class NodeAdmin:
         return lost
 
     async def repair(self, operator: Operator, *, is_now: bool) -> tuple[int, int]:
-        """Request a repair. Return how many chunks have fewer copies than wanted, and how many have none."""
+        """Request a repair. Return how many chunks have fewer copies than wanted, and how many have none.
+
+        With `is_now`, the repair does not wait for offline nodes to come back.
+        """
         await self._db.run(node_admin.ask_for_repair, operator.name, is_now=is_now)
         self._wake_upkeep()
         count = await self._db.read(census.count, self._nodes.settings.replication_factor)

@@ -37,7 +37,11 @@ class NodeCopies:
         self._apart_until: dict[tuple[str, str], float] = {}
 
     async def copy(self, chunk_id: str, checksum: str, source: NodeState, target: NodeState) -> None:
-        """Raises: as `copy_from`. An error `is_told`, unless this gateway could not call the target."""
+        """Let the target fetch a chunk from the source, or relay it if the target cannot reach the source.
+
+        Raises: as `copy_from`. An error of the source, or one that the target reports, has `is_told` set. Without it,
+        this gateway could not call the target.
+        """
         pair = source.node_id, target.node_id
         is_at_gateway = rpc.is_loopback(source.host) and self._way(target) == TUNNEL
         if self._way(source) == TUNNEL or is_at_gateway or clock.monotonic() < self._apart_until.get(pair, 0):

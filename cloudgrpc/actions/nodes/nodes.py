@@ -137,6 +137,7 @@ class Nodes:
         Raises: NodeForeign, NodeIdTaken, NodeRemoved.
         """
         await self.take_cluster_id()
+        # An empty database takes over the node's cluster ID, so that the backups on the nodes can be restored.
         if cluster_id != self.cluster_id and INSTANCE_ID.match(cluster_id):
             await self._db.run(restore_mode.await_backup, cluster_id)
             await self.take_cluster_id()

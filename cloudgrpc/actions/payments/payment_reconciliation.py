@@ -217,6 +217,10 @@ class PaymentReconciler:
     async def _record_reference(
         self, payment: Payment, record: Record, visitor: Visitor | None = None, operator: str = ""
     ) -> None:
+        """Store Campay's reference for a payment, and act on the record. Raises: ReferenceTaken.
+
+        `visitor` and `operator` are set if an operator entered the reference by hand.
+        """
         taken = await self._db.run(
             payments.collected,
             payment.payment_id,
@@ -234,6 +238,10 @@ class PaymentReconciler:
             raise ReferenceTaken(reference=record.reference)
 
     async def _settle(self, payment: Payment, record: Record) -> None:
+        """Credit, fail or keep a payment as Campay's record says, or flag it for an operator.
+
+        A payment without an account was rebuilt from Campay's history after a restore, so its buyer must be found.
+        """
         verdict, differs = judge(_expected(payment, record.reference), record)
         sms_id = record.operator_reference or payment.operator_reference
         fee_cents = record.fee_cents if verdict is Verdict.COMPLETE else None

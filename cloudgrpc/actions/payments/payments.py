@@ -117,6 +117,10 @@ class Payments:
         return (await self._db.read(site.current, self._site)).seller
 
     async def shelf(self, caller: Caller, waiting_bytes: int = 0) -> Shelf:
+        """Return the offers together with the caller's purchases, plan and usage.
+
+        `waiting_bytes` is the size of files that the client has yet to upload. They count towards the shortage.
+        """
         bought, under_way = await self._db.read(payment_lists.bought, caller.account_id)
         quota, used = await self._db.read(payment_lists.quota_and_use, caller.account_id)
         sources = await self._db.read(plans.sources, caller.account_id)

@@ -63,6 +63,10 @@ class Shop:
         self._next_countdown_s = 0.0
 
     async def round(self) -> None:
+        """Update the quotas of plans that are due, and advance the countdowns of over-quota and idle accounts.
+
+        A countdown warns the owner several times, and then deletes data.
+        """
         for account_id in await self._db.read(plans.due, PLANS_AT_ONCE):
             await self._db.run(plans.settle, account_id)
         if clock.monotonic() >= self._next_countdown_s:

@@ -131,6 +131,7 @@ class ChunkCopier:
         return None
 
     async def _copy(self, order: CopyOrder) -> bool:
+        """Copy a chunk from the first source that delivers it, and return whether the new copy was recorded."""
         view = await self._nodes.view()
         if order.target not in view:
             return False

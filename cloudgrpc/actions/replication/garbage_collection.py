@@ -128,6 +128,10 @@ class GarbageCollector:
         return max(MIN_PAGES * PAGE, (node.chunk_count - inventory.files) * self._settings.round_s / left_s)
 
     async def _compare_page(self, node: NodeState, inventory: Inventory) -> None:
+        """Compare the next page of a node's chunk IDs with the database, and record missing and unknown files.
+
+        `bound` ends the page early, so that one transaction does not change all copies of an emptied node.
+        """
         wanted, _ = await self._nodes.copies()
         listed_at, bound = await self._db.read(orphans.begin_page, node.node_id, inventory.after, nodes.COPIES_AT_ONCE)
         listed = without_pieces(await self._nodes.store(node).page(inventory.after, PAGE))
@@ -147,6 +151,7 @@ class GarbageCollector:
         inventory.unknown += found.unknown
 
     async def _end_inventory(self, inventory: Inventory) -> None:
+        """Record a finished inventory. Too many unknown files stop all garbage collection on the node."""
         node = inventory.node
         files = inventory.files
         unknown = inventory.unknown

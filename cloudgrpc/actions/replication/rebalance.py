@@ -49,7 +49,10 @@ class Rebalance:
         self._is_going = False
 
     async def even_out(self, survey: Survey, earned: Mapping[str, float], stop: Stop) -> int:
-        """Move one batch of copies, and return how many were moved. `earned`: as for `next_move`."""
+        """Move one batch of copies, and return how many were moved.
+
+        `earned` says for each node how much of its share of chunks it has earned by proofs, from 0 to 1.
+        """
         gap = self._settings.rebalance_percent / 100 * (STOP_SHARE if self._is_going else 1)
         # The totals may lack the newest uploads, so the usage that the nodes report must show the difference too.
         move = next_move(survey, gap, earned) if _difference(list(survey.members.values())) > gap else None

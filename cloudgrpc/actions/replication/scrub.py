@@ -117,6 +117,7 @@ class Scrub:
         return is_rested and node.read_at - node.proved_at >= interval_s * 1_000_000
 
     async def _prove(self, node: NodeState) -> None:
+        """Read one chunk back from a node and record the result. A stall counts only after many attempts."""
         state = self._proving[node.node_id]
         claim = await self._choose(node.node_id, state)
         if claim is None:

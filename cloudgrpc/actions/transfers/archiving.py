@@ -168,6 +168,10 @@ class Archiving:
                 yield member
 
     async def _children(self, person: Person, folder: Folder) -> AsyncIterator[File | Folder]:
+        """Yield each entry of a folder once.
+
+        A rename between two pages can hide an entry, so the folder is then read again for those that were missed.
+        """
         passes = Passes(folder.name or "/")
         after = None
         renames = 0

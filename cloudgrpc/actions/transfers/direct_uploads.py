@@ -63,6 +63,7 @@ class DirectUploads:
     async def tickets(self, person: Person, upload_id: str, positions: range, avoided: Collection[str]) -> TicketPage:
         """Give the chunks at these positions new IDs, and return tickets for them.
 
+        `avoided` names the nodes that the client cannot use, which get no tickets.
         The page is empty if unused chunks must be deleted first. The client then sends through the gateway, and waits.
         Raises: Missing, UploadEnded, ReadOnlyShare, InvalidField, NodesTooFew.
         """

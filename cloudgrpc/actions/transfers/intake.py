@@ -346,6 +346,7 @@ class Intake:
         return build_chunk(self._seal, planned.chunk_id, position, parts, compress=self._compresses)
 
     async def _send(self, chunk: Chunk, length: int, share: Share) -> None:
+        """Store a chunk on nodes and release its memory. If it is time, write the receipts and plan further IDs."""
         storing = self._store(chunk, length)
         with share, self._parts.budget.making_way(share):
             await (_run_to_end(storing) if self._range.is_kept else storing)

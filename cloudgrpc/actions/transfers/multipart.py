@@ -83,6 +83,7 @@ class MultipartUploads:
         part, lead = await run(multipart.begin_part, person, upload, number, name, size_bytes, keep=keep)
         try:
             async with self._ending_if_lost(upload):
+                # The lead is a stored chunk whose bytes are put before the part's own, to begin its first chunk.
                 if lead:
                     read = _chained(self._reader(upload, [(lead, Cut(0, 0, lead.length))]), read)
                 await self._store(
@@ -141,7 +142,7 @@ class MultipartUploads:
         return answer
 
     async def set_aside(self, upload: Multipart, refused_part_bytes: int) -> None:
-        """Do as `multipart.set_aside`."""
+        """Drop the parts of an upload that exceeds the quota, and let it begin again only when enough is free."""
         await self._db.run(multipart.set_aside, upload.upload_id, refused_part_bytes, self._sessions.lease_us)
         self._contents.forget(upload.upload_id)
 

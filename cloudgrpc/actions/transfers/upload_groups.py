@@ -64,6 +64,7 @@ class UploadGroups:
         return outcome
 
     async def _store(self, account_id: str, sender: _Sender, files: list[SmallFile]) -> list[Answer | CloudError]:
+        """Store a group after the sender's previous one, and wait briefly for the files that are still expected."""
         async with sender.turn:
             if len(files) < sender.expected:
                 sender.is_whole.clear()

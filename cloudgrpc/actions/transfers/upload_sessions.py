@@ -117,7 +117,10 @@ class UploadSessions:
     async def list(
         self, person: Person, page_size: int, page_token: str, *, whole_drive: bool = False
     ) -> tuple[list[Session], str]:
-        """Return a page of unfinished uploads and the next page's token ("" after the last). Raises: InvalidField."""
+        """Return a page of unfinished uploads and the next page's token ("" after the last). Raises: InvalidField.
+
+        `whole_drive` adds the uploads of others that hold the person's quota, unless the caller uses an access key.
+        """
         size = check_page_size(page_size, MAX_PAGE_SIZE, MAX_PAGE_SIZE)
         (after,) = read_token(page_token, str) or ("",)
         found = await self._db.read(

@@ -124,6 +124,8 @@ class PathUploads:
         return list({one.owner_email: one.entry_id for one in shares if one.permission == "write"}.values())
 
     async def _store(self, request: DavRequest, target: UploadTarget, file: Incoming, began: float) -> Answer:
+        """Store a file of known size, a small one in a group with others. A slow upload checks the locks at its end."""
+
         async def read() -> memoryview:
             data = await file.read()
             if not data and clock.monotonic() - began > RECHECK_S:
@@ -139,6 +141,7 @@ class PathUploads:
         return await self._groups.upload(SmallFile(upload, content))
 
     async def _spool(self, request: DavRequest, target: UploadTarget, file: Incoming, began: float) -> Answer:
+        """Receive a file of unknown size onto the gateway's disk, within the drive's free quota, and then store it."""
         left = await self._db.read(reading.upload_limit, request.person, target, self._settings.keep_versions)
         held_bytes = 0
         read = rechecked(self._db, request.person, target.parent_id, file.read)

@@ -85,6 +85,10 @@ class Resources:
         return await self._db.run(writing.reserve, request, mime_type, self._limits)
 
     async def delete(self, request: DavRequest, *, is_retry: bool) -> None:
+        """Move an entry to the trash.
+
+        `is_retry` means that an upload to this path has just failed. rclone then deletes the file and sends it again.
+        """
         await self._db.run(writing.delete, request, self._limits, is_retry=is_retry)
 
     async def copy(self, request: DavRequest, to: Destination) -> bool:
