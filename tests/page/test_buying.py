@@ -146,7 +146,7 @@ def test_no_number_of_the_sandbox_shows_a_wrong_state_or_is_asked_twice(visit, c
     ("moment", "end", "asked"),
     [
         ("after begin 1", PAID, 1),
-        ("after claim 1", UNCLEAR, 0),
+        ("after mark_requested 1", UNCLEAR, 0),
         ("after collect 1", PAID, 1),
         ("before complete 1", PAID, 1),
     ],
