@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import pytest
+import requests
 
 from support.clients.cookie_client import Browser
-from support.clients.file_transfers import content, someone
+from support.clients.file_transfers import content, limit_quota, someone
 from support.media_files import jpeg
 
 SENT = b"\xff\xd8\xff from a client"
@@ -37,6 +38,45 @@ def test_each_thumbnail_of_a_request_is_what_the_single_route_gives(calm_on_eith
         single = browser.get(f"/thumbnails/{file_id}?version={version}")
         expected = (single.content, "", True) if single.ok else (b"", single.json()["error"], False)
         assert records[name][1:] == expected, name
+
+
+def test_a_full_account_still_gets_its_thumbnails(user):
+    photo = jpeg(seed=7)
+    limit_quota(user, len(photo))
+    file_id = user.upload("last.jpg", photo).file_id
+    assert Browser(user).thumbnails(file_id)[file_id].is_final
+
+
+def test_a_member_gets_no_thumbnail_once_the_share_has_ended(user):
+    owner = someone(user.cluster)
+    folder = owner.mkdir("shared")
+    file_id = owner.upload("a.jpg", jpeg(), folder=folder).file_id
+    share_token = owner.share(folder, user.email)
+    browser = Browser(user)
+    assert browser.thumbnails(file_id)[file_id].content
+    owner.unshare(share_token)
+    assert not browser.thumbnails(file_id)[file_id].content
+
+
+def test_a_response_whose_gateway_is_killed_does_not_look_complete(movable):
+    """A browser would keep a complete response for a week."""
+    user = someone(movable)
+    browser = Browser(user)
+    name = f"{user.upload('a.jpg', jpeg()).file_id}.1"
+    before = browser.thumbnails(name)[name]
+
+    # The refusal arrives at once, while the thumbnail waits for the frozen nodes.
+    movable.pause("node1", "node2")
+    answer = browser.get("/thumbnails", params={"id": ["unknown.1", name]}, stream=True)
+    pieces = answer.iter_content(None)
+    assert b"unknown.1" in next(pieces)
+    movable.kill_gateway()
+    with pytest.raises(requests.exceptions.ChunkedEncodingError):
+        list(pieces)
+
+    movable.resume("node1", "node2")
+    movable.start_gateway()
+    movable.wait(lambda: Browser(user).thumbnails(name)[name] == before, what="the same thumbnail")
 
 
 def test_a_clients_thumbnail_is_not_final(user):
