@@ -16,8 +16,11 @@ MAX_WAIT_S = 15
 BUSY_SHARE = 0.6
 SYSTEM_MB = 300
 
-# On a busier machine, the customers wait for each other, and so ask for less than they should.
+# If the machine or a gateway's one core is busier, the customers wait for each other, and ask for less than they should.
 SATURATED_PERCENT = 90
+
+# A transfer that hangs until the evening ends counts as no failure, so we must move this share of the baseline's data.
+MIN_THROUGHPUT_SHARE = 0.9
 
 CUSTOMERS = (500, 1000, 2000, 5000, 10_000)
 
@@ -25,19 +28,20 @@ CUSTOMERS = (500, 1000, 2000, 5000, 10_000)
 class Row(NamedTuple):
     """`limit`: the aim. It applies to our figure, or to its ratio to the figure of the system `compared_with`.
 
-    `needs_all_answers`: the figure says nothing if requests failed, because a stalled gateway uses little CPU time.
+    `needs_equal_work`: the aim applies only if both systems served the whole evening, because a stalled gateway uses
+    little CPU time.
     """
 
     title: str
     digits: int
     limit: float | None = None
     compared_with: str = ""
-    needs_all_answers: bool = False
+    needs_equal_work: bool = False
 
 
 ROWS = {
     "gateway_cores": Row(
-        "the evening: cores of the gateways", digits=2, limit=1 / 2, compared_with=BEFORE, needs_all_answers=True
+        "the evening: cores of the gateways", digits=2, limit=1 / 2, compared_with=BEFORE, needs_equal_work=True
     ),
     "busiest_cores": Row("of these, the busiest gateway", digits=2),
     "answer_ms": Row("the gateways' CPU ms for an answer", digits=2),
@@ -79,16 +83,16 @@ def tables(figures: dict[str, dict[str, float]], accounts: int, baseline: str, g
     """Return the tables in Markdown. `figures`: by the row's key, and then by system. `baseline`: "" for none."""
     names = {OURS: OURS, BEFORE: baseline, MINIO: MINIO}
     columns = {system: name for system, name in names.items() if name}
-    failed = [columns[system] for system, count in figures["failures"].items() if count]
+    ours = {key: by_system[OURS] for key, by_system in figures.items() if OURS in by_system}
+    objection = _why_work_differs(figures, ours, columns)
     rows = []
     for key, row in ROWS.items():
         by_system = figures[key]
         if by_system:
             cells = [_cell(by_system.get(system), row.digits) for system in columns]
-            rows.append([row.title, *cells, _verdict(row, by_system, columns, failed)])
+            rows.append([row.title, *cells, _verdict(row, by_system, columns, objection)])
     comparison = _markdown([f"{accounts:,} accounts", *columns.values(), "aim"], rows)
 
-    ours = {key: by_system[OURS] for key, by_system in figures.items() if OURS in by_system}
     if "gateway_cores" not in ours:
         return comparison
     return f"{comparison}\n\n{_servers(ours, accounts, gateways)}"
@@ -102,10 +106,32 @@ def _cell(value: float | None, digits: int) -> str:
     return f"{value:,.{digits}f}"
 
 
-def _verdict(row: Row, by_system: dict[str, float], columns: dict[str, str], failed: list[str]) -> str:
+def _why_work_differs(figures: dict[str, dict[str, float]], ours: dict[str, float], columns: dict[str, str]) -> str:
+    """Return why the CPU times of the evenings cannot be compared, or "" if they can."""
+    failed = [columns[system] for system, count in figures["failures"].items() if count]
+    if failed:
+        return f"requests to {' and '.join(failed)} failed"
+    if "gateway_cores" not in ours:
+        return ""
+    if saturated := _saturated_part(ours):
+        return f"{saturated} was saturated"
+    if ours["mbit_s"] < figures["mbit_s"].get(BEFORE, 0) * MIN_THROUGHPUT_SHARE:
+        return f"{OURS} moved less data"
+    return ""
+
+
+def _saturated_part(ours: dict[str, float]) -> str:
+    """Return what had too little CPU time to spare in our evening, or "" if nothing had."""
+    if ours["busy_percent"] > SATURATED_PERCENT:
+        return "the machine"
+    busiest_cores = ours.get("busiest_cores", ours["gateway_cores"])
+    return "a gateway" if busiest_cores * 100 > SATURATED_PERCENT else ""
+
+
+def _verdict(row: Row, by_system: dict[str, float], columns: dict[str, str], objection: str) -> str:
     """Return the aim of a row, and say if our figure misses it.
 
-    `columns`: the name of each system. `failed`: the names of those at which requests failed.
+    `columns`: the name of each system. `objection`: why the systems did not do equal work, or "".
     """
     if row.limit is None:
         return ""
@@ -113,8 +139,8 @@ def _verdict(row: Row, by_system: dict[str, float], columns: dict[str, str], fai
     if row.compared_with:
         aim += f" of {columns.get(row.compared_with, 'the baseline')}"
 
-    if row.needs_all_answers and failed:
-        return f"{aim}, **not shown**, because requests to {' and '.join(failed)} failed"
+    if row.needs_equal_work and objection:
+        return f"{aim}, **not shown**, because {objection}"
     lacks_other = row.compared_with and not by_system.get(row.compared_with)
     if OURS not in by_system or lacks_other:
         return f"{aim}, not measured"
@@ -136,8 +162,10 @@ def _servers(ours: dict[str, float], accounts: int, gateways: int) -> str:
         headings.append("of these, PostgreSQL")
     else:
         notes.append("The rows with PostgreSQL lack its share; measure it with --gateways.")
-    if ours["busy_percent"] > SATURATED_PERCENT:
-        notes.append("The machine was saturated, so these servers may be too small; measure fewer --accounts.")
+    if saturated := _saturated_part(ours):
+        notes.append(
+            f"{saturated.capitalize()} was saturated, so these servers may be too small; measure fewer --accounts."
+        )
     return "\n\n".join([_markdown(headings, rows), *notes])
 
 

@@ -15,6 +15,7 @@ EVENING = {
     "nodes_cores": 0.1,
     "busy_percent": 40,
     "failures": 0,
+    "mbit_s": 160,
     "gateway_mb": 400,
     "others_mb": 200,
 }
@@ -27,6 +28,7 @@ def printed(ours: dict[str, float], baseline_failures: int = 0, gateways: int = 
     for row, value in (EVENING | ours).items():
         results.note(row, OURS, value)
     results.note("gateway_cores", BEFORE, 0.5)
+    results.note("mbit_s", BEFORE, 160)
     results.note("failures", BEFORE, baseline_failures)
     return tables(results.figures(ROWS), accounts=1000, baseline="old", gateways=gateways)
 
@@ -52,6 +54,23 @@ def test_a_baseline_with_failed_requests_is_not_compared_but_our_servers_are_siz
 def test_servers_from_a_saturated_machine_carry_a_warning() -> None:
     assert "saturated" not in printed({})
     assert "saturated" in printed({"busy_percent": 99})
+
+
+def test_a_saturated_gateway_is_reported_even_if_other_cores_are_idle() -> None:
+    assert "A gateway was saturated" in printed({"gateway_cores": 0.98, "whole_cores": 1.3, "busy_percent": 20})
+
+    two_gateways = {"gateway_cores": 1.2, "whole_cores": 1.5, "busy_percent": 20}
+    assert "A gateway was saturated" in printed(two_gateways | {"busiest_cores": 0.95}, gateways=2)
+    assert "saturated" not in printed(two_gateways | {"busiest_cores": 0.6}, gateways=2)
+
+
+def test_a_saturated_evening_does_not_meet_the_cpu_aim() -> None:
+    assert "**not shown**, because the machine was saturated" in printed({"busy_percent": 99})
+
+
+def test_an_evening_that_moved_less_data_than_the_baseline_does_not_meet_the_cpu_aim() -> None:
+    assert "**not shown**, because CloudGrpc moved less data" in printed({"mbit_s": 80})
+    assert "| ≤ 0.5 of old: 0.40 |" in printed({"mbit_s": 155})
 
 
 def test_servers_include_the_share_of_postgresql() -> None:
