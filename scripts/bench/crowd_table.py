@@ -52,7 +52,7 @@ ROWS = {
     "nodes_cores": Row("of these, nodes", digits=2),
     "load_cores": Row("apart from these, the load generator", digits=2),
     "busy_percent": Row("all cores of the machine were busy, %", digits=0),
-    "answers_s": Row("answers a second", digits=0),
+    "answers_s": Row("answers a second, with each thumbnail as one", digits=0),
     "mbit_s": Row("Mbit/s to and from customers", digits=0),
     "failures": Row("requests that failed or were refused", digits=0, limit=0),
     "calm_failures": Row("of these, before a tenth of all accounts begin a photo at once", digits=0),

@@ -87,21 +87,31 @@ async def list_screen(browser: Device, page_token: str = "") -> Screen:
 
 
 async def load_thumbnails(browser: Device, photos: list[Photo]) -> None:
-    """Ask for thumbnails as the page of the measured release does. Each counts as one answer. Raises: RequestFailed."""
+    """Ask for thumbnails as the page of the measured release does. Raises: RequestFailed.
+
+    Each thumbnail counts as one answer or one failure, so that the totals compare with those of single requests.
+    """
     if not browser.server.batches_thumbnails:
         addresses = [f"/thumbnails/{photo.file_id}?version={photo.version}" for photo in photos]
         await asyncio.gather(*(browser.request("GET", address) for address in addresses))
         return
 
     query = "&".join(f"id={photo.file_id}.{photo.version}" for photo in photos)
-    body = io.BytesIO(await browser.request("GET", f"/thumbnails?{query}"))
+    totals = browser.server.totals
+    try:
+        body = io.BytesIO(await browser.request("GET", f"/thumbnails?{query}"))
+    except RequestFailed:
+        # The request itself has already counted as one failure.
+        totals.failures += len(photos) - 1
+        raise
+
+    # Each record is a line of JSON and a picture. That of a failed thumbnail has the length 0.
     delivered = 0
     while line := body.readline():
         if body.read(json.loads(line)["length"]):
             delivered += 1
 
     # The request itself has already counted as one answer.
-    totals = browser.server.totals
     totals.answers += delivered - 1
     totals.failures += len(photos) - delivered
     if delivered < len(photos):
