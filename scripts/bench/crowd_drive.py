@@ -19,10 +19,9 @@ from pathlib import Path
 from typing import TYPE_CHECKING, TypeVar
 
 import psutil
-import uvloop
 
 from bench import releases
-from bench.http_load import Server
+from bench.http_load import Server, run_load
 from bench.machines import Site
 from bench.ops import COPIES
 
@@ -174,7 +173,7 @@ class CrowdDrive:
 
     def run(self, load: Coroutine[object, object, T]) -> T:
         """Run a load on the customers' machine, which reaches only the site."""
-        return self.site.client.inside.call(lambda: uvloop.run(load))
+        return run_load(load, self.site.client.inside.call)
 
     def cpu_s(self) -> dict[str, float]:
         """Return the CPU time so far of all gateways, their decoders, Caddy, the nodes, PostgreSQL and this process."""

@@ -12,18 +12,22 @@ import gzip
 import json
 import socket
 import time
+from concurrent.futures import Future, ThreadPoolExecutor
 from dataclasses import dataclass, field
 from http import HTTPStatus
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple, TypeVar
 
 import h11
+import uvloop
 
 import environment
 from bench.drive import COOKIE
 
 if TYPE_CHECKING:
     import ssl
-    from collections.abc import Iterator, Mapping
+    from collections.abc import Callable, Coroutine, Iterator, Mapping
+
+T = TypeVar("T")
 
 REQUEST_TIMEOUT_S = 120.0
 MAX_REPORTED_FAILURES = 3
@@ -215,6 +219,24 @@ class Device:
         if status >= HTTPStatus.BAD_REQUEST:
             raise RequestFailed(f"{status} {content[:200]!r}")
         return content
+
+
+def run_load(load: Coroutine[object, object, T], call_inside: Callable[[Callable[[], T]], T]) -> T:
+    """Run a load in an event loop of its own, and cancel it at Ctrl-C. `call_inside` enters the devices' namespace."""
+    interrupted = Future[None]()
+
+    async def until_interrupted() -> T:
+        task = asyncio.create_task(load)
+        asyncio.wrap_future(interrupted).add_done_callback(lambda _: task.cancel())
+        return await task
+
+    # `call_inside` waits for the load even after Ctrl-C, so it must not block the thread that gets the signal.
+    with ThreadPoolExecutor(1) as thread:
+        try:
+            return thread.submit(call_inside, lambda: uvloop.run(until_interrupted())).result()
+        except KeyboardInterrupt:
+            interrupted.set_result(None)
+            raise
 
 
 async def _wait_until(moment: float) -> None:
