@@ -45,6 +45,10 @@ SERVERS = ("gateway", "database", "decoders", "caddy", "nodes")
 MINIO_COPIES = 1.5
 
 
+class BaselineUnusable(Exception):
+    """The chosen commit cannot play the evening that the options ask for."""
+
+
 class Cost(NamedTuple):
     """The CPU seconds that each kind of server used, and the time that passed meanwhile."""
 
@@ -248,11 +252,22 @@ def measure(disk: Path, options: argparse.Namespace) -> Results:
     try:
         with ExitStack() as closing:
             _compare(disk, options, closing, results)
-    except subprocess.CalledProcessError as error:
+    except (BaselineUnusable, subprocess.CalledProcessError) as error:
         results.failures.append(str(error))
     except KeyboardInterrupt:
         results.failures.append("the run was stopped")
     return results
+
+
+def _unpack_baseline(commit: str, folder: Path, gateways: int) -> None:
+    """Write the files of the baseline into a new folder. Raises: BaselineUnusable, CalledProcessError."""
+    if not releases.has_commit(commit):
+        raise BaselineUnusable(f"this clone has no commit {commit}; fetch it, or add --no-baseline")
+    releases.unpack(commit, folder)
+
+    # Caddy's site follows the baseline's settings, so it would send all requests of both turns to the first gateway.
+    if gateways > 1 and not releases.runs_several_gateways(folder):
+        raise BaselineUnusable(f"{commit} cannot run several gateways on one server; add --no-baseline")
 
 
 def _compare(disk: Path, options: argparse.Namespace, closing: ExitStack, results: Results) -> None:
@@ -261,8 +276,11 @@ def _compare(disk: Path, options: argparse.Namespace, closing: ExitStack, result
     checkouts = {OURS: environment.ROOT}
     if options.baseline:
         checkouts[BEFORE] = disk / "baseline"
-        releases.unpack(options.baseline, checkouts[BEFORE])
+        _unpack_baseline(options.baseline, checkouts[BEFORE], options.gateways or 1)
     oldest = checkouts.get(BEFORE, environment.ROOT)
+    has_minio_turn = "units" in options.parts and shutil.which("minio") is not None
+    if "units" in options.parts and not has_minio_turn:
+        environment.say("minio is not installed, so its column stays empty; see --peers")
     environment.say(f"creating {options.accounts:,} accounts …")
     drive = CrowdDrive(disk, closing, oldest, options)
     crowd = Crowd(drive, options)
@@ -278,6 +296,6 @@ def _compare(disk: Path, options: argparse.Namespace, closing: ExitStack, result
                     results.note(row, system, value)
     drive.stop()
 
-    if "units" in options.parts and shutil.which("minio"):
+    if has_minio_turn:
         with results.attempt(MINIO):
             results.note("copy_ms", MINIO, crowd.minio(disk))

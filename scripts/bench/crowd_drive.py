@@ -265,8 +265,8 @@ class CrowdDrive:
         """Start Caddy with the site that `setup` writes for all gateways. `checkout`: the oldest program behind it."""
         self.cluster.settings = releases.known_settings(checkout, self._settings)
 
-        # The check that `setup` configures is as old as this setting.
-        check = rotation.IN_SERVICE_PATH if "gateway_processes" in self.cluster.settings else "/healthz"
+        # The health check that `setup` configures came with several gateways. Earlier releases lack its path.
+        check = rotation.IN_SERVICE_PATH if releases.runs_several_gateways(checkout) else "/healthz"
         certificate = (self.site.certificate, self.site.key)
         proxy = caddy.in_front_of(self.cluster, certificate, self.site.front.inside.prefix, check)
         return psutil.Process(closing.enter_context(proxy).pid)

@@ -91,6 +91,9 @@ def arguments(words: list[str]) -> argparse.Namespace:
     options = parser.parse_args(words)
     if (options.accounts or 0) > MAX_ACCOUNTS or (options.seconds or 0) > MAX_SECONDS:
         parser.error(f"--accounts may be at most {MAX_ACCOUNTS}, and --seconds at most {MAX_SECONDS}")
+    crowd_options = ("accounts", "baseline", "gateways")
+    if options.only != "crowd" and any(getattr(options, name) != parser.get_default(name) for name in crowd_options):
+        parser.error("--accounts, --baseline, --no-baseline and --gateways need --only crowd")
     parts = {"crowd": CROWD_PARTS, "scale": SCALE_PARTS}.get(options.only, PARTS)
     options.parts = options.parts or parts
     if not set(options.parts) <= set(parts):
@@ -115,8 +118,9 @@ def main(words: list[str]) -> int:
     options = arguments(words)
     if sys.platform != "linux":
         return refuse("the bench reads /proc, so it runs on Linux only")
-    if not options.disk.is_dir():
-        return refuse(f"{options.disk}: no such folder")
+    for folder in (options.disk, options.peers):
+        if folder and not folder.is_dir():
+            return refuse(f"{folder}: no such folder")
     if options.peers:
         os.environ["PATH"] = f"{options.peers.resolve()}{os.pathsep}{os.environ['PATH']}"
     return BENCHMARKS[options.only](options)
@@ -186,7 +190,7 @@ def measure_crowd(options: argparse.Namespace) -> int:
     figures = results.figures(crowd_table.ROWS)
     if options.json:
         print(json.dumps({"figures": figures}))
-    else:
+    elif any(figures.values()):
         print(crowd_table.tables(figures, options.accounts, options.baseline, options.gateways or 1))
     return refuse("\n".join(results.failures)) if results.failures else 0
 

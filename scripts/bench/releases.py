@@ -28,6 +28,11 @@ for section in defaults.__struct_fields__:
 """
 
 
+def has_commit(commit: str) -> bool:
+    command = ["git", "-C", str(environment.ROOT), "cat-file", "-e", "--end-of-options", f"{commit}^{{commit}}"]
+    return subprocess.run(command, capture_output=True, check=False).returncode == 0
+
+
 def unpack(commit: str, folder: Path) -> None:
     """Write the files of a commit into a new folder. Raises: CalledProcessError."""
     archive = subprocess.check_output(["git", "-C", str(environment.ROOT), "archive", "--end-of-options", commit])
@@ -40,6 +45,11 @@ def version(checkout: Path) -> tuple[int, ...]:
     project = tomllib.loads((checkout / "pyproject.toml").read_text())["project"]
     major, minor, *_ = project["version"].split(".")
     return int(major), int(minor)
+
+
+def runs_several_gateways(checkout: Path) -> bool:
+    """Return whether the program in this checkout can run several gateways on one server."""
+    return "gateway_processes" in _setting_names(checkout)
 
 
 def known_settings(checkout: Path, settings: Mapping[str, object]) -> dict[str, object]:
