@@ -65,8 +65,8 @@ THUMBNAIL_BATCHES = "cloudgrpc/api/http/thumbnail_batches.py"
 # The column of /proc/net/dev that counts sent bytes, after the name of the interface.
 SENT_BYTES_COLUMN = 8
 
-# Only in its own mounts, a gateway reads that the machine has 1 GB for each gateway. It sizes its budgets by its share,
-# and nothing enforces that.
+# This script shows a gateway a false cgroup limit of 1 GB for each gateway, in a private mount namespace. The gateway
+# sizes its budgets by its share of that limit, which the kernel does not enforce.
 AS_SMALL_SERVER = """mount -t tmpfs tmpfs /sys/fs/cgroup; mkdir /sys/fs/cgroup/memory
 echo {memory_bytes} | tee /sys/fs/cgroup/memory.max > /sys/fs/cgroup/memory/memory.limit_in_bytes; exec "$@"
 """
@@ -297,7 +297,8 @@ class CrowdDrive:
             watchers = users(count(per_thousand=10))
             desktops = app_keys(count(per_thousand=300))
 
-            # Only a device's key gets notifications. One that was created as such would expire unused in the snapshot.
+            # Only a device's key gets notifications. A key that is created for a device expires if it is not used soon,
+            # so the desktops' keys are marked afterwards.
             with self.cluster.transaction("rw") as cursor:
                 cursor.execute("UPDATE access_key SET is_for_device = TRUE")
 

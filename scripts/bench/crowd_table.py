@@ -16,7 +16,7 @@ MAX_WAIT_S = 15
 BUSY_SHARE = 0.6
 SYSTEM_MB = 300
 
-# If the machine or a gateway's one core is busier, the customers wait for each other, and ask for less than they should.
+# If the machine or a gateway's core is busier, the customers wait for each other, and ask for less than they should.
 SATURATED_PERCENT = 90
 
 # A transfer that hangs until the evening ends counts as no failure, so we must move this share of the baseline's data.
@@ -178,8 +178,8 @@ def _server_for(customers: int, ours: dict[str, float], accounts: int, measured_
     gateways = math.ceil(ours["gateway_cores"] * scale)
     cores = math.ceil((ours["whole_cores"] - ours["nodes_cores"]) * scale)
 
-    # Memory grows with the gateways, because each has its own decoders and connections to PostgreSQL. The shared
-    # buffers of PostgreSQL do not shrink with them.
+    # Memory grows with the gateways, because each has its own decoders and connections to PostgreSQL. With fewer
+    # gateways than were measured, PostgreSQL still needs its shared buffers, so its memory is not scaled down.
     memory_scale = gateways / measured_gateways
     database_mb = ours.get("database_mb", 0) * max(1, memory_scale)
     memory_mb = (ours["gateway_mb"] + ours["others_mb"]) * memory_scale + database_mb + SYSTEM_MB

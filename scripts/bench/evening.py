@@ -39,8 +39,8 @@ DESKTOP_POLL_INTERVAL_S = 30
 NOTIFICATION_POLL_INTERVAL_S = 60
 NOTIFICATIONS = "/ocs/v2.php/apps/notifications/api/v2/notifications?format=json"
 
-# The open pages were last touched so many seconds ago, in equal shares. This is an assumption: all are visible, and
-# half of them are in use. A hidden page asks nothing.
+# The open pages take these values in turn as the seconds since their last touch. This assumes that half of them are in
+# use, and that all are visible. A hidden page would ask nothing.
 PAGES_UNTOUCHED_S = (0, 60, 0, 300, 0, 1800)
 
 SCROLL_INTERVAL_S = 2.5
@@ -184,7 +184,7 @@ class Evening:
         gateways_before = drive.gateway_cpu_s()
         totals_before = replace(totals)
 
-        # The next call of this function returns the share since this one.
+        # This call starts the period whose busy share the next call returns.
         psutil.cpu_percent()
         began = time.monotonic()
         calm_probes = await self._start_probes(bystanders, self._seconds)

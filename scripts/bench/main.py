@@ -67,15 +67,24 @@ def build_parser() -> argparse.ArgumentParser:
     all_parts = PARTS + CROWD_PARTS + SCALE_PARTS
     parser.add_argument("--parts", nargs="+", choices=all_parts, help="of the main table, the crowd or scale (all)")
     parser.add_argument("--rows", type=positive, help="generated files of --only scale and calls (100000)")
-    parser.add_argument("--baseline", default="1df63262", help="the commit that the crowd also meets (%(default)s)")
     parser.add_argument(
-        "--no-baseline", dest="baseline", action="store_const", const="", help="let the crowd meet only this checkout"
+        "--baseline",
+        metavar="COMMIT",
+        default="1df63262",
+        help="also measure the crowd with this commit (%(default)s, which is 0.4.0)",
+    )
+    parser.add_argument(
+        "--no-baseline",
+        dest="baseline",
+        action="store_const",
+        const="",
+        help="measure the crowd with this checkout only",
     )
     parser.add_argument(
         "--gateways",
         type=int,
         choices=range(1, MAX_GATEWAYS + 1),
-        help="let the crowd meet so many gateways on PostgreSQL (one on SQLite)",
+        help="measure the crowd with this many gateways on PostgreSQL, instead of one on SQLite",
     )
     parser.add_argument("--accounts", type=positive, help=f"of the crowd, at most {MAX_ACCOUNTS} (1000)")
     parser.add_argument(
