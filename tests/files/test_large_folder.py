@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
+from cloudgrpc.meta.db import PRAGMAS, READERS
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.grpc_user import CALL_S
 from support.large_folder import FILE_BYTES, fill
@@ -34,6 +35,13 @@ BY_PAGE = [
     "to the trash",
 ]
 SLACK_MS = 10.0  # milliseconds that a busy machine may add to any call
+
+# The gateway's own memory may grow by this much.
+MAX_GROWTH_MIB = 40
+
+# The readers, the writer and the event loop each have a connection to SQLite, with a cache of pages. Which of these
+# caches fill up depends on the order of the threads. The setting is negative, which means KiB.
+PAGE_CACHES_MIB = {"SQLite": (READERS + 2) * -PRAGMAS["cache_size"] / 1024, "PostgreSQL": 0}
 
 
 @dataclass
@@ -68,7 +76,7 @@ def test_what_is_asked_of_a_large_folder_grows_with_the_page(
             for name, ms in few.ms.items():
                 print(f"  {name:32} {ms:>13.1f} ms {many.ms[name]:>13.1f} ms")
             print(f"  {'memory of the gateway, peak':32} {small:>12.1f} MiB {large:>12.1f} MiB")
-    for few, many, small, large in told.values():
+    for engine, (few, many, small, large) in told.items():
         for name in BY_PAGE:
             assert many.ms[name] < 10 * (few.ms[name] + SLACK_MS), name
         for name in (
@@ -77,7 +85,7 @@ def test_what_is_asked_of_a_large_folder_grows_with_the_page(
             "delete for good",
         ):  # the time of these may grow with the number of files
             assert many.ms[name] < 3 * (MANY / FEW) * (few.ms[name] + SLACK_MS), name
-        assert large - small < 150, "SQLite keeps 64 MB of pages for each connection"
+        assert large - small < MAX_GROWTH_MIB + PAGE_CACHES_MIB[engine], engine
 
 
 def measure(cluster: Cluster, name: str, count: int) -> tuple[Figures, float]:
