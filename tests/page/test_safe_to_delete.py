@@ -298,8 +298,14 @@ STEP_WEIGHTS = {
 }
 
 
-@pytest.mark.timeout(1800)
-@pytest.mark.parametrize("step_count", [40, pytest.param(600, marks=pytest.mark.soak)])
+# Each step checks all photos so far, so the long history takes far more than 15 times as long.
+@pytest.mark.parametrize(
+    "step_count",
+    [
+        pytest.param(40, marks=pytest.mark.timeout(1800)),
+        pytest.param(600, marks=[pytest.mark.soak, pytest.mark.timeout(4 * 3600)]),
+    ],
+)
 def test_along_a_random_history_all_that_she_is_told_to_delete_is_in_the_drive(her, step_count):
     random = dice()
     promise_count = 0
