@@ -27,10 +27,18 @@ async def serving(answer):
     await server.stop(None)
 
 
-async def until_cancelled(context):
+async def until_cancelled(context, has_written):
     await context.write(b"first")
+    has_written.set()
     with contextlib.suppress(asyncio.CancelledError):
         await asyncio.Event().wait()
+
+
+async def abandon(call, has_written):
+    """Cancel a call after its first answer. That answer can arrive before the server's write has returned."""
+    await call.read()
+    await has_written.wait()
+    call.cancel()
 
 
 @pytest.mark.parametrize("rounds", range(5))
@@ -38,18 +46,18 @@ def test_a_server_that_ends_together_with_an_abandoned_call_logs_nothing(rounds,
     monkeypatch.setattr("cloudgrpc.servers.process.LAST_CALLS_S", PATIENCE_S)
 
     async def main():
+        has_written = asyncio.Event()
         may_end = asyncio.Event()
 
         async def answer(_request, context):
-            await until_cancelled(context)
+            await until_cancelled(context, has_written)
             await may_end.wait()
             for _ in range(rounds):
                 await asyncio.sleep(0)
             raise asyncio.CancelledError
 
         async with serving(answer) as ask:
-            await (call := ask()).read()
-            call.cancel()
+            await abandon(ask(), has_written)
         may_end.set()
 
     run_async(main())
@@ -58,12 +66,13 @@ def test_a_server_that_ends_together_with_an_abandoned_call_logs_nothing(rounds,
 
 def test_an_answer_that_cannot_be_sent_logs_nothing(caplog):
     async def main():
+        has_written = asyncio.Event()
         failed = asyncio.get_running_loop().create_future()
 
         async def answer(_request, context):
             if failed.done():  # the second call, of which gRPC knows no end
                 raise failed.result()
-            await until_cancelled(context)
+            await until_cancelled(context, has_written)
             try:
                 await context.write(b"second")
             except grpc.aio.InternalError as error:
@@ -71,8 +80,7 @@ def test_an_answer_that_cannot_be_sent_logs_nothing(caplog):
                 raise
 
         async with serving(answer) as ask:
-            await (call := ask()).read()
-            call.cancel()
+            await abandon(ask(), has_written)
             await failed
             assert await ask().code() is grpc.StatusCode.CANCELLED
             logging.getLogger("grpc.server").error("as gRPC does for a last answer", exc_info=failed.result())
