@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+import fcntl
+import os
+import shutil
 import tempfile
 import time
-from contextlib import closing
+from contextlib import closing, contextmanager, suppress
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -33,6 +36,8 @@ RECORD = "restore-tried"
 
 VALID_DAYS = 90
 
+SCRATCH_PREFIX = "restore-trial-"
+
 
 def look(config: Config) -> Iterator[Finding]:
     advice = tr(
@@ -59,9 +64,8 @@ def attempt(config: Config, path: Path) -> Finding:
     """
     try:
         made_at = backup_file.read(path).made_at
-        # Not in the system's temporary folder, which is often small and in memory.
-        with tempfile.TemporaryDirectory(prefix="restore-trial-", dir=config.data_folder) as folder:
-            rows = _restore(config, path, Path(folder)).rows
+        with scratch_folder(config.data_folder) as folder:
+            rows = _restore(config, path, folder).rows
         count = reader().number(sum(rows.values()))
         words = tr(
             f"{path} of {made_at} can be restored with the keys of this machine: {count} rows",
@@ -84,6 +88,31 @@ def attempt(config: Config, path: Path) -> Finding:
             ),
         )
     return ok(CHECK, words)
+
+
+@contextmanager
+def scratch_folder(data_folder: Path) -> Iterator[Path]:
+    """Yield a folder for one trial's database, and remove it afterwards.
+
+    It lies in the data folder, because the system's temporary folder is often small and in memory. Each running trial
+    holds a shared lock on the data folder itself. A lock file could belong to root, after a trial with sudo.
+    """
+    lock = os.open(data_folder, os.O_RDONLY)
+    try:
+        _remove_leftovers(data_folder, lock)
+        fcntl.flock(lock, fcntl.LOCK_SH)
+        with tempfile.TemporaryDirectory(prefix=SCRATCH_PREFIX, dir=data_folder) as folder:
+            yield Path(folder)
+    finally:
+        os.close(lock)
+
+
+def _remove_leftovers(data_folder: Path, lock: int) -> None:
+    """Remove the folders of trials that were killed, unless another trial is running."""
+    with suppress(OSError):
+        fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        for leftover in data_folder.glob(f"{SCRATCH_PREFIX}*"):
+            shutil.rmtree(leftover, ignore_errors=True)
 
 
 def _restore(config: Config, path: Path, folder: Path) -> restoring.Restored:
