@@ -12,7 +12,7 @@ import gzip
 import json
 import socket
 import time
-from concurrent.futures import Future, ThreadPoolExecutor
+from concurrent.futures import Future, ThreadPoolExecutor, wait
 from dataclasses import dataclass, field
 from http import HTTPStatus
 from typing import TYPE_CHECKING, Any, NamedTuple, TypeVar
@@ -38,6 +38,9 @@ SLOW_PIECE_BYTES = 16 << 10
 
 # The system's own receive buffer is so large that the server would not notice a slow reader for megabytes.
 SLOW_BUFFER_BYTES = 64 << 10
+
+# If a signal arrives just as a wait begins, Python handles it only after that wait. So no wait is longer than this.
+SIGNAL_S = 0.1
 
 
 class RequestFailed(Exception):
@@ -233,7 +236,10 @@ def run_load(load: Coroutine[object, object, T], call_inside: Callable[[Callable
     # `call_inside` waits for the load even after Ctrl-C, so it must not block the thread that gets the signal.
     with ThreadPoolExecutor(1) as thread:
         try:
-            return thread.submit(call_inside, lambda: uvloop.run(until_interrupted())).result()
+            running = thread.submit(call_inside, lambda: uvloop.run(until_interrupted()))
+            while not running.done():
+                wait([running], SIGNAL_S)
+            return running.result()
         except KeyboardInterrupt:
             interrupted.set_result(None)
             raise
