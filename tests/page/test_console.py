@@ -13,7 +13,7 @@ import pytest
 from playwright.sync_api import expect
 
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from support.clients.admin_cli import admin_json
+from support.clients.admin_cli import admin, admin_json
 from support.clients.grpc_user import refused
 from support.cluster import Cluster
 from support.program import free_port
@@ -294,6 +294,22 @@ def test_payments_are_decided_and_exported(shop, console):
     _, file = tab.download(lambda: tab.press("Download as CSV"))
     rows = csv.DictReader(file.read_text(encoding="utf-8-sig").splitlines())
     assert [(row["status"], row["refund_reason"]) for row in rows] == [("failed", ""), ("refunded", "'=1+1")]
+
+
+def test_console_and_terminal_show_fees_with_their_cents(make_cluster, console):
+    with SandboxServer() as campay:
+        shop = make_cluster(nodes=1, capacity_gb=100, web_port=free_port(), **CALM, **campay.variables())
+        buyer = shop.enroll("buyer@example.org")
+        paid = buyer.buy("237670000001").payment_id
+        shop.wait(lambda: buyer.payment(paid).status == "completed")
+
+        assert "0.20 XAF" in admin(shop, "sales")
+        expect(console(shop, "/payments").page.get_by_text("9.80 XAF").first).to_be_visible()
+        tab = console(shop, "/sales", "phone", "fr")
+        expect(tab.page.get_by_text("0,20 FCFA")).to_be_visible()
+        _, file = tab.download(lambda: tab.press("Download as CSV"))
+        (month,) = csv.DictReader(file.read_text(encoding="utf-8-sig").splitlines(), delimiter=";")
+        assert month["fees_xaf"] == "0,2"
 
 
 def test_a_new_country_proposes_its_currency_and_customers_see_only_that(make_cluster, console, visit):

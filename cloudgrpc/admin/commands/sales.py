@@ -68,7 +68,7 @@ def _show(report: pb.ShopReportResponse) -> None:
                 f"{one.payments:,}",
                 format_money(one.revenue_xaf, one.currency),
                 format_money(one.refunded_xaf, one.currency),
-                format_money(round(one.fees_xaf), one.currency),
+                format_money(one.fees_xaf, one.currency),
             )
             for one in report.months
         ]

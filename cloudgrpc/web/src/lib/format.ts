@@ -19,9 +19,11 @@ export function size(bytes: number | string | undefined): string {
   return `${format.format(value)}\u00a0${UNITS[language.value][unit]}`;
 }
 
-/** 1,500 KES. Payments and gateways from before 0.5.0 name no currency, and mean XAF. */
+/** 1,500 KES, or a fee of 0.20 XAF. Payments and gateways from before 0.5.0 name no currency, and mean XAF. */
 export function money(amount: number | string | undefined, currency: string | undefined): string {
-  return `${Number(amount ?? 0).toLocaleString(language.value)}\u00a0${currencyName(currency)}`;
+  const value = Number(amount ?? 0);
+  const digits = value.toLocaleString(language.value, { minimumFractionDigits: Number.isInteger(value) ? 0 : 2 });
+  return `${digits}\u00a0${currencyName(currency)}`;
 }
 
 /** Return a currency's code, or the name that French has for either CFA franc. */

@@ -1,9 +1,14 @@
 /** Lists as files for spreadsheets. */
 
-/** `separator`: spreadsheets in French expect a semicolon. The byte-order mark makes Excel read UTF-8. */
+/**
+ * `separator`: spreadsheets in French expect a semicolon, and with it a decimal comma.
+ * The byte-order mark makes Excel read UTF-8.
+ */
 export function csvOf<Row>(rows: Row[], columns: (keyof Row & string)[], separator: string): string {
   const titles = columns.map((name) => name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`));
-  const written = (value: unknown) => typeof value === "number" ? String(value) : cell(String(value ?? ""));
+  const decimalMark = separator === ";" ? "," : ".";
+  const written = (value: unknown) =>
+    typeof value === "number" ? String(value).replace(".", decimalMark) : cell(String(value ?? ""));
   const lines = [titles, ...rows.map((row) => columns.map((name) => written(row[name])))];
   return "\ufeff" + lines.map((line) => line.join(separator) + "\r\n").join("");
 }

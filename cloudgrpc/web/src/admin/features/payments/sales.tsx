@@ -40,7 +40,7 @@ function Months({ months = [] }: { months?: ShopMonth[] | undefined }): JSX.Elem
     payments: num(payments),
     revenueXaf: num(revenueXaf),
     refundedXaf: num(refundedXaf),
-    feesXaf: Math.round(feesXaf),
+    feesXaf,
     netXaf: num(revenueXaf) - num(refundedXaf),
   })).sort((a, b) => b.month.localeCompare(a.month));
   const save = () =>
