@@ -14,7 +14,6 @@ import socket
 from contextlib import contextmanager, suppress
 from datetime import UTC, datetime
 from functools import cached_property
-from pathlib import Path
 from typing import TYPE_CHECKING, Self, TypeVar, cast
 
 import grpc
@@ -33,6 +32,7 @@ from cloudgrpc.system.flushing import flush
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator
+    from pathlib import Path
 
     from cloudgrpc.client.outages import Outages
     from cloudgrpc.errors import CloudError
@@ -397,20 +397,24 @@ class SessionStore:
 def write_private(path: Path, pieces: Iterable[bytes]) -> None:
     """Create or replace a file that only its owner can read. Until all of it is on disk, `path` stays unchanged.
 
+    Where it can, the content goes into a file without a name, so that a killed process leaves no part of a backup or
+    an export behind.
+
     Raises: OSError.
     """
-    import tempfile
-
-    # mkstemp creates the file with mode 0600 from the start.
-    handle, temporary = tempfile.mkstemp(dir=path.parent, prefix=f".{path.stem[:64]}-")
+    temporary = path.parent / f".{path.stem[:64]}-{os.urandom(4).hex()}"
+    unnamed = files.create_unnamed(path.parent, 0o600)
+    handle = files.create(str(temporary), 0o600) if unnamed is None else unnamed
     try:
         with os.fdopen(handle, "wb") as file:
             file.writelines(pieces)
             file.flush()
-            flush(file.fileno())
+            if unnamed is not None:
+                files.give_name(unnamed, temporary)
+            flush(handle)
         files.replace(temporary, path)
     except BaseException:
-        Path(temporary).unlink(missing_ok=True)
+        temporary.unlink(missing_ok=True)
         raise
 
 

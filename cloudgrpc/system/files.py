@@ -31,6 +31,8 @@ SHORT_NAME = "is the short name of something else on this disk"
 # In a reparse tag of Windows, this bit marks links and junctions.
 NAME_SURROGATE = 0x2000_0000
 
+OWN_DESCRIPTORS = Path("/proc/self/fd")
+
 
 def config_folder() -> Path:
     """Return the folder for this user's settings and sign-ins."""
@@ -54,6 +56,30 @@ def create(path: str, mode: int) -> int:
     if sys.platform == "win32":
         return _open_alone(path, windows.CREATE_NEW)
     return os.open(path, os.O_RDWR | os.O_CREAT | os.O_EXCL, mode)
+
+
+def create_unnamed(folder: Path, mode: int) -> int | None:
+    """Create a file that vanishes with this process unless `give_name` is called. Only Linux can do that.
+
+    Return None if that fails for any reason. The caller then uses `create`, which reports a real fault.
+    """
+    flag = getattr(os, "O_TMPFILE", None)
+    if flag is None or not OWN_DESCRIPTORS.is_dir():
+        return None
+    try:
+        return os.open(folder, os.O_WRONLY | flag, mode)
+    except OSError:
+        return None
+
+
+def give_name(descriptor: int, path: Path) -> None:
+    """Give a file from `create_unnamed` a name that does not exist yet."""
+    # Python follows the link to the open file only if it is given the descriptor of a folder.
+    descriptors = os.open(OWN_DESCRIPTORS, os.O_RDONLY)
+    try:
+        os.link(str(descriptor), path, src_dir_fd=descriptors, follow_symlinks=True)
+    finally:
+        os.close(descriptors)
 
 
 def open_locked(path: str, mode: int) -> int | None:

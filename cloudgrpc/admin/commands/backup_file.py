@@ -1,6 +1,6 @@
 """Write a backup to the operator's computer, and verify a backup before it is restored.
 
-An interrupted download leaves no incomplete file.
+An interrupted download leaves no incomplete file under the name of the backup.
 """
 
 from __future__ import annotations
