@@ -2,13 +2,8 @@
 
 from __future__ import annotations
 
-import fcntl
-import os
-import shutil
-import tempfile
 import time
-from contextlib import closing, contextmanager, suppress
-from pathlib import Path
+from contextlib import closing
 from typing import TYPE_CHECKING
 
 from cloudgrpc.admin.commands import backup_file
@@ -19,6 +14,7 @@ from cloudgrpc.errors import CloudError
 from cloudgrpc.meta import db, schema
 from cloudgrpc.meta.database import restoring
 from cloudgrpc.meta.encryption import sealing
+from cloudgrpc.servers.restore_folders import scratch_folder
 from cloudgrpc.terminal.language import reader, tr
 from cloudgrpc.trust import private_files
 from cloudgrpc.trust.authority import DAY_S
@@ -26,6 +22,7 @@ from cloudgrpc.trust.secrets import MASTER, NO_KEYS, file_of, master_keys
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
+    from pathlib import Path
 
     from cloudgrpc.config import Config
 
@@ -35,8 +32,6 @@ CHECK = "restore"
 RECORD = "restore-tried"
 
 VALID_DAYS = 90
-
-SCRATCH_PREFIX = "restore-trial-"
 
 
 def look(config: Config) -> Iterator[Finding]:
@@ -88,31 +83,6 @@ def attempt(config: Config, path: Path) -> Finding:
             ),
         )
     return ok(CHECK, words)
-
-
-@contextmanager
-def scratch_folder(data_folder: Path) -> Iterator[Path]:
-    """Yield a folder for one trial's database, and remove it afterwards.
-
-    It lies in the data folder, because the system's temporary folder is often small and in memory. Each running trial
-    holds a shared lock on the data folder itself. A lock file could belong to root, after a trial with sudo.
-    """
-    lock = os.open(data_folder, os.O_RDONLY)
-    try:
-        _remove_leftovers(data_folder, lock)
-        fcntl.flock(lock, fcntl.LOCK_SH)
-        with tempfile.TemporaryDirectory(prefix=SCRATCH_PREFIX, dir=data_folder) as folder:
-            yield Path(folder)
-    finally:
-        os.close(lock)
-
-
-def _remove_leftovers(data_folder: Path, lock: int) -> None:
-    """Remove the folders of trials that were killed, unless another trial is running."""
-    with suppress(OSError):
-        fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
-        for leftover in data_folder.glob(f"{SCRATCH_PREFIX}*"):
-            shutil.rmtree(leftover, ignore_errors=True)
 
 
 def _restore(config: Config, path: Path, folder: Path) -> restoring.Restored:

@@ -6,7 +6,7 @@ import signal
 
 import pytest
 
-from cloudgrpc.doctor.restore_trial import scratch_folder
+from cloudgrpc.servers.restore_folders import scratch_folder
 from support.clients.admin_cli import admin
 from support.program import FAULTS, Program
 from support.settings import UNHURRIED
@@ -32,8 +32,8 @@ def copies(cluster):
     return list(cluster.data.glob("restore-trial-*"))
 
 
-def test_the_next_trial_removes_the_database_of_a_killed_one(cluster, trial, tmp_path):
-    orders = tmp_path / "crash-orders"
+def kill_in_the_middle(cluster, trial):
+    orders = cluster.logs / "crash-orders"
     orders.write_text("after _put 1")
     environment = cluster.environment() | {"CRASH_ORDERS": str(orders)}
     doctor = Program("doctor", trial, environment, cluster.logs)
@@ -43,7 +43,17 @@ def test_the_next_trial_removes_the_database_of_a_killed_one(cluster, trial, tmp
     (leftover,) = copies(cluster)
     assert (leftover / "metadata.sqlite3").exists()
 
+
+def test_the_next_trial_removes_the_database_of_a_killed_one(cluster, trial):
+    kill_in_the_middle(cluster, trial)
     assert cluster.run(*trial).returncode == 0
+    assert not copies(cluster)
+
+
+def test_a_gateway_that_starts_removes_the_database_of_a_killed_trial(cluster, trial):
+    kill_in_the_middle(cluster, trial)
+    cluster.kill_gateway()
+    cluster.start_gateway()
     assert not copies(cluster)
 
 

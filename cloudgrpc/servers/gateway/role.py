@@ -18,6 +18,7 @@ from cloudgrpc.meta.accounts import drive_zone
 from cloudgrpc.meta.encryption import claims, sealing
 from cloudgrpc.meta.nodes import nodes
 from cloudgrpc.network import rpc
+from cloudgrpc.servers import restore_folders
 from cloudgrpc.servers.data_folder import ON_TRIAL, held
 from cloudgrpc.servers.gateway import placeholder_secrets
 from cloudgrpc.servers.gateway.components import Foundation, GatewayComponents
@@ -192,6 +193,8 @@ async def _prepare_database(
     config: Config, database: db.Database, full_disk: FullDiskStart, stop: asyncio.Event
 ) -> str | None:
     """Wait for PostgreSQL, migrate, and load the keys. Return the cluster's ID, or None if `stop` came first."""
+    # This comes first, because it may free the space that a migration needs.
+    restore_folders.remove_leftovers(config.data_folder)
     full_disk.begin()
     settings = config.database
     wait_s = FIRST_WAIT_S
