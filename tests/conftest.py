@@ -98,9 +98,11 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
     # Workers take one file after another. Run the quick files last, so that all workers finish at about the same time.
     items.sort(key=lambda item: bool(item.get_closest_marker("quick")))
     wanted = wanted_levels(config)
-    chosen = [item for item, level in with_levels(items) if level in wanted]
+    chosen = {item: level for item, level in with_levels(items) if level in wanted}
     config.hook.pytest_deselected(items=list(set(items) - set(chosen)))
-    items[:] = chosen
+    # A test that takes half an hour starts early, so that the other workers do not wait for it at the end.
+    long_files = {item.path for item, level in chosen.items() if level in tiers.LONG}
+    items[:] = sorted(chosen, key=lambda item: item.path not in long_files)
 
 
 def wanted_levels(config: pytest.Config) -> set[tiers.Level]:

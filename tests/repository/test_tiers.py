@@ -47,6 +47,21 @@ CI = FULL | {"slow", "sample[2]", "executable"}
 RELEASE = CI | {"wine"}
 
 
+def collect(folder, words):
+    """Return the names of the folder's tests that these arguments of pytest choose, in the order of the run."""
+    command = [sys.executable, "-m", "pytest", "-c", ROOT / "pyproject.toml", "--rootdir=.", "-p", "conftest", "--co"]
+    environment = {**os.environ, "PYTHONPATH": str(ROOT / "tests")}
+    ran = subprocess.run(
+        [*command, "-o", "testpaths=.", *words],
+        cwd=folder,
+        env=environment,
+        capture_output=True,
+        text=True,
+        check=True,
+    )
+    return [line.partition("::test_")[2] for line in ran.stdout.splitlines() if "::" in line]
+
+
 @pytest.mark.parametrize(
     ("words", "expected"),
     [
@@ -63,17 +78,16 @@ RELEASE = CI | {"wine"}
 )
 def test_a_tier_chooses_tests_by_their_marks(tmp_path: Path, words: list[str], expected: set[str]) -> None:
     (tmp_path / "test_marked.py").write_text(MARKED)
-    command = [sys.executable, "-m", "pytest", "-c", ROOT / "pyproject.toml", "--rootdir=.", "-p", "conftest", "--co"]
-    environment = {**os.environ, "PYTHONPATH": str(ROOT / "tests")}
-    ran = subprocess.run(
-        [*command, "-o", "testpaths=.", *words],
-        cwd=tmp_path,
-        env=environment,
-        capture_output=True,
-        text=True,
-        check=True,
-    )
-    assert {line.partition("::test_")[2] for line in ran.stdout.splitlines() if "::" in line} == expected
+    assert set(collect(tmp_path, words)) == expected
+
+
+def test_the_files_with_the_longest_tests_start_first_and_stay_whole(tmp_path):
+    for mark in ("quick", "release", "slow", "soak"):
+        tests = [f"@pytest.mark.{mark}\ndef test_{mark}(): ..."]
+        if mark == "release":
+            tests.insert(0, "def test_beside_release(): ...")
+        (tmp_path / f"test_{mark}.py").write_text("\n".join(["import pytest", *tests]))
+    assert collect(tmp_path, ["--soak"]) == ["beside_release", "release", "soak", "slow", "quick"]
 
 
 @pytest.mark.parametrize(("ci", "outcome"), [("", pytest.skip.Exception), ("true", pytest.fail.Exception)])

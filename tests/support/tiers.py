@@ -27,6 +27,7 @@ class Tier:
 
 DEFAULT = {Level.QUICK, Level.STORY}
 FULL = {*DEFAULT, Level.FULL}
+LONG = {Level.RELEASE, Level.SOAK}
 # Tests that a developer selects by a path or a word run even if they are slow.
 SELECTED_BY_WORD = {*FULL, Level.SLOW, Level.RELEASE}
 SELECTED_BY_PATH = {*SELECTED_BY_WORD, Level.EXECUTABLE}
