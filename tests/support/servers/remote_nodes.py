@@ -11,6 +11,7 @@ from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.trust import kit_sealing, sealed_kit
 from support.clients.grpc_user import CALL_S
 from support.every_rpc import admin_key
+from support.processes.environment import clean_environment
 from support.program import FAULTS, HOST, free_port
 
 if TYPE_CHECKING:
@@ -33,7 +34,7 @@ def save_kit(cluster: Cluster) -> None:
 def run_secrets(data: Path, *words: object, typed: str = "", exit_code: int = 0) -> str:
     """Run `cloudgrpc secrets` as a script does, and return its standard output."""
     command = [sys.executable, "-m", "cloudgrpc", "secrets", "--data-dir", str(data), *map(str, words)]
-    done = subprocess.run(command, input=typed, capture_output=True, text=True, check=False)
+    done = subprocess.run(command, input=typed, env=clean_environment(), capture_output=True, text=True, check=False)
     assert done.returncode == exit_code, done.stderr
     return done.stdout
 
