@@ -357,8 +357,14 @@ def is_drained_and_replaced(cluster: Cluster, node: str, rng: random.Random) -> 
 
 def goes_bad(cluster: Cluster, node: str, rng: random.Random) -> None:
     """Damage five chunks on the node's disk. A node that has just joined may need a moment to get that many."""
-    cluster.wait(lambda: len(cluster.chunk_files(node)) >= 5, what=f"chunks on {node}")
-    for path in rng.sample(sorted(cluster.chunk_files(node).values()), 5):
+
+    def enough_good_files() -> list[Path]:
+        # A node that has lied keeps its emptied files until they are collected, and those have no byte to damage.
+        good = {chunk_id for chunk_id, (_, _, nodes) in good_copies(cluster).items() if node in nodes}
+        paths = sorted(path for chunk_id, path in cluster.chunk_files(node).items() if chunk_id in good)
+        return paths if len(paths) >= 5 else []
+
+    for path in rng.sample(cluster.wait(enough_good_files, what=f"chunks on {node}"), 5):
         with suppress(FileNotFoundError):  # the chunk was moved to another node meanwhile
             flip(path, rng.randrange(64, path.stat().st_size))
     admin(cluster, "scrub", node, "--yes", "--wait")
