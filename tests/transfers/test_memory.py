@@ -59,8 +59,9 @@ def test_a_gib_passes_both_ways_in_little_memory(cluster: Cluster) -> None:
 def test_readers_that_stop_reading_take_little_memory_and_are_dropped(make_cluster: Callable[..., Cluster]) -> None:
     cluster = make_cluster(capacity_gb=16, as_deployed=True, drive_new_account_mb=4096, drive_silence_s=3)
     alice = cluster.enroll("alice@example.com")
-    file_id = alice.upload("long.bin", pieces(128), size=128 * MIB).file_id
+    # This is measured before the upload, because the readers may reuse the memory that it leaves.
     idle = resident_mib(cluster)
+    file_id = alice.upload("long.bin", pieces(128), size=128 * MIB).file_id
     stalled = [alice.pieces(file_id) for _ in range(AT_ONCE)]
     for reader in stalled[:2]:  # stalled downloads keep chunks that were read ahead, so the others get no data yet
         next(reader)
