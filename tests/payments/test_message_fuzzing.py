@@ -54,7 +54,7 @@ def read_in_every_way(text, currency):
     return entries, time.thread_time() - started
 
 
-@pytest.mark.parametrize("rounds", [80, pytest.param(15_000, marks=pytest.mark.soak)])
+@pytest.mark.parametrize("rounds", [80, pytest.param(15_000, marks=[pytest.mark.soak, pytest.mark.timeout(3600)])])
 def test_damaged_text_is_read_quickly_and_no_payment_becomes_a_receipt(rounds):
     random = dice()
     for _ in range(rounds):
