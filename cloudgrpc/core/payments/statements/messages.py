@@ -113,7 +113,7 @@ def _kind(body: str, direction: Kind) -> Kind:
 
 def _has_transaction(rest: str) -> bool:
     """Return whether a second transaction follows the beginning of a receipt, even one in unknown words."""
-    if rest.startswith(" vers "):
+    if rest.startswith(" vers ") or wording.WITHDRAWAL_IN_ROW.search(rest):
         return True
     labelled_id = wording.LABELLED_ID.search(rest)
     before_id = rest[: labelled_id.start()] if labelled_id else ""

@@ -53,6 +53,9 @@ _OTHER_BEGINNING = re.compile(
     r"|(?:transfert|paiement|payment|depot) (?:de|of|received|effectue)|(?:your|votre|la) transaction)\b"
 )
 
+# A row of a statement tells its direction only by the sign after its status.
+WITHDRAWAL_IN_ROW = re.compile(r"\bcompleted -\d")
+
 # Orange Cameroon sends one text to both sides, so only the numbers tell the direction.
 BETWEEN_NUMBERS = re.compile(
     r"(?:transfert de|successful transfer from|depot effectue par) (?P<payer>\d{8,13}\b.{0,80}?) (?:vers|to) "
