@@ -73,9 +73,3 @@ def test_damaged_text_is_read_quickly_and_no_payment_becomes_a_receipt(rounds):
             assert cpu_s < STALL_CPU_S or read_in_every_way(text, payment.currency)[1] < STALL_CPU_S, repr(text)
             received_ids = {entry.transaction_id for entry in entries if entry.kind == Kind.RECEIVED}
             assert not received_ids & OUTGOING_IDS, repr(text)
-
-
-def test_a_receipt_that_is_cut_before_its_id_does_not_take_that_of_a_withdrawal():
-    cut_off = "Vous avez recu un transfert de 1500FCFA de PAYER. Nouveau solde: 9500 FCFA. ID de la transaction :"
-    assert read_message(f"{cut_off} 17650000001", "XAF").kind == Kind.RECEIVED
-    assert read_message(f"{cut_off}\n{STATEMENTS[0]}", "XAF").kind == Kind.UNCLEAR

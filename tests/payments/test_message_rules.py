@@ -225,3 +225,29 @@ def test_numbers_are_compared_by_their_visible_digits(other, is_same):
 )
 def test_a_typed_amount_is_read_as_its_currency_is_written(text, currency, expected):
     assert amounts.typed(text, currency) == (expected and Decimal(expected))
+
+
+@pytest.mark.parametrize(
+    "row",
+    [
+        "ULTAB7Q290 2026-12-28 09:12:00 Customer Transfer to -\n0712***222 SHOP Completed -1,500.00 9,500.00",
+        "ULTAB7Q290 2026-12-28 09:12:00 Customer Transfer",
+        'ULTAB7Q291,28-Dec-2026 09:12,Pay Bill to 888880 - SHOP,Completed,,"-1,500.00","9,500.00"',
+        "2026-12-28 09:12:00,17650000002,-1500,9500",
+    ],
+)
+def test_a_receipt_that_is_cut_before_its_id_takes_no_id_from_a_following_row(row):
+    unfamiliar = "Vous avez recu un transfert de 1500FCFA de PAYER. Nouveau solde: 9500 FCFA. ID de la transaction :"
+    assert read_message(f"{unfamiliar} 17650000001", "XAF").kind == Kind.RECEIVED
+    assert read_message(f"{unfamiliar}\n{row}", "XAF").kind == Kind.UNCLEAR
+    for sample in RECEIPTS:
+        cut_off = sample.text().partition(sample.transaction_id)[0]
+        entry = read_message(f"{cut_off}\n{row}", sample.currency, OWN_NUMBERS)
+        assert entry.kind != Kind.RECEIVED or not entry.transaction_id, sample
+
+
+@pytest.mark.parametrize("note", ["2026-12-28", "order12345 2026-12-28", "order completed -2 months"])
+def test_a_date_in_the_payers_note_is_not_taken_for_a_row(note):
+    for sample in RECEIPTS:
+        entry = read_message(sample.text(note=note), sample.currency, OWN_NUMBERS)
+        assert (entry.kind, entry.transaction_id) == (Kind.RECEIVED, sample.transaction_id), sample

@@ -28,6 +28,8 @@ def read(text: str, line_number: int, currency: str, own_numbers: Sequence[str])
     if max(len(text), len(message)) > MAX_LETTERS:
         return unread
     direction = _direction(wording.body_of(message), own_numbers)
+    if direction == Kind.RECEIVED and not wording.leading_id(message) and wording.ROW_AFTER_LABEL.search(message):
+        return unread
     receipt = layouts.find(message) if direction == Kind.RECEIVED else None
     if receipt and transaction_ids.has_usable_length(receipt.id):
         return _by_layout(unread, receipt, currency)
@@ -113,7 +115,7 @@ def _kind(body: str, direction: Kind) -> Kind:
 
 def _has_transaction(rest: str) -> bool:
     """Return whether a second transaction follows the beginning of a receipt, even one in unknown words."""
-    if rest.startswith(" vers ") or wording.WITHDRAWAL_IN_ROW.search(rest):
+    if rest.startswith(" vers "):
         return True
     labelled_id = wording.LABELLED_ID.search(rest)
     before_id = rest[: labelled_id.start()] if labelled_id else ""

@@ -23,6 +23,9 @@ _ID_LABEL = (
 )
 LABELLED_ID = re.compile(rf"(?<!external )(?<!external transaction )\b{_ID_LABEL}(?:[ :.]{{1,3}}|(?=\d{{9}}))({ID})")
 
+# A row of a statement begins with a date, or with its ID and a date. No known SMS has either after the ID's label.
+ROW_AFTER_LABEL = re.compile(rf"\b{_ID_LABEL}[ :.]{{1,3}}(?={ID})(?:{ID}[ ,;|])?{MOMENT}")
+
 # These parts may stand before the sentence that tells what happened. MTN Rwanda wraps some messages in "*165*S*".
 _CONFIRMED = r"(?:confirmed|confirme|imethibitishwa)\b"
 _CONFIRMED_ID = re.compile(rf"\b{ID} {_CONFIRMED}")
@@ -52,9 +55,6 @@ _OTHER_BEGINNING = re.compile(
     r"(?:failed(?! -?\d)|echec|sorry|desole|reversal of|annulation|vous avez|you have|successful transfer"
     r"|(?:transfert|paiement|payment|depot) (?:de|of|received|effectue)|(?:your|votre|la) transaction)\b"
 )
-
-# A row of a statement tells its direction only by the sign after its status.
-WITHDRAWAL_IN_ROW = re.compile(r"\bcompleted -\d")
 
 # Orange Cameroon sends one text to both sides, so only the numbers tell the direction.
 BETWEEN_NUMBERS = re.compile(
