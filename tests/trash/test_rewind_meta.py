@@ -331,3 +331,31 @@ def test_a_rewind_into_a_share_gives_members_nothing_that_was_written_outside(
         database.run(changes.trash, alice, moved_id)
     rewind(database, alice, "", moment)
     assert [one.size_bytes for one in database.read(versions.page, bob, file_id, None, 9)[0]] == [1]
+
+
+@pytest.mark.parametrize("seed", range(3))
+@pytest.mark.parametrize("lead", [1, 1000])
+def test_a_step_that_another_worker_has_taken_does_not_count_as_failed(
+    database: Meta, alice: Caller, seed: int, lead: int
+) -> None:
+    """The job queue joins a rewind that plans for over a minute. The first worker is `lead` steps ahead."""
+    chance = random.Random(seed)
+    for _ in range(15):
+        stir(database, alice, chance, "pppfffd")
+    before = tree_of(database, alice.root_id)
+    moment = database.run(now)
+    for _ in range(25):
+        stir(database, alice, chance, "pppfmmmmdr")
+    after = tree_of(database, alice.root_id)
+
+    job = database.read(rewinding.job_for, alice, "", moment)
+    plan = database.read(rewinding.plan, job)
+    for start in range(0, len(plan.steps), lead):
+        steps = plan.steps[start : start + lead]
+        for _worker in range(2):
+            assert database.run(rewinding.take, plan, steps, LIMITS) == rewinding.Progress(len(steps))
+    assert tree_of(database, alice.root_id) == before
+
+    rewind(database, alice, "", None)
+    assert tree_of(database, alice.root_id) == after
+    database.check_books(alice)

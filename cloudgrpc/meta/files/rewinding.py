@@ -271,11 +271,30 @@ def _take_steps(job: Job, steps: Sequence[Step], limits: Limits) -> Progress:
         # The next plan leaves out what somebody else has changed.
         if step.entry_id in changed_ids:
             return Progress(taken_count, needs_new_plan=True)
+        if _is_done(step):
+            continue
         try:
             _take_step(job, step, limits)
         except _REFUSALS:
             return Progress(taken_count, failed_id=step.entry_id, needs_new_plan=True)
     return Progress(len(steps))
+
+
+def _is_done(step: Step) -> bool:
+    """Return whether another worker of the same rewind has already taken a step.
+
+    There are two workers if planning takes longer than ABANDONED_US, or if a client returns while the job queue works.
+    """
+    present = _present_state(step.entry_id)
+    if present is None:
+        return False
+    parent_id, name, version_id = present
+    if step.goes_to_trash:
+        return parent_id is None
+    if step.version_id:
+        # The place came with the version, and a later step may have taken the number out of the name.
+        return version_id == step.version_id
+    return (parent_id, name) == step.place
 
 
 def _take_step(job: Job, step: Step, limits: Limits) -> None:
@@ -305,6 +324,11 @@ def _take_step(job: Job, step: Step, limits: Limits) -> None:
         may_be_unseen = job.is_undo or job.options.reveals
         if may_be_unseen or shared_versions.has_entered_since(step.entry_id, job.began_at):
             shared_versions.hide_older(step.entry_id)
+
+
+@prepared.row(tuple[str | None, str, str | None])
+def _present_state(entry_id: str) -> Any:
+    return Entry.select(Entry.parent, Entry.name, Entry.version_id).where(Entry.entry_id == entry_id)
 
 
 @prepared.rows(str)
