@@ -413,7 +413,10 @@ def mean(cluster: Cluster) -> float:
 
 def flip(path: Path, position: int) -> bytes:
     """Flip one bit of the file, and return its new content."""
-    data = bytearray(path.read_bytes())
-    data[position] ^= 1
-    path.write_bytes(data)
+    # Opening the file only once cannot bring back a chunk that the node deletes meanwhile.
+    with path.open("r+b") as file:
+        data = bytearray(file.read())
+        data[position] ^= 1
+        file.seek(0)
+        file.write(data)
     return bytes(data)
