@@ -35,6 +35,8 @@ TAKE = """async ([photo, paddings]) => {
         }
     }));
 }"""
+OFFER = ".backup .figure"
+VERDICT = ".verdict h2"
 OTHERS = {"IMG_20240520.insp": 5001, "VID_20240520.insv": 5002, "Voix 20240520.m4a": 5003}
 
 
@@ -44,6 +46,11 @@ def take(her, paddings):
 
 def says(her, text):
     expect(her.page.get_by_role("main")).to_contain_text(text)
+
+
+def await_comparison(her, result):
+    """Wait until the page has compared the folder with the drive, which takes longer with each photo."""
+    expect(her.page.locator(result).first).to_be_visible(timeout=HALF_S * 1000)
 
 
 def stored(user):
@@ -85,6 +92,7 @@ def test_every_photo_arrives_once_through_a_closed_tab_and_a_full_quota_and_only
     her.sees("Android may remove a photo\u2019s location before it is sent.")
     her.slow_down(200, 0)
     her.press("Choose the camera\u2019s folder")
+    await_comparison(her, OFFER)
     her.press("Back up")
     says(her, "Internet utilisé")
     expect(her.page.locator(".going img")).to_have_js_property("naturalWidth", 64)
@@ -116,6 +124,7 @@ def test_every_photo_arrives_once_through_a_closed_tab_and_a_full_quota_and_only
     her.page.goto("/")
     says(her, "1 photo de cet appareil n\u2019est pas sauvegardée.")
     her.press("Back up", "link")
+    await_comparison(her, OFFER)
     says(her, "1 photo à envoyer")
     her.press("Back up")
     says(her, "déjà dans vos fichiers. 1 photo ajoutée.")
@@ -123,14 +132,17 @@ def test_every_photo_arrives_once_through_a_closed_tab_and_a_full_quota_and_only
         says(her, name)
     her.is_accessible()
     her.press("Free up my phone", "link")
+    await_comparison(her, VERDICT)
     her.sees("Delete nothing from this phone yet.")
 
     back_up_later(shop)
     her.page.reload()
+    await_comparison(her, VERDICT)
     her.sees("Everything in {folder} up to {day} is safe.", folder="Camera", day="19 mai 2024")  # before the others
     her.is_accessible()
     user.delete(user.resolve("/Photos/Camera/IMG_20240313_0012.jpg").file.file_id)
     her.page.reload()
+    await_comparison(her, VERDICT)
     her.sees("Everything in {folder} up to {day} is safe.", folder="Camera", day="12 mars 2024")
     says(her, "IMG_20240313_0012.jpg")
 
