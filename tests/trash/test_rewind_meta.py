@@ -334,11 +334,11 @@ def test_a_rewind_into_a_share_gives_members_nothing_that_was_written_outside(
 
 
 @pytest.mark.parametrize("seed", range(3))
-@pytest.mark.parametrize("lead", [1, 1000])
+@pytest.mark.parametrize("steps_ahead", [1, 1000])
 def test_a_step_that_another_worker_has_taken_does_not_count_as_failed(
-    database: Meta, alice: Caller, seed: int, lead: int
+    database: Meta, alice: Caller, seed: int, steps_ahead: int
 ) -> None:
-    """The job queue joins a rewind that plans for over a minute. The first worker is `lead` steps ahead."""
+    """The job queue joins a rewind that plans for over a minute."""
     chance = random.Random(seed)
     for _ in range(15):
         stir(database, alice, chance, "pppfffd")
@@ -350,8 +350,8 @@ def test_a_step_that_another_worker_has_taken_does_not_count_as_failed(
 
     job = database.read(rewinding.job_for, alice, "", moment)
     plan = database.read(rewinding.plan, job)
-    for start in range(0, len(plan.steps), lead):
-        steps = plan.steps[start : start + lead]
+    for start in range(0, len(plan.steps), steps_ahead):
+        steps = plan.steps[start : start + steps_ahead]
         for _worker in range(2):
             assert database.run(rewinding.take, plan, steps, LIMITS) == rewinding.Progress(len(steps))
     assert tree_of(database, alice.root_id) == before
@@ -359,3 +359,34 @@ def test_a_step_that_another_worker_has_taken_does_not_count_as_failed(
     rewind(database, alice, "", None)
     assert tree_of(database, alice.root_id) == after
     database.check_books(alice)
+
+
+def test_a_second_worker_does_not_number_a_name_again(database: Meta, alice: Caller) -> None:
+    for name in "ab":
+        database.put(alice, name, 1)
+    before = tree_of(database, alice.root_id)
+    moment = database.run(now)
+    for path, name in [("/a", "aside"), ("/b", "a"), ("/a", "b")]:
+        database.run(changes.move, alice, before[path][0], changes.Move(None, name), LIMITS)
+
+    plan = database.read(rewinding.plan, database.read(rewinding.job_for, alice, "", moment))
+    database.run(rewinding.take, plan, plan.steps, LIMITS)
+    database.run(rewinding.take, plan, plan.steps[:1], LIMITS)
+    assert tree_of(database, alice.root_id) == before
+
+
+@pytest.mark.parametrize("name", ["added", "overwritten"])
+def test_a_file_saved_during_a_rewind_is_not_trashed_with_its_new_folder(
+    database: Meta, alice: Caller, name: str
+) -> None:
+    moment = database.run(now)
+    database.mkdir(alice, "new", "")
+    database.mkdir(alice, "inner", tree_of(database, alice.root_id)["/new"][0])
+    inner_id, _ = tree_of(database, alice.root_id)["/new/inner"]
+    database.put(alice, "overwritten", 1, parent_id=inner_id)
+    plan = database.read(rewinding.plan, database.read(rewinding.job_for, alice, "", moment))
+
+    database.put(alice, name, 2, parent_id=inner_id)
+    database.run(rewinding.take, plan, plan.steps, LIMITS)
+    assert asyncio.run(rewinds_of(database).rewind(alice, "", moment)) == (0, True)
+    assert set(tree_of(database, alice.root_id)) == {"/new", "/new/inner", f"/new/inner/{name}"}

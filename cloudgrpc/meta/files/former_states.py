@@ -47,11 +47,13 @@ def timeline(account_id: str, root_id: str, start_at: int) -> Timeline:
     return Timeline(root_id, start_at, _present(account_id, start_at), _former(account_id, start_at))
 
 
-def is_changed_since(moment: int) -> Any:
+def is_changed_since(moment: int, *, counts_rewinds: bool = True) -> Any:
     """Return the condition that an `Entry` was created or changed at a moment or later."""
     changes = FormerState.select(FormerState.entry_id).where(
         FormerState.entry_id == Entry.entry_id, FormerState.ended_at >= moment
     )
+    if not counts_rewinds:
+        changes = changes.where(~FormerState.is_by_rewind)
     return (Entry.created_at >= moment) | fn.EXISTS(changes)
 
 

@@ -7,6 +7,7 @@ after an interruption, or when the drive has changed under it, it continues with
 from __future__ import annotations
 
 from dataclasses import dataclass
+from functools import cached_property
 from typing import TYPE_CHECKING, Any
 
 from peewee import fn
@@ -68,6 +69,11 @@ class Plan:
     withholds: bool
     # A new share or link outdates the plan. See `audiences.last_added_at`.
     audiences_added_at: tuple[int, int]
+
+    @cached_property
+    def final_places(self) -> dict[str, tuple[str, str]]:
+        """The last place that the steps give each entry, by its ID. A file may be "a (2)" before it becomes "a"."""
+        return {step.entry_id: step.place for step in self.steps if step.place}
 
 
 @dataclass(frozen=True)
@@ -179,7 +185,7 @@ def take(plan: Plan, steps: Sequence[Step], limits: Limits) -> Progress:
 
     # Each step postpones the job that takes over if no further step follows.
     queue.schedule(jobs.REWIND, job.account_id, moment + ABANDONED_US, account_id=job.account_id)
-    progress = _take_steps(job, steps, limits)
+    progress = _take_steps(plan, steps, limits)
     former_states.mark_as_rewind(job.account_id, moment)
     return progress
 
@@ -264,15 +270,21 @@ def _begin(job: Job, moment: int) -> None:
     holds.add_for_rewind(job.account_id, job.began_at, until_at)
 
 
-def _take_steps(job: Job, steps: Sequence[Step], limits: Limits) -> Progress:
-    """Take steps in order, and stop at the first that is refused or whose entry somebody else has changed since."""
+def _take_steps(plan: Plan, steps: Sequence[Step], limits: Limits) -> Progress:
+    """Take steps in order, and stop at the first that is refused or whose entry somebody else has changed since.
+
+    A step that is already done is skipped, and counts as taken.
+    """
+    job = plan.job
     changed_ids = former_states.changed_among([step.entry_id for step in steps], job.began_at)
     for taken_count, step in enumerate(steps):
         # The next plan leaves out what somebody else has changed.
         if step.entry_id in changed_ids:
             return Progress(taken_count, needs_new_plan=True)
-        if _is_done(step):
+        if _is_done(plan, step):
             continue
+        if step.goes_to_trash and _has_changed_contents(step.entry_id, job.began_at):
+            return Progress(taken_count, needs_new_plan=True)
         try:
             _take_step(job, step, limits)
         except _REFUSALS:
@@ -280,21 +292,23 @@ def _take_steps(job: Job, steps: Sequence[Step], limits: Limits) -> Progress:
     return Progress(len(steps))
 
 
-def _is_done(step: Step) -> bool:
+def _is_done(plan: Plan, step: Step) -> bool:
     """Return whether another worker of the same rewind has already taken a step.
 
-    There are two workers if planning takes longer than ABANDONED_US, or if a client returns while the job queue works.
+    There are two workers if planning takes longer than ABANDONED_US, or if a client calls again while the job queue
+    continues its rewind.
     """
     present = _present_state(step.entry_id)
     if present is None:
         return False
     parent_id, name, version_id = present
     if step.goes_to_trash:
+        # An entry that was trashed or purged has no parent.
         return parent_id is None
     if step.version_id:
-        # The place came with the version, and a later step may have taken the number out of the name.
+        # A step sets the version and the place in one transaction, so the version proves both.
         return version_id == step.version_id
-    return (parent_id, name) == step.place
+    return (parent_id, name) in {step.place, plan.final_places[step.entry_id]}
 
 
 def _take_step(job: Job, step: Step, limits: Limits) -> None:
@@ -324,6 +338,14 @@ def _take_step(job: Job, step: Step, limits: Limits) -> None:
         may_be_unseen = job.is_undo or job.options.reveals
         if may_be_unseen or shared_versions.has_entered_since(step.entry_id, job.began_at):
             shared_versions.hide_older(step.entry_id)
+
+
+@prepared.exists
+def _has_changed_contents(entry_id: str, moment: int) -> Any:
+    """Return whether anything but a rewind has added or changed an entry below this one since a moment."""
+    contents = tree.below(Entry.parent == entry_id)
+    is_changed = former_states.is_changed_since(moment, counts_rewinds=False)
+    return tree.entries_of(contents, Entry.entry_id).where(is_changed).limit(1)
 
 
 @prepared.row(tuple[str | None, str, str | None])
