@@ -9,6 +9,7 @@ from grpc import StatusCode
 
 from drive_model.history import step
 from drive_model.invariants import require
+from drive_model.model import SIDE_FILE_ENDING
 
 if TYPE_CHECKING:
     from drive_model.history import History
@@ -35,7 +36,9 @@ def list_duplicates(history: History) -> None:
     history.say(f"{owner} lists the duplicates")
     by_content = defaultdict(list)
     for file in history.model.files(owner):
-        by_content[file.content].append(file.entry_id)
+        # A side file is no duplicate, because each photo needs its own.
+        if file.ending != SIDE_FILE_ENDING:
+            by_content[file.content].append(file.entry_id)
     expected = sorted(sorted(ids) for content, ids in by_content.items() if content and len(ids) > 1)
     groups = history.call(owner, "ListDuplicates", page_size=200).groups
     listed = sorted(sorted(one.file.file_id for one in group.files) for group in groups)
