@@ -19,7 +19,7 @@ from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.trust.join_record import read_joined
 from support.clients.admin_cli import admin, admin_json, warning_codes
 from support.clients.grpc_user import User, refused
-from support.program import HOST, PATIENCE_S
+from support.program import FAULTS, HOST, PATIENCE_S
 from support.servers.campay_sandbox import SandboxServer
 from support.servers.tcp_proxy import Line
 from support.settings import LOGGED, UNHURRIED
@@ -30,6 +30,7 @@ pytestmark = pytest.mark.slow
 SETTINGS = {**UNHURRIED, **LOGGED, "cluster_offline_after_s": 10, "upkeep_inventory_s": 1, "upkeep_round_s": 0.5}
 SETTINGS["web_public_url"] = "https://drive.example.org"
 NODES = ["node1", "node2"]
+LATE_BACKUPS = FAULTS / "late_backup_launcher.py"
 
 
 class Servers:
@@ -124,6 +125,32 @@ def test_a_move_under_uploads_keeps_every_acknowledged_file_link_key_and_session
     assert phone.download(phone.upload("later", b"later").file_id) == b"later"
     old.wait(lambda: warning_codes(old) == {"replaced"}, what="the old gateway to know")
     assert "has taken this drive over" in admin(old, "move", "--cancel", "--yes", exit_code=Exit.NOT_NOW)
+
+
+@pytest.mark.parametrize("late_server", ["old", "new"])
+def test_a_late_round_of_backups_does_not_outdate_the_last_backup(make_cluster, stack, late_server):
+    servers = Servers(make_cluster, stack)
+    old, new = servers.old, servers.new
+    alice = old.enroll("alice@example.org")
+    file_id = alice.upload("kept", b"kept").file_id
+    backup = admin_json(old, "move", "--yes")["backup"]
+
+    def run_late_round(cluster):
+        cluster.kill_gateway()
+        cluster.start_gateway(LATE_BACKUPS)
+        cluster.wait(lambda: cluster.online() == NODES, what="the nodes")
+        cluster.run_round("backups", "backup copies")
+
+    if late_server == "old":
+        run_late_round(old)
+    servers.point_name_to_new()
+    servers.wait_for_nodes()
+    if late_server == "new":
+        run_late_round(new)
+
+    admin(new, "move", "--from", backup, "--yes")
+    servers.open_new()
+    assert at(new, alice).download(file_id) == b"kept"
 
 
 def test_a_payment_that_ends_during_a_move_is_credited_by_the_new_server_alone(make_cluster, stack):

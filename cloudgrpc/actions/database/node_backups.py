@@ -15,7 +15,7 @@ from cloudgrpc.core.monitoring.concerns import (
     ChangesUnsaved,
     Concern,
 )
-from cloudgrpc.errors import CloudError, NodesTooFew
+from cloudgrpc.errors import CloudError, DriveMoving, DriveRestored, NodesTooFew
 from cloudgrpc.meta.database import change_log, node_backups, recent_backups, restore_mode
 from cloudgrpc.system import clock
 
@@ -27,7 +27,6 @@ if TYPE_CHECKING:
     from cloudgrpc.actions.database.backups import Backups
     from cloudgrpc.actions.database.log_keeping import LogKeeper
     from cloudgrpc.actions.database.log_shipping import LogShipper
-    from cloudgrpc.actions.database.restore_mode import RestoreMode
     from cloudgrpc.actions.nodes.nodes import Nodes
     from cloudgrpc.config import Upkeep
     from cloudgrpc.meta.database.models import NodeBackup
@@ -71,7 +70,6 @@ class NodeBackups:
         *,
         shipper: LogShipper,
         keeper: LogKeeper,
-        restore_mode: RestoreMode,
         trial: Trial,
     ) -> None:
         self._db = database
@@ -81,7 +79,6 @@ class NodeBackups:
         self._every_us = int(settings.backup_s * SECOND_US)
         self._shipper = shipper
         self._keeper = keeper
-        self._restore_mode = restore_mode
         self._trial = trial
         self._lock = asyncio.Lock()
         self._started_s = clock.monotonic()
@@ -109,10 +106,8 @@ class NodeBackups:
         Raises: DriveRestored, DriveMoving, NodesTooFew, PoolFull, LocalFile, BackupUnreadable.
         """
         async with self._lock:
-            if not is_stopped:
-                await self._restore_mode.check()
             series = await self._db.read(node_backups.series)
-            name = await self._make(is_last=is_last)
+            name = await self._make(is_stopped=is_stopped, is_last=is_last)
             if series.failure or series.log.tried_at is None:
                 await self._try(name)
             return name
@@ -193,18 +188,24 @@ class NodeBackups:
             await self._db.run(node_backups.let_yield, name)
             if series.base and series.base.failure:
                 await self._try(name)
+        except (DriveMoving, DriveRestored):
+            # The drive has become read-only since this round began, so no backup is due any more.
+            return
         except CloudError:
             self._rest_until_s = clock.monotonic() + max(self._retry_s, REST_FACTOR * (clock.monotonic() - began_s))
             self._retry_s = min(2 * self._retry_s, LAST_RETRY_S)
             raise
         self._retry_s = FIRST_RETRY_S
 
-    async def _make(self, *, is_last: bool = False) -> str:
+    async def _make(self, *, is_stopped: bool = False, is_last: bool = False) -> str:
         # The start could not create the triggers if the disk was full.
         await self._db.run(change_log.set_marking, is_on=bool(self._every_us))
         # What has changed so far belongs to the log of the earlier backup, and leaves the nodes with that.
         await self._shipper.round()
-        attempt = await self._db.run(node_backups.begin, self._store.key_id, await self._last_name(), is_last=is_last)
+        last_name = await self._last_name()
+        attempt = await self._db.run(
+            node_backups.begin, self._store.key_id, last_name, is_stopped=is_stopped, is_last=is_last
+        )
         try:
             await self._write(attempt, is_last=is_last)
         except CloudError as error:

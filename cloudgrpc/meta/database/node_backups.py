@@ -9,7 +9,7 @@ from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.database import retention
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.clock.confirmed import confirmed_now
-from cloudgrpc.meta.database import change_log, change_marks, recent_backups
+from cloudgrpc.meta.database import change_log, change_marks, recent_backups, restore_mode
 from cloudgrpc.meta.database.models import Backup, ChangeLog, NodeBackup
 from cloudgrpc.meta.db import now, rows
 from cloudgrpc.meta.events import events
@@ -132,8 +132,16 @@ def intact_names(age_us: int) -> list[str]:
     return [name for (name,) in rows(query.where(~Backup.is_broken, Backup.made_at > now() - age_us))]
 
 
-def begin(key_id: str = "", after: str = "", *, is_last: bool = False) -> NodeBackup:
-    """Record an attempt at a whole backup, with a name beyond `after`. No log follows the last one of a move."""
+def begin(key_id: str = "", after: str = "", *, is_stopped: bool = False, is_last: bool = False) -> NodeBackup:
+    """Record an attempt at a whole backup, with a name beyond `after`. No log follows the last one of a move.
+
+    A read-only drive is refused within this transaction, because its backup would become the newest on the nodes. That
+    would outdate the last backup of a move, or hide a lost drive behind an empty one. The move passes `is_stopped`.
+
+    Raises: DriveMoving, DriveRestored.
+    """
+    if not is_stopped:
+        restore_mode.check_writable()
     change_log.locked_state()
     name = change_log.new_name(max([after, *(row.name for row in _newest_first())]))
     if is_last:

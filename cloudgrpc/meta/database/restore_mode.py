@@ -11,7 +11,7 @@ from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.database.node_backups import next_generation
 from cloudgrpc.core.payments.offers import TRANSFER, VOUCHER
 from cloudgrpc.core.payments.payment_states import CREDITABLE, State
-from cloudgrpc.errors import BackupAwaited, DriveMoving, NotReconciled, NotRestored
+from cloudgrpc.errors import BackupAwaited, DriveMoving, DriveRestored, NotReconciled, NotRestored
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.database.models import Backup
@@ -117,6 +117,13 @@ def is_read_only() -> Any:
 def check_not_stopped() -> None:
     if is_stopped():
         raise DriveMoving
+
+
+def check_writable() -> None:
+    """Raises: DriveMoving, DriveRestored."""
+    check_not_stopped()
+    if is_restored():
+        raise DriveRestored
 
 
 def contents() -> str:

@@ -514,7 +514,6 @@ class DatabaseComponents:
             config.upkeep,
             shipper=self.log_shipper,
             keeper=self.log_keeper,
-            restore_mode=built.restore_mode,
             trial=partial(self_backup.try_restore, config, base.config_file),
         )
         self.moving = Moving(database, nodes, self.node_backups, built.restore_mode, keys)
