@@ -48,7 +48,10 @@ def timeline(account_id: str, root_id: str, start_at: int) -> Timeline:
 
 
 def is_changed_since(moment: int, *, counts_rewinds: bool = True) -> Any:
-    """Return the condition that an `Entry` was created or changed at a moment or later."""
+    """Return the condition that an `Entry` was created or changed at a moment or later.
+
+    Without `counts_rewinds`, the changes that a rewind has made are ignored.
+    """
     changes = FormerState.select(FormerState.entry_id).where(
         FormerState.entry_id == Entry.entry_id, FormerState.ended_at >= moment
     )
