@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import itertools
 import random
+import time
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, TypeVar
 
@@ -99,6 +100,8 @@ class History:
         `is_giving`: whether the owner means to give what their shares and links now cover. It is False where the drive
         chooses the places, as in a rewind. `is_full`: examine everything instead of samples. `outcome`: of a rewind.
         """
+        # The protocol rounds times down to milliseconds, so a moment after this step must lie in a later one.
+        time.sleep(0.001)
         self.model.now_s = self.drive.now_s
         if is_giving:
             self.model.note_given()
