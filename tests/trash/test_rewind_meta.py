@@ -202,6 +202,23 @@ def test_photos_that_were_added_since_stay_unless_their_owner_says_otherwise(dat
     assert tree_of(database, alice.root_id) == {}
 
 
+@pytest.mark.parametrize(
+    ("trashes_photos", "kept", "paths"), [(False, ["/Trip/a.jpg"], ["/Trip", "/Trip/a.jpg"]), (True, None, ["/Trip"])]
+)
+def test_a_new_photo_that_would_return_with_its_folder_is_named_and_can_be_left_in_the_trash(
+    database, alice, trashes_photos, kept, paths
+):
+    trip = database.mkdir(alice, "Trip")
+    moment = database.run(now)
+    database.put(alice, "a.jpg", 10, parent_id=trip)
+    database.run(changes.trash, alice, trip)
+
+    preview = rewind(database, alice, "", moment, trashes_photos=trashes_photos)
+    assert preview["restored"] == ["/Trip"]
+    assert preview.get("kept") == kept
+    assert list(tree_of(database, alice.root_id)) == paths
+
+
 def test_the_preview_counts_the_unchanged_files_of_a_folder(database: Meta, alice: Caller) -> None:
     top = database.mkdir(alice, "top")
     database.put(alice, "a", 3, parent_id=top)

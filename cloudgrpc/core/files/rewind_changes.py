@@ -72,7 +72,8 @@ def _effects(simulation: Simulation, entry_id: str) -> Iterator[tuple[Action, st
 
     was_live = before.is_live(entry_id)
     is_live = after.is_live(entry_id)
-    if reason == "kept" and was_live:
+    # A new photo in a trashed folder is kept, too, if that folder returns.
+    if reason == "kept" and (was_live or is_live):
         yield "kept", entry_id
     if is_live and after.states[entry_id].version_id != before.states[entry_id].version_id:
         yield "reverted", entry_id
