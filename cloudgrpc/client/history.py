@@ -107,6 +107,7 @@ def rewind(session: Session, preview: pb.PreviewRewindResponse, on_left: Callabl
         session_token=session.token, folder_id=preview.folder_id, moment=preview.moment, options=preview.options
     )
     while not (done := session.call(session.gateway.history.Rewind, request, TREE_TIMEOUT_S)).is_finished:
+        request.rewind_id = done.rewind_id
         on_left(done.left)
     return done.left
 

@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: 1767b073ca9fb58184b6f4597b795028628e8ec7441171215b8beb45682cd94d
+# sha256 of the proto: cdc349304c5cf8d59b73a1b0879b3b5694536b21269a8a50a6d32fc3084e38a0

@@ -4746,11 +4746,14 @@ class RewindRequest(_message.Message):
     FOLDER_ID_FIELD_NUMBER: _builtins.int
     MOMENT_FIELD_NUMBER: _builtins.int
     OPTIONS_FIELD_NUMBER: _builtins.int
+    REWIND_ID_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     folder_id: _builtins.str
     """"" is the whole drive"""
     moment: _builtins.str
     """within the last 30 days"""
+    rewind_id: _builtins.int
+    """From the previous reply, or 0 in the first call. Without it, a call after the rewind's end begins a new rewind."""
     @_builtins.property
     def options(self) -> Global___RewindOptions: ...
     def __init__(
@@ -4760,10 +4763,11 @@ class RewindRequest(_message.Message):
         folder_id: _builtins.str = ...,
         moment: _builtins.str = ...,
         options: Global___RewindOptions | None = ...,
+        rewind_id: _builtins.int = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["options", b"options"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["folder_id", b"folder_id", "moment", b"moment", "options", b"options", "session_token", b"session_token"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["folder_id", b"folder_id", "moment", b"moment", "options", b"options", "rewind_id", b"rewind_id", "session_token", b"session_token"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -4985,20 +4989,24 @@ class RewindResponse(_message.Message):
     SUCCESS_FIELD_NUMBER: _builtins.int
     IS_FINISHED_FIELD_NUMBER: _builtins.int
     LEFT_FIELD_NUMBER: _builtins.int
+    REWIND_ID_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     is_finished: _builtins.bool
     left: _builtins.int
     """changes still to make; at the end, those that could not be made, e.g. as the name is taken"""
+    rewind_id: _builtins.int
+    """for the next call"""
     def __init__(
         self,
         *,
         success: _builtins.bool = ...,
         is_finished: _builtins.bool = ...,
         left: _builtins.int = ...,
+        rewind_id: _builtins.int = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["is_finished", b"is_finished", "left", b"left", "success", b"success"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["is_finished", b"is_finished", "left", b"left", "rewind_id", b"rewind_id", "success", b"success"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

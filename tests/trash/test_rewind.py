@@ -7,7 +7,9 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from cloudgrpc.client.session import client_words
+from cloudgrpc.actions.files.rewinds import STEPS_PER_CALL
+from cloudgrpc.client import history
+from cloudgrpc.client.session import Gateway, Session, client_words
 from cloudgrpc.errors import Exit
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support import large_folder
@@ -140,6 +142,27 @@ def test_a_rewind_is_finished_after_the_gateway_was_killed_midway(make_cluster):
     cluster.change("UPDATE job SET due_at = 0 WHERE kind = 'rewind'")  # it is unfinished
     cluster.start_gateway()
     cluster.wait(lambda: good() == 2000, 180, "the rest")
+
+
+@pytest.mark.slow
+@pytest.mark.timeout(600)
+def test_a_client_that_wakes_after_the_gateway_has_finished_its_rewind_trashes_nothing(make_cluster):
+    cluster = make_cluster(nodes=1, **UNHURRIED)
+    ada, good = overwritten(cluster, STEPS_PER_CALL + 1)
+
+    def sleep_between_calls(_left):
+        cluster.change("UPDATE job SET due_at = 0 WHERE kind = 'rewind'")
+        cluster.run_round("rewinds")
+        cluster.wait(lambda: not cluster.rows("SELECT 1 FROM job WHERE kind = 'rewind'"), 180, "the rest")
+        ada.upload("saved meanwhile", b"new")
+
+    preview = cluster.history.PreviewRewind(
+        pb.PreviewRewindRequest(session_token=ada.token, moment=an_hour_ago().isoformat())
+    )
+    with Gateway(cluster.address) as gateway:
+        assert history.rewind(Session(gateway, ada.token), preview, sleep_between_calls) == 0
+    assert ada.names() == ["saved meanwhile"]
+    assert good() == STEPS_PER_CALL + 2
 
 
 @pytest.mark.soak

@@ -58,7 +58,8 @@ def previewed_rewind(database: Meta, person: Caller, folder_id: str, moment: int
         preview = await rewinds.preview(person, folder_id, moment, chosen)
         # A client learns the moment of an undo from the preview, so only with the precision of the protocol.
         sent_moment = moment or micros_of(rfc3339(preview.job.target_at), "moment")
-        assert await rewinds.rewind(person, preview.job.folder_id, sent_moment, chosen) == (0, True)
+        outcome = await rewinds.rewind(person, preview.job.folder_id, sent_moment, chosen)
+        assert (outcome.left_count, outcome.is_finished) == (0, True)
         return preview
 
     return asyncio.run(work())
@@ -185,6 +186,36 @@ def test_an_undo_that_takes_several_calls_continues_as_the_same_undo(database: M
     database.run(rewinding.take, database.read(rewinding.plan, undo), [], LIMITS)
     sent_moment = micros_of(rfc3339(undo.target_at), "moment")
     assert database.read(rewinding.job_for, alice, work, sent_moment) == undo
+
+
+@pytest.mark.parametrize(("is_undone", "left_count"), [(False, 0), (True, 1)])
+def test_a_late_call_for_an_ended_rewind_changes_nothing(database, alice, is_undone, left_count):
+    rewinds = rewinds_of(database)
+    moment = database.run(now)
+    database.put(alice, "a", 1)
+    first = asyncio.run(rewinds.rewind(alice, "", moment))
+    if is_undone:
+        rewind(database, alice, "", None)
+    database.put(alice, "saved meanwhile", 1)
+    before = tree_of(database, alice.root_id)
+
+    late = asyncio.run(rewinds.rewind(alice, "", moment, rewind_id=first.rewind_id))
+    assert tree_of(database, alice.root_id) == before
+    assert (late.left_count, late.is_finished) == (left_count, True)
+
+
+def test_calls_with_its_id_continue_a_rewind_to_its_end(database, alice, monkeypatch):
+    monkeypatch.setattr("cloudgrpc.actions.files.rewinds.STEPS_PER_CALL", STEPS_AT_ONCE)
+    rewinds = rewinds_of(database)
+    moment = database.run(now)
+    for number in range(STEPS_AT_ONCE + 1):
+        database.put(alice, str(number), 1)
+
+    first = asyncio.run(rewinds.rewind(alice, "", moment))
+    assert (first.left_count, first.is_finished) == (1, False)
+    second = asyncio.run(rewinds.rewind(alice, "", moment, rewind_id=first.rewind_id))
+    assert (second.left_count, second.is_finished) == (0, True)
+    assert tree_of(database, alice.root_id) == {}
 
 
 def test_photos_that_were_added_since_stay_unless_their_owner_says_otherwise(database: Meta, alice: Caller) -> None:
@@ -405,5 +436,6 @@ def test_a_file_saved_during_a_rewind_is_not_trashed_with_its_new_folder(
 
     database.put(alice, name, 2, parent_id=inner_id)
     database.run(rewinding.take, plan, plan.steps, LIMITS)
-    assert asyncio.run(rewinds_of(database).rewind(alice, "", moment)) == (0, True)
+    outcome = asyncio.run(rewinds_of(database).rewind(alice, "", moment))
+    assert (outcome.left_count, outcome.is_finished) == (0, True)
     assert set(tree_of(database, alice.root_id)) == {"/new", "/new/inner", f"/new/inner/{name}"}

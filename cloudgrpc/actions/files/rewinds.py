@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING
 
 from cloudgrpc.actions.files.files import limits_of
@@ -49,6 +49,17 @@ class Preview:
     reaches_others: bool
 
 
+@dataclass(frozen=True)
+class Outcome:
+    """The state of a rewind after one call."""
+
+    # A rewind is known by the moment at which it began.
+    rewind_id: int
+    # The steps that are left of a finished rewind are those that could not be taken.
+    left_count: int
+    is_finished: bool
+
+
 @dataclass
 class _Work:
     """What one call has done so far."""
@@ -83,13 +94,17 @@ class Rewinds:
         return Preview(job, last_began_at, shown, counts, amounts, reaches_others)
 
     async def rewind(
-        self, person: Person, folder_id: str, moment: int, options: Options = CAUTIOUS
-    ) -> tuple[int, bool]:
-        """Begin or continue a rewind. Return how many steps are left, and whether it is finished.
+        self, person: Person, folder_id: str, moment: int, options: Options = CAUTIOUS, rewind_id: int = 0
+    ) -> Outcome:
+        """Begin or continue a rewind. A call with the `rewind_id` of an earlier outcome never begins one.
 
-        The steps that are left of a finished rewind are those that could not be taken.
+        A phone may sleep between two calls, while the job queue finishes its rewind or another device undoes it. A new
+        rewind would then trash what was saved meanwhile.
         """
         job = await self._db.read(rewinding.job_for, person, folder_id, moment, options)
+        if rewind_id and rewind_id != job.began_at:
+            left_count = await self._db.read(rewinding.count_left, replace(job, began_at=rewind_id))
+            return Outcome(rewind_id, left_count, is_finished=True)
         return await self._work_on(job)
 
     async def dismiss(self, person: Person, key_id: str) -> None:
@@ -120,8 +135,8 @@ class Rewinds:
         if job := await self._db.run(rewinding.abandoned, account_id):
             await self._work_on(job)
 
-    async def _work_on(self, job: Job) -> tuple[int, bool]:
-        """Plan and take steps, up to the limit of one call. Return how many are left, and whether the job has ended."""
+    async def _work_on(self, job: Job) -> Outcome:
+        """Plan and take steps, up to the limit of one call."""
         work = _Work()
         left_count = 0
         is_complete = False
@@ -134,12 +149,12 @@ class Rewinds:
                     is_complete = not plan.withholds and not work.failed_ids
                     break
                 if work.taken_count >= STEPS_PER_CALL:
-                    return left_count, False
+                    return Outcome(job.began_at, left_count, is_finished=False)
         except Missing:
             # The folder was deleted meanwhile, which ends its rewind.
             pass
         await self._db.run(rewinding.finish, job, is_complete=is_complete)
-        return left_count + len(work.failed_ids), True
+        return Outcome(job.began_at, left_count + len(work.failed_ids), is_finished=True)
 
     async def _carry_out(self, plan: Plan, work: _Work) -> int:
         """Take the steps of a plan while it holds and the call may last. Return how many were not taken."""

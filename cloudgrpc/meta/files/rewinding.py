@@ -166,6 +166,14 @@ def plan(job: Job, failed_ids: Set[str] = frozenset()) -> Plan:
     return Plan(job, simulation.steps, "withheld" in simulation.left_out.values(), audiences_added_at)
 
 
+def count_left(ended: Job) -> int:
+    """Count the steps that an ended rewind has not taken, or that a later one has undone. Raises: Missing."""
+    row = Rewind.get_or_none(Rewind.account == ended.account_id, Rewind.began_at == ended.began_at)
+    # Only the stored rewind still knows whether it was an undo.
+    job = _stored_job(row) if row else ended
+    return len(plan(job).steps)
+
+
 def take(plan: Plan, steps: Sequence[Step], limits: Limits) -> Progress:
     """Take the next steps of a plan. The first call also stores the rewind. Raises: Missing.
 

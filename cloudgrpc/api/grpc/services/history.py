@@ -79,8 +79,10 @@ class HistoryService(NoticeCalls):
     async def Rewind(self, request: pb.RewindRequest, caller: Caller) -> pb.RewindResponse:
         folder_id = serializers.folder_id(request.folder_id)
         moment = micros_of(request.moment, "moment")
-        left, is_finished = await self._rewinds.rewind(caller, folder_id, moment, _options(request.options))
-        return pb.RewindResponse(success=True, left=left, is_finished=is_finished)
+        outcome = await self._rewinds.rewind(caller, folder_id, moment, _options(request.options), request.rewind_id)
+        return pb.RewindResponse(
+            success=True, left=outcome.left_count, is_finished=outcome.is_finished, rewind_id=outcome.rewind_id
+        )
 
     async def DismissMassChange(
         self, request: pb.DismissMassChangeRequest, caller: Caller

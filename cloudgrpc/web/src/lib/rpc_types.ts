@@ -1003,12 +1003,14 @@ export interface RewindRequest {
   folderId?: string;
   moment?: string;
   options?: RewindOptions;
+  rewindId?: string;
 }
 
 export interface RewindResponse {
   success?: boolean;
   isFinished?: boolean;
   left?: number;
+  rewindId?: string;
 }
 
 export interface DismissMassChangeRequest {

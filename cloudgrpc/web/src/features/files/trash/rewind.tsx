@@ -205,11 +205,12 @@ function effectOf(preview: Preview | undefined): string {
   return t(plural("Move {n} file to the trash", "Move {n} files to the trash"), { n: trashed });
 }
 
-async function rewind(preview: Preview, onLeft = (_: number) => {}): Promise<void> {
+async function rewind(preview: Preview, onLeft = (_: number) => {}, rewindId?: string): Promise<void> {
   const { folderId, moment, options } = preview;
-  const { isFinished, left = 0 } = await call("HistoryService/Rewind", { folderId, moment, options });
+  const reply = await call("HistoryService/Rewind", { folderId, moment, options, rewindId });
+  const left = reply.left ?? 0;
   onLeft(left);
-  if (!isFinished) return rewind(preview, onLeft);
+  if (!reply.isFinished) return rewind(preview, onLeft, reply.rewindId);
   await Promise.all([refresh(), refreshStorage()]);
   const undo = async () => rewind(await call("HistoryService/PreviewRewind", {}));
   toast(resultText(preview.counts, left), undo);
