@@ -37,7 +37,7 @@ def timeline(user):
     return {one.file.filename: one.file.media.taken_at for one in call(user, "ListPhotos").found}
 
 
-def side_files(user):
+def side_files_read(user):
     """Return whether each of a user's side files was read, by its name.
 
     Those of other users may never be read, because the jobs that a test leaves on a shared cluster are deleted.
@@ -108,7 +108,7 @@ def test_takeouts_side_files_date_their_photos_whichever_comes_first(anna, is_si
         for days, name in zip((0, 1, 2, 0, 3), sides, strict=True):
             side = {"photoTakenTime": {"timestamp": str(VALENTINE_S + days * 86_400)}}
             anna.upload(f"{name}.json", json.dumps(side).encode())
-        anna.cluster.wait(lambda: all(side_files(anna).values()))
+        anna.cluster.wait(lambda: all(side_files_read(anna).values()))
 
     if is_side_first:
         send_sides()
@@ -117,8 +117,8 @@ def test_takeouts_side_files_date_their_photos_whichever_comes_first(anna, is_si
     if not is_side_first:
         send_sides()
     # Only its photo shows that "c.json" is a side file, so it may be read after the photo.
-    anna.cluster.wait(lambda: all(side_files(anna).values()))
-    assert "package.json" not in side_files(anna)
+    anna.cluster.wait(lambda: all(side_files_read(anna).values()))
+    assert "package.json" not in side_files_read(anna)
     assert timeline(anna) == {
         "c.jpg": "2019-02-17T10:30:00",
         "c-effects.jpg": "2019-02-17T10:30:00",
