@@ -134,6 +134,12 @@ class LastCopy(Conflict):
     name: str
 
 
+class RewindSuperseded(Conflict):
+    code = "rewind_superseded"
+    words = "Your files were rewound again meanwhile, so this rewind has stopped."
+    hint = "Look at your files before you rewind them again."
+
+
 class TooManyHiddenDays(Limit):
     code = "too_many_hidden_days"
     words = "At most {most} days can be hidden."

@@ -4753,7 +4753,9 @@ class RewindRequest(_message.Message):
     moment: _builtins.str
     """within the last 30 days"""
     rewind_id: _builtins.int
-    """From the previous reply, or 0 in the first call. Without it, a call after the rewind's end begins a new rewind."""
+    """From the previous reply, or 0 in the first call. Without it, a call after the rewind's end begins a new rewind.
+    With it, the folder, moment and options are those of the first call. After a later rewind: rewind_superseded.
+    """
     @_builtins.property
     def options(self) -> Global___RewindOptions: ...
     def __init__(

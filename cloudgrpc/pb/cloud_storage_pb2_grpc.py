@@ -2880,7 +2880,7 @@ class HistoryServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def Rewind(self, request, context):
-        """Put one's own folder back to a moment. Repeat it with rewind_id until is_finished, or the gateway finishes it later.
+        """Put one's own folder back to a moment. Call again with rewind_id until is_finished, or the gateway finishes it later.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

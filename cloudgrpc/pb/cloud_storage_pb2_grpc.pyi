@@ -934,7 +934,7 @@ class HistoryServiceStub:
     Show what Rewind would change, and what it cannot bring back.
     """
     Rewind: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.RewindRequest, _cloud_storage_pb2.RewindResponse]
-    """Put one's own folder back to a moment. Repeat it with rewind_id until is_finished, or the gateway finishes it later."""
+    """Put one's own folder back to a moment. Call again with rewind_id until is_finished, or the gateway finishes it later."""
     DismissMassChange: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.DismissMassChangeRequest, _cloud_storage_pb2.DismissMassChangeResponse]
     """Say that a MassDeletion was intended, which ends it and the protection of what it replaced."""
     ListVersions: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListVersionsRequest, _cloud_storage_pb2.ListVersionsResponse]
@@ -983,7 +983,7 @@ class HistoryServiceAsyncStub(HistoryServiceStub):
     Show what Rewind would change, and what it cannot bring back.
     """
     Rewind: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.RewindRequest, _cloud_storage_pb2.RewindResponse]  # type: ignore[assignment]
-    """Put one's own folder back to a moment. Repeat it with rewind_id until is_finished, or the gateway finishes it later."""
+    """Put one's own folder back to a moment. Call again with rewind_id until is_finished, or the gateway finishes it later."""
     DismissMassChange: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.DismissMassChangeRequest, _cloud_storage_pb2.DismissMassChangeResponse]  # type: ignore[assignment]
     """Say that a MassDeletion was intended, which ends it and the protection of what it replaced."""
     ListVersions: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListVersionsRequest, _cloud_storage_pb2.ListVersionsResponse]  # type: ignore[assignment]
@@ -1089,7 +1089,7 @@ class HistoryServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.RewindRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.RewindResponse, _abc.Awaitable[_cloud_storage_pb2.RewindResponse]]:
-        """Put one's own folder back to a moment. Repeat it with rewind_id until is_finished, or the gateway finishes it later."""
+        """Put one's own folder back to a moment. Call again with rewind_id until is_finished, or the gateway finishes it later."""
 
     @_abc_1.abstractmethod
     def DismissMassChange(

@@ -18,7 +18,15 @@ from cloudgrpc.core.accounts.access_keys import KeyScope
 from cloudgrpc.core.files.rewind_changes import Amount, Change
 from cloudgrpc.core.files.rewinding import Options
 from cloudgrpc.core.units import micros_of, rfc3339
-from cloudgrpc.errors import CloudError, InvalidField, Missing, OwnerOnly, QuotaExceeded
+from cloudgrpc.errors import (
+    AccessKeyConfined,
+    CloudError,
+    InvalidField,
+    Missing,
+    OwnerOnly,
+    QuotaExceeded,
+    RewindSuperseded,
+)
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.files import auto_free, changes, mass_changes, rewinding, trash, versions
 from cloudgrpc.meta.jobs import queue
@@ -188,20 +196,35 @@ def test_an_undo_that_takes_several_calls_continues_as_the_same_undo(database: M
     assert database.read(rewinding.job_for, alice, work, sent_moment) == undo
 
 
-@pytest.mark.parametrize(("is_undone", "left_count"), [(False, 0), (True, 1)])
-def test_a_late_call_for_an_ended_rewind_changes_nothing(database, alice, is_undone, left_count):
+def test_a_late_call_for_a_finished_rewind_changes_nothing(database, alice):
+    rewinds = rewinds_of(database)
+    work = database.mkdir(alice, "Work")
+    moment = database.run(now)
+    database.put(alice, "a", 1, parent_id=work)
+    finished = asyncio.run(rewinds.rewind(alice, work, moment))
+    database.put(alice, "saved meanwhile", 1, parent_id=work)
+
+    assert asyncio.run(rewinds.resume(alice, finished.rewind_id)) == finished
+    assert list(tree_of(database, work)) == ["/saved meanwhile"]
+    database.run(changes.trash, alice, work)
+    assert asyncio.run(rewinds.resume(alice, finished.rewind_id)) == finished
+
+
+def test_a_rewind_is_not_resumed_by_others_or_after_its_undo(database, alice, bob):
     rewinds = rewinds_of(database)
     moment = database.run(now)
     database.put(alice, "a", 1)
-    first = asyncio.run(rewinds.rewind(alice, "", moment))
-    if is_undone:
-        rewind(database, alice, "", None)
-    database.put(alice, "saved meanwhile", 1)
-    before = tree_of(database, alice.root_id)
+    rewind_id = asyncio.run(rewinds.rewind(alice, "", moment)).rewind_id
+    with pytest.raises(RewindSuperseded):
+        asyncio.run(rewinds.resume(bob, rewind_id))
+    folders_key = replace(alice, key=KeyScope("k1", "Laptop", is_confined=True, is_read_only=False))
+    with pytest.raises(AccessKeyConfined):
+        asyncio.run(rewinds.resume(folders_key, rewind_id))
 
-    late = asyncio.run(rewinds.rewind(alice, "", moment, rewind_id=first.rewind_id))
-    assert tree_of(database, alice.root_id) == before
-    assert (late.left_count, late.is_finished) == (left_count, True)
+    rewind(database, alice, "", None)
+    with pytest.raises(RewindSuperseded):
+        asyncio.run(rewinds.resume(alice, rewind_id))
+    assert list(tree_of(database, alice.root_id)) == ["/a"]
 
 
 def test_calls_with_its_id_continue_a_rewind_to_its_end(database, alice, monkeypatch):
@@ -213,7 +236,7 @@ def test_calls_with_its_id_continue_a_rewind_to_its_end(database, alice, monkeyp
 
     first = asyncio.run(rewinds.rewind(alice, "", moment))
     assert (first.left_count, first.is_finished) == (1, False)
-    second = asyncio.run(rewinds.rewind(alice, "", moment, rewind_id=first.rewind_id))
+    second = asyncio.run(rewinds.resume(alice, first.rewind_id))
     assert (second.left_count, second.is_finished) == (0, True)
     assert tree_of(database, alice.root_id) == {}
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
 from cloudgrpc.actions.files.files import limits_of
@@ -93,19 +93,22 @@ class Rewinds:
         last_began_at = await self._db.read(rewinding.last_began_at, person)
         return Preview(job, last_began_at, shown, counts, amounts, reaches_others)
 
-    async def rewind(
-        self, person: Person, folder_id: str, moment: int, options: Options = CAUTIOUS, rewind_id: int = 0
-    ) -> Outcome:
-        """Begin or continue a rewind. A call with the `rewind_id` of an earlier outcome never begins one.
-
-        A phone may sleep between two calls, while the job queue finishes its rewind or another device undoes it. A new
-        rewind would then trash what was saved meanwhile.
-        """
+    async def rewind(self, person: Person, folder_id: str, moment: int, options: Options = CAUTIOUS) -> Outcome:
+        """Begin a rewind, or continue an unfinished one with the same target. Raises: see `rewinding.job_for`."""
         job = await self._db.read(rewinding.job_for, person, folder_id, moment, options)
-        if rewind_id and rewind_id != job.began_at:
-            left_count = await self._db.read(rewinding.count_left, replace(job, began_at=rewind_id))
-            return Outcome(rewind_id, left_count, is_finished=True)
         return await self._work_on(job)
+
+    async def resume(self, person: Person, rewind_id: int) -> Outcome:
+        """Continue the rewind of an earlier outcome, and never begin another. Raises: see `rewinding.begun_job`.
+
+        A phone may sleep between two calls, while the job queue finishes its rewind. A new rewind would then trash what
+        was saved meanwhile.
+        """
+        job, is_finished = await self._db.read(rewinding.begun_job, person, rewind_id)
+        if not is_finished:
+            return await self._work_on(job)
+        left_count = await self._db.read(rewinding.count_left, job)
+        return Outcome(rewind_id, left_count, is_finished=True)
 
     async def dismiss(self, person: Person, key_id: str) -> None:
         """End the report of a mass change, because it was intended."""

@@ -19,7 +19,16 @@ from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.files.rewind_changes import Amount, changes_of
 from cloudgrpc.core.files.rewinding import CAUTIOUS, REWIND_DAYS, Facts, Options, Planner, Request
 from cloudgrpc.core.units import to_protocol_precision
-from cloudgrpc.errors import FolderCycle, InvalidField, Missing, NameTaken, NotInTrash, PathTooLong, TooDeep
+from cloudgrpc.errors import (
+    FolderCycle,
+    InvalidField,
+    Missing,
+    NameTaken,
+    NotInTrash,
+    PathTooLong,
+    RewindSuperseded,
+    TooDeep,
+)
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts import notices
 from cloudgrpc.meta.accounts.models import Account
@@ -105,7 +114,7 @@ def job_for(person: Person, folder_id: str, moment: int | None, options: Options
         moment = int(last.began_at)
     folder_id = tree.reach_folder(person, folder_id).check_own().entry_id
 
-    if last is not None and queue.state(jobs.REWIND, person.account_id) is not None:
+    if last is not None and _is_rewinding(person):
         unfinished = _stored_job(last)
         has_same_target = unfinished.folder_id == folder_id and _is_same_moment(unfinished.target_at, moment)
         if has_same_target and unfinished.options == options:
@@ -131,6 +140,18 @@ def job_for(person: Person, folder_id: str, moment: int | None, options: Options
         root_id=person.root_id,
         device=person.key.name if person.key else "",
     )
+
+
+def begun_job(person: Person, began_at: int) -> tuple[Job, bool]:
+    """Return the rewind that began at a moment, and whether it is finished.
+
+    Raises: AccessKeyConfined; RewindSuperseded unless it is the drive's last rewind.
+    """
+    trash.check_unconfined(person)
+    row = Rewind.get_or_none(Rewind.account == person.account_id, Rewind.began_at == began_at)
+    if row is None:
+        raise RewindSuperseded
+    return _stored_job(row), not _is_rewinding(person)
 
 
 def last_began_at(person: Person) -> int:
@@ -166,12 +187,12 @@ def plan(job: Job, failed_ids: Set[str] = frozenset()) -> Plan:
     return Plan(job, simulation.steps, "withheld" in simulation.left_out.values(), audiences_added_at)
 
 
-def count_left(ended: Job) -> int:
-    """Count the steps that an ended rewind has not taken, or that a later one has undone. Raises: Missing."""
-    row = Rewind.get_or_none(Rewind.account == ended.account_id, Rewind.began_at == ended.began_at)
-    # Only the stored rewind still knows whether it was an undo.
-    job = _stored_job(row) if row else ended
-    return len(plan(job).steps)
+def count_left(job: Job) -> int:
+    """Count the steps that a rewind has not taken. None are left if its folder was deleted."""
+    try:
+        return len(plan(job).steps)
+    except Missing:
+        return 0
 
 
 def take(plan: Plan, steps: Sequence[Step], limits: Limits) -> Progress:
@@ -206,6 +227,11 @@ def finish(job: Job, *, is_complete: bool) -> None:
     queue.remove(jobs.REWIND, job.account_id)
     has_undone_all = is_complete and job.folder_id == job.root_id
     mass_changes.recount(job.account_id, rewound_to=job.target_at if has_undone_all else None)
+
+
+def _is_rewinding(person: Person) -> bool:
+    """Return whether the last rewind of a person's drive is unfinished."""
+    return queue.state(jobs.REWIND, person.account_id) is not None
 
 
 def _is_same_moment(stored_at: int, requested_at: int) -> bool:

@@ -49,6 +49,34 @@ def test_a_person_rewinds_a_folder_after_seeing_what_changes_and_undoes_it(visit
     assert trash(user) == ["/a.txt"]
 
 
+def test_after_a_lost_answer_a_rewind_is_offered_only_with_a_new_preview(visit, user):
+    for name in "ab":
+        user.upload(name, b"added")
+    tab = visit(user, "/")
+    tab.press("More for this folder")
+    tab.press("Rewind…", "menuitem")
+    tab.field("Undo all changes since").fill(yesterday())
+    dialog = tab.page.get_by_role("dialog")
+
+    def lose_the_connection(route):
+        route.fetch()
+        tab.page.route("**/*HistoryService/PreviewRewind", lambda preview: preview.abort())
+        route.abort()
+
+    tab.page.route("**/*HistoryService/Rewind", lose_the_connection)
+    tab.press("Move {n} files to the trash", n=2)
+    expect(dialog.get_by_role("alert")).to_contain_text("did not answer")
+    expect(dialog.locator("[type=submit]")).to_be_disabled()
+    try_again = dialog.get_by_role("button", name="Try again")
+    expect(try_again).to_be_visible()
+
+    user.upload("saved meanwhile", b"new")
+    tab.page.unroute("**/*HistoryService/PreviewRewind")
+    try_again.click()
+    expect(dialog.locator(".trashed")).to_contain_text("/saved meanwhile")
+    assert user.names() == ["saved meanwhile"]
+
+
 @LOOKS
 def test_photos_and_private_files_are_rewound_only_if_their_boxes_are_ticked(visit, user, look):
     device = Dav(user)

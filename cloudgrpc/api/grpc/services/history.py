@@ -77,9 +77,12 @@ class HistoryService(NoticeCalls):
         )
 
     async def Rewind(self, request: pb.RewindRequest, caller: Caller) -> pb.RewindResponse:
-        folder_id = serializers.folder_id(request.folder_id)
-        moment = micros_of(request.moment, "moment")
-        outcome = await self._rewinds.rewind(caller, folder_id, moment, _options(request.options), request.rewind_id)
+        if request.rewind_id:
+            outcome = await self._rewinds.resume(caller, request.rewind_id)
+        else:
+            folder_id = serializers.folder_id(request.folder_id)
+            moment = micros_of(request.moment, "moment")
+            outcome = await self._rewinds.rewind(caller, folder_id, moment, _options(request.options))
         return pb.RewindResponse(
             success=True, left=outcome.left_count, is_finished=outcome.is_finished, rewind_id=outcome.rewind_id
         )

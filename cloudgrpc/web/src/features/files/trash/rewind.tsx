@@ -48,6 +48,7 @@ function Rewind({ folderId, name, suggestedMs, close }: Props): JSX.Element {
   const [reveal, setReveal] = useState(false);
   const [trashPhotos, setTrashPhotos] = useState(false);
   const [left, setLeft] = useState(0);
+  const [failureCount, setFailureCount] = useState(0);
   const work = useWork();
 
   const isChosen = isUndo || typed !== "";
@@ -56,7 +57,7 @@ function Rewind({ folderId, name, suggestedMs, close }: Props): JSX.Element {
     const moment = isUndo ? "" : new Date(typed || serverNow() - MINUTE_MS).toISOString();
     return call("HistoryService/PreviewRewind", { folderId, moment, options: { reveal, trashPhotos } });
   };
-  const loaded = useLoaded(load, [isUndo, typed, reveal, trashPhotos].join());
+  const loaded = useLoaded(load, [isUndo, typed, reveal, trashPhotos, failureCount].join());
   const preview = isChosen ? loaded.data : undefined;
   const lastRewoundAt = loaded.data?.lastRewoundAt;
   const hasChanges = CHANGING.some((action) => preview?.counts?.[action]);
@@ -67,7 +68,16 @@ function Rewind({ folderId, name, suggestedMs, close }: Props): JSX.Element {
     setTrashPhotos(false);
     change();
   };
-  const start = () => work.run(() => rewind(preview!, setLeft).then(close));
+  // The gateway may have rewound although its answer was lost. A second try would then do something else than the
+  // preview shows, and a second undo would undo the first.
+  const discardPreview = (error: unknown) => {
+    choose(() => setUndo(false));
+    setLeft(0);
+    setFailureCount((count) => count + 1);
+    throw error;
+  };
+  const start = () => work.run(() => rewind(preview!, setLeft).then(close, discardPreview));
+  const isPreviewLost = failureCount > 0 && loaded.error !== undefined;
   const title = name ? t("Rewind “{name}”", { name }) : t("Rewind all files");
   const list = (action: Action) => preview && <Changes key={action} preview={preview} action={action} />;
   return (
@@ -124,7 +134,8 @@ function Rewind({ folderId, name, suggestedMs, close }: Props): JSX.Element {
           {work.isBusy && `${t("Rewinding. It goes on if you close the page.")} `}
           {left > 0 && t("Changes left: {n}.", { n: left })}
         </p>
-        <FieldError id="rewind-error" error={work.error ?? loaded.error} />
+        <FieldError id="rewind-error" error={loaded.error ?? work.error} />
+        {isPreviewLost && <button type="button" class="button" onClick={loaded.reload}>{t("Try again")}</button>}
         {lastRewoundAt && !isUndo && !work.isBusy && (
           <button
             type="button"
