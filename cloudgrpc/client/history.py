@@ -104,7 +104,11 @@ def preview_rewind(
 def rewind(session: Session, preview: pb.PreviewRewindResponse, on_left: Callable[[int], object] = int) -> int:
     """Carry out a rewind, and return how many of its changes could not be made."""
     request = pb.RewindRequest(
-        session_token=session.token, folder_id=preview.folder_id, moment=preview.moment, options=preview.options
+        session_token=session.token,
+        folder_id=preview.folder_id,
+        moment=preview.moment,
+        options=preview.options,
+        rewind_id=preview.rewind_id,
     )
     while not (done := session.call(session.gateway.history.Rewind, request, TREE_TIMEOUT_S)).is_finished:
         request.rewind_id = done.rewind_id

@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: aa5176324d1a88adc46ff6e9261fddf753359830a4be4eb127df3acce78343f1
+# sha256 of the proto: 16bad25f6c10c32f3a0655add0f033dcb08765d1e4d8b89933725d5bbee8b511

@@ -4753,7 +4753,7 @@ class RewindRequest(_message.Message):
     moment: _builtins.str
     """within the last 30 days"""
     rewind_id: _builtins.int
-    """From the previous reply, or 0 in the first call. Without it, a call after the rewind's end begins a new rewind.
+    """From the preview, then from the previous reply. Without it, a call after the rewind's end begins a new rewind.
     With it, the folder, moment and options are those of the first call. After a later rewind: rewind_superseded.
     """
     @_builtins.property
@@ -4884,6 +4884,7 @@ class PreviewRewindResponse(_message.Message):
     AMOUNTS_FIELD_NUMBER: _builtins.int
     REACHES_OTHERS_FIELD_NUMBER: _builtins.int
     OPTIONS_FIELD_NUMBER: _builtins.int
+    REWIND_ID_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     folder_id: _builtins.str
     moment: _builtins.str
@@ -4891,6 +4892,8 @@ class PreviewRewindResponse(_message.Message):
     """"" if the drive was never rewound"""
     reaches_others: _builtins.bool
     """A link or share gets a file or folder back."""
+    rewind_id: _builtins.int
+    """Not 0 if this shows the rest of an unfinished rewind."""
     @_builtins.property
     def counts(self) -> _containers.ScalarMap[_builtins.str, _builtins.int]:
         """by action; a folder counts once"""
@@ -4919,10 +4922,11 @@ class PreviewRewindResponse(_message.Message):
         amounts: _abc.Mapping[_builtins.str, Global___RewindAmount] | None = ...,
         reaches_others: _builtins.bool = ...,
         options: Global___RewindOptions | None = ...,
+        rewind_id: _builtins.int = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["options", b"options"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["amounts", b"amounts", "changes", b"changes", "counts", b"counts", "folder_id", b"folder_id", "last_rewound_at", b"last_rewound_at", "moment", b"moment", "options", b"options", "reaches_others", b"reaches_others", "success", b"success"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["amounts", b"amounts", "changes", b"changes", "counts", b"counts", "folder_id", b"folder_id", "last_rewound_at", b"last_rewound_at", "moment", b"moment", "options", b"options", "reaches_others", b"reaches_others", "rewind_id", b"rewind_id", "success", b"success"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

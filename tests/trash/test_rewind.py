@@ -149,18 +149,21 @@ def test_a_rewind_is_finished_after_the_gateway_was_killed_midway(make_cluster):
 def test_a_client_that_wakes_after_the_gateway_has_finished_its_rewind_trashes_nothing(make_cluster):
     cluster = make_cluster(nodes=1, **UNHURRIED)
     ada, good = overwritten(cluster, STEPS_PER_CALL + 1)
+    request = pb.PreviewRewindRequest(session_token=ada.token, moment=an_hour_ago().isoformat())
+    previews_of_the_rest = []
 
     def sleep_between_calls(_left):
+        previews_of_the_rest.append(cluster.history.PreviewRewind(request))
         cluster.change("UPDATE job SET due_at = 0 WHERE kind = 'rewind'")
         cluster.run_round("rewinds")
         cluster.wait(lambda: not cluster.rows("SELECT 1 FROM job WHERE kind = 'rewind'"), 180, "the rest")
         ada.upload("saved meanwhile", b"new")
 
-    preview = cluster.history.PreviewRewind(
-        pb.PreviewRewindRequest(session_token=ada.token, moment=an_hour_ago().isoformat())
-    )
     with Gateway(cluster.address) as gateway:
-        assert history.rewind(Session(gateway, ada.token), preview, sleep_between_calls) == 0
+        session = Session(gateway, ada.token)
+        assert history.rewind(session, cluster.history.PreviewRewind(request), sleep_between_calls) == 0
+        # A preview of the unfinished rewind may be confirmed just as late.
+        assert history.rewind(session, previews_of_the_rest[0]) == 0
     assert ada.names() == ["saved meanwhile"]
     assert good() == STEPS_PER_CALL + 2
 

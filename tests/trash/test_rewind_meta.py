@@ -227,6 +227,56 @@ def test_a_rewind_is_not_resumed_by_others_or_after_its_undo(database, alice, bo
     assert list(tree_of(database, alice.root_id)) == ["/a"]
 
 
+class Interleaving:
+    """A database on which something else happens between a rewind's plan and its first transaction."""
+
+    def __init__(self, database, meanwhile):
+        self._database = database.database
+        self._meanwhile = [meanwhile]
+        self.read = self._database.read
+
+    async def run(self, *arguments, **options):
+        if self._meanwhile:
+            await self._meanwhile.pop()()
+        return await self._database.run(*arguments, **options)
+
+
+def half_rewound(database, person):
+    """Add two files, and begin a rewind that has trashed one of them. Return its plan."""
+    moment = database.run(now)
+    for name in "ab":
+        database.put(person, name, 1)
+    plan = database.read(rewinding.plan, database.read(rewinding.job_for, person, "", moment))
+    database.run(rewinding.take, plan, plan.steps[:1], LIMITS)
+    return plan
+
+
+@pytest.mark.parametrize("is_finished", [False, True])
+def test_an_undo_also_takes_back_what_its_rewind_does_while_it_is_planned(database, alice, is_finished):
+    plan = half_rewound(database, alice)
+
+    async def go_on():
+        await database.database.run(rewinding.take, plan, plan.steps[1:], LIMITS)
+        if is_finished:
+            await database.database.run(rewinding.finish, plan.job, is_complete=True)
+
+    rewinds = Rewinds(Interleaving(database, go_on), config.Drive(), Jobs(database.database))
+    asyncio.run(rewinds.rewind(alice, "", plan.job.began_at))
+    assert list(tree_of(database, alice.root_id)) == ["/a", "/b"]
+
+
+def test_a_call_whose_rewind_is_undone_meanwhile_reports_no_success(database, alice):
+    began_at = half_rewound(database, alice).job.began_at
+
+    async def undo():
+        await rewinds_of(database).rewind(alice, "", began_at)
+
+    rewinds = Rewinds(Interleaving(database, undo), config.Drive(), Jobs(database.database))
+    with pytest.raises(RewindSuperseded):
+        asyncio.run(rewinds.resume(alice, began_at))
+    assert list(tree_of(database, alice.root_id)) == ["/a", "/b"]
+
+
 def test_calls_with_its_id_continue_a_rewind_to_its_end(database, alice, monkeypatch):
     monkeypatch.setattr("cloudgrpc.actions.files.rewinds.STEPS_PER_CALL", STEPS_AT_ONCE)
     rewinds = rewinds_of(database)

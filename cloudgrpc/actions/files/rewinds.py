@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter, defaultdict
+from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
@@ -10,7 +11,7 @@ from cloudgrpc.actions.files.files import limits_of
 from cloudgrpc.core import jobs
 from cloudgrpc.core.files.rewind_changes import Amount
 from cloudgrpc.core.files.rewinding import CAUTIOUS
-from cloudgrpc.errors import Missing
+from cloudgrpc.errors import Missing, RewindSuperseded
 from cloudgrpc.meta.files import former_states, holds, mass_changes, rewinding
 from cloudgrpc.meta.jobs import queue
 
@@ -48,6 +49,11 @@ class Preview:
     # A link or share gets a file or folder back.
     reaches_others: bool
 
+    @property
+    def rewind_id(self) -> int:
+        """The ID of the unfinished rewind whose rest this shows, or 0 for a new one."""
+        return self.job.began_at if self.job.began_at == self.last_began_at else 0
+
 
 @dataclass(frozen=True)
 class Outcome:
@@ -66,7 +72,6 @@ class _Work:
 
     taken_count: int = 0
     failed_ids: set[str] = field(default_factory=set)
-    is_superseded: bool = False
 
 
 class Rewinds:
@@ -94,7 +99,10 @@ class Rewinds:
         return Preview(job, last_began_at, shown, counts, amounts, reaches_others)
 
     async def rewind(self, person: Person, folder_id: str, moment: int, options: Options = CAUTIOUS) -> Outcome:
-        """Begin a rewind, or continue an unfinished one with the same target. Raises: see `rewinding.job_for`."""
+        """Begin a rewind, or continue an unfinished one with the same target.
+
+        Raises: RewindSuperseded, and see `rewinding.job_for`.
+        """
         job = await self._db.read(rewinding.job_for, person, folder_id, moment, options)
         return await self._work_on(job)
 
@@ -136,10 +144,12 @@ class Rewinds:
 
     async def _continue(self, account_id: str) -> None:
         if job := await self._db.run(rewinding.abandoned, account_id):
-            await self._work_on(job)
+            # A later rewind has taken over the queued job, too.
+            with suppress(RewindSuperseded):
+                await self._work_on(job)
 
     async def _work_on(self, job: Job) -> Outcome:
-        """Plan and take steps, up to the limit of one call."""
+        """Plan and take steps, up to the limit of one call. Raises: RewindSuperseded."""
         work = _Work()
         left_count = 0
         is_complete = False
@@ -147,7 +157,7 @@ class Rewinds:
             while True:
                 plan = await self._db.read(rewinding.plan, job, work.failed_ids)
                 left_count = await self._carry_out(plan, work)
-                if left_count == 0 or work.is_superseded:
+                if left_count == 0:
                     # A plan withholds the changes that would show something new to a share or link.
                     is_complete = not plan.withholds and not work.failed_ids
                     break
@@ -165,11 +175,12 @@ class Rewinds:
         while position < len(plan.steps) and work.taken_count < STEPS_PER_CALL:
             steps = plan.steps[position : position + STEPS_AT_ONCE]
             progress = await self._db.run(rewinding.take, plan, steps, self._limits)
+            if progress.is_superseded:
+                raise RewindSuperseded
             position += progress.taken_count
             work.taken_count += progress.taken_count
-            work.is_superseded = progress.is_superseded
             if progress.failed_id:
                 work.failed_ids.add(progress.failed_id)
-            if progress.needs_new_plan or progress.is_superseded:
+            if progress.needs_new_plan:
                 break
         return len(plan.steps) - position

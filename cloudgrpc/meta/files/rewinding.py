@@ -78,6 +78,8 @@ class Plan:
     withholds: bool
     # A new share or link outdates the plan. See `audiences.last_added_at`.
     audiences_added_at: tuple[int, int]
+    # A rewind of the drive was unfinished when the plan was made.
+    was_rewinding: bool
 
     @cached_property
     def final_places(self) -> dict[str, tuple[str, str]]:
@@ -183,8 +185,9 @@ def preview(job: Job) -> tuple[list[Change], bool]:
 def plan(job: Job, failed_ids: Set[str] = frozenset()) -> Plan:
     """Return the steps that are left, except those of the entries in `failed_ids`. Raises: Missing."""
     audiences_added_at = audiences.last_added_at(job.account_id)
+    was_rewinding = _is_rewinding(job)
     simulation = _simulate(job, failed_ids)
-    return Plan(job, simulation.steps, "withheld" in simulation.left_out.values(), audiences_added_at)
+    return Plan(job, simulation.steps, "withheld" in simulation.left_out.values(), audiences_added_at, was_rewinding)
 
 
 def count_left(job: Job) -> int:
@@ -209,11 +212,16 @@ def take(plan: Plan, steps: Sequence[Step], limits: Limits) -> Progress:
         return Progress(is_superseded=True)
     if audiences.last_added_at(job.account_id) != plan.audiences_added_at:
         return Progress(needs_new_plan=True)
-    if last_at != job.began_at:
+    is_new = last_at != job.began_at
+    interrupts_another = is_new and (plan.was_rewinding or _is_rewinding(job))
+    if is_new:
         _begin(job, moment)
 
     # Each step postpones the job that takes over if no further step follows.
     queue.schedule(jobs.REWIND, job.account_id, moment + ABANDONED_US, account_id=job.account_id)
+    # The earlier rewind is stopped only now, so it may have taken steps that the plan does not know.
+    if interrupts_another:
+        return Progress(needs_new_plan=True)
     progress = _take_steps(plan, steps, limits)
     former_states.mark_as_rewind(job.account_id, moment)
     return progress

@@ -7,6 +7,7 @@ from datetime import UTC, datetime, timedelta
 import pytest
 from playwright.sync_api import expect
 
+from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.dav_client import Dav
 from support.clients.file_transfers import limit_quota, someone, versions_of
 from support.program import free_port
@@ -75,6 +76,21 @@ def test_after_a_lost_answer_a_rewind_is_offered_only_with_a_new_preview(visit, 
     try_again.click()
     expect(dialog.locator(".trashed")).to_contain_text("/saved meanwhile")
     assert user.names() == ["saved meanwhile"]
+
+
+def test_an_undo_whose_answer_is_lost_is_not_offered_the_other_way_round(visit, user):
+    user.upload("a", b"added")
+    user.cluster.history.Rewind(pb.RewindRequest(session_token=user.token, moment=f"{yesterday()}:00Z"))
+    tab = visit(user, "/trash")
+    tab.press("Rewind…")
+    dialog = tab.page.get_by_role("dialog")
+    dialog.get_by_role("button", name="Undo the last rewind").click()
+
+    tab.page.route("**/*HistoryService/Rewind", lambda route: (route.fetch(), route.abort()))
+    tab.press("Restore that state")
+    expect(dialog).to_contain_text("There is nothing to undo since then.")
+    expect(dialog).to_contain_text("Your files may have been rewound all the same.")
+    assert user.names() == ["a"]
 
 
 @LOOKS

@@ -74,6 +74,7 @@ class HistoryService(NoticeCalls):
             },
             reaches_others=preview.reaches_others,
             options=request.options,
+            rewind_id=preview.rewind_id,
         )
 
     async def Rewind(self, request: pb.RewindRequest, caller: Caller) -> pb.RewindResponse:

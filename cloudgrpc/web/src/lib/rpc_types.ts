@@ -985,6 +985,7 @@ export interface PreviewRewindResponse {
   amounts?: Record<string, RewindAmount>;
   reachesOthers?: boolean;
   options?: RewindOptions;
+  rewindId?: string;
 }
 
 export interface RewindChange {

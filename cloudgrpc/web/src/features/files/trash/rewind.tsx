@@ -49,13 +49,16 @@ function Rewind({ folderId, name, suggestedMs, close }: Props): JSX.Element {
   const [trashPhotos, setTrashPhotos] = useState(false);
   const [left, setLeft] = useState(0);
   const [failureCount, setFailureCount] = useState(0);
+  const [failed, setFailed] = useState<Preview>();
   const work = useWork();
 
   const isChosen = isUndo || typed !== "";
   const load = () => {
     // Until a moment is chosen, a preview of the last minute only finds out whether there is a rewind to undo.
     const moment = isUndo ? "" : new Date(typed || serverNow() - MINUTE_MS).toISOString();
-    return call("HistoryService/PreviewRewind", { folderId, moment, options: { reveal, trashPhotos } });
+    // A failed undo may have become the last rewind itself, so it is previewed again by its own folder and moment.
+    const target = isUndo && failed ? { folderId: failed.folderId, moment: failed.moment } : { folderId, moment };
+    return call("HistoryService/PreviewRewind", { ...target, options: { reveal, trashPhotos } });
   };
   const loaded = useLoaded(load, [isUndo, typed, reveal, trashPhotos, failureCount].join());
   const preview = isChosen ? loaded.data : undefined;
@@ -66,18 +69,18 @@ function Rewind({ folderId, name, suggestedMs, close }: Props): JSX.Element {
   const choose = (change: () => void) => {
     setReveal(false);
     setTrashPhotos(false);
+    setFailed(undefined);
     change();
   };
-  // The gateway may have rewound although its answer was lost. A second try would then do something else than the
-  // preview shows, and a second undo would undo the first.
+  // The gateway may have rewound although its answer was lost, so a second try needs a new preview.
   const discardPreview = (error: unknown) => {
-    choose(() => setUndo(false));
+    setFailed(preview);
     setLeft(0);
     setFailureCount((count) => count + 1);
     throw error;
   };
   const start = () => work.run(() => rewind(preview!, setLeft).then(close, discardPreview));
-  const isPreviewLost = failureCount > 0 && loaded.error !== undefined;
+  const isPreviewLost = failed !== undefined && loaded.error !== undefined;
   const title = name ? t("Rewind “{name}”", { name }) : t("Rewind all files");
   const list = (action: Action) => preview && <Changes key={action} preview={preview} action={action} />;
   return (
@@ -135,6 +138,9 @@ function Rewind({ folderId, name, suggestedMs, close }: Props): JSX.Element {
           {left > 0 && t("Changes left: {n}.", { n: left })}
         </p>
         <FieldError id="rewind-error" error={loaded.error ?? work.error} />
+        {failed && !work.isBusy && (
+          <p class="hint">{t("Your files may have been rewound all the same. Check the changes before you go on.")}</p>
+        )}
         {isPreviewLost && <button type="button" class="button" onClick={loaded.reload}>{t("Try again")}</button>}
         {lastRewoundAt && !isUndo && !work.isBusy && (
           <button
@@ -216,7 +222,7 @@ function effectOf(preview: Preview | undefined): string {
   return t(plural("Move {n} file to the trash", "Move {n} files to the trash"), { n: trashed });
 }
 
-async function rewind(preview: Preview, onLeft = (_: number) => {}, rewindId?: string): Promise<void> {
+async function rewind(preview: Preview, onLeft = (_: number) => {}, rewindId = preview.rewindId): Promise<void> {
   const { folderId, moment, options } = preview;
   const reply = await call("HistoryService/Rewind", { folderId, moment, options, rewindId });
   const left = reply.left ?? 0;
