@@ -235,10 +235,10 @@ class Interleaving:
         self._meanwhile = [meanwhile]
         self.read = self._database.read
 
-    async def run(self, *arguments, **options):
-        if self._meanwhile:
+    async def run(self, function, *arguments, **options):
+        if function is rewinding.take and self._meanwhile:
             await self._meanwhile.pop()()
-        return await self._database.run(*arguments, **options)
+        return await self._database.run(function, *arguments, **options)
 
 
 def half_rewound(database, person):
@@ -275,6 +275,19 @@ def test_a_call_whose_rewind_is_undone_meanwhile_reports_no_success(database, al
     with pytest.raises(RewindSuperseded):
         asyncio.run(rewinds.resume(alice, began_at))
     assert list(tree_of(database, alice.root_id)) == ["/a", "/b"]
+
+
+def test_upkeep_drops_a_rewind_that_is_undone_meanwhile(database, alice):
+    began_at = half_rewound(database, alice).job.began_at
+    database.age("job", "due_at", rewinding.ABANDONED_US)
+
+    async def undo():
+        await rewinds_of(database).rewind(alice, "", began_at)
+
+    rewinds = Rewinds(Interleaving(database, undo), config.Drive(), Jobs(database.database))
+    asyncio.run(rewinds.round())
+    assert list(tree_of(database, alice.root_id)) == ["/a", "/b"]
+    assert database.rows("SELECT * FROM job") == []
 
 
 def test_calls_with_its_id_continue_a_rewind_to_its_end(database, alice, monkeypatch):

@@ -175,8 +175,6 @@ class Rewinds:
         while position < len(plan.steps) and work.taken_count < STEPS_PER_CALL:
             steps = plan.steps[position : position + STEPS_AT_ONCE]
             progress = await self._db.run(rewinding.take, plan, steps, self._limits)
-            if progress.is_superseded:
-                raise RewindSuperseded
             position += progress.taken_count
             work.taken_count += progress.taken_count
             if progress.failed_id:

@@ -94,8 +94,6 @@ class Progress:
     taken_count: int = 0
     failed_id: str = ""
     needs_new_plan: bool = False
-    # A later rewind of the drive has begun.
-    is_superseded: bool = False
 
 
 def job_for(person: Person, folder_id: str, moment: int | None, options: Options = CAUTIOUS) -> Job:
@@ -199,17 +197,19 @@ def count_left(job: Job) -> int:
 
 
 def take(plan: Plan, steps: Sequence[Step], limits: Limits) -> Progress:
-    """Take the next steps of a plan. The first call also stores the rewind. Raises: Missing.
+    """Take the next steps of a plan. The first call also stores the rewind.
 
-    It takes no step if a later rewind has begun, or if the drive has got a share or link since the plan was made. The
-    plan could then show that audience something that it has never seen.
+    It asks for a new plan instead if it interrupts an earlier rewind, or if the drive has got a share or link since the
+    plan was made. The plan could show that audience something that it has never seen.
+
+    Raises: Missing; RewindSuperseded if a later rewind has begun.
     """
     job = plan.job
     tree.lock([job.account_id])
     moment = now()
     last_at = last_began_at(job)
     if job.began_at < last_at <= moment:
-        return Progress(is_superseded=True)
+        raise RewindSuperseded
     if audiences.last_added_at(job.account_id) != plan.audiences_added_at:
         return Progress(needs_new_plan=True)
     is_new = last_at != job.began_at
