@@ -136,7 +136,7 @@ class LastCopy(Conflict):
 
 class RewindSuperseded(Conflict):
     code = "rewind_superseded"
-    words = "Your files were rewound again meanwhile, so this rewind has stopped."
+    words = "This rewind has stopped, because another one has begun or the server was restored."
     hint = "Look at your files before you rewind them again."
 
 

@@ -70,12 +70,16 @@ def test_after_a_lost_answer_a_rewind_is_offered_only_with_a_new_preview(visit, 
     expect(dialog.locator("[type=submit]")).to_be_disabled()
     try_again = dialog.get_by_role("button", name="Try again")
     expect(try_again).to_be_visible()
+    expect(dialog).not_to_contain_text("unharmed")
 
     user.upload("saved meanwhile", b"new")
     tab.page.unroute("**/*HistoryService/PreviewRewind")
     try_again.click()
     expect(dialog.locator(".trashed")).to_contain_text("/saved meanwhile")
     assert user.names() == ["saved meanwhile"]
+
+    tab.field("Undo all changes since").fill("")
+    expect(dialog.get_by_role("alert")).to_be_empty()
 
 
 def test_an_undo_whose_answer_is_lost_is_not_offered_the_other_way_round(visit, user):
@@ -89,7 +93,7 @@ def test_an_undo_whose_answer_is_lost_is_not_offered_the_other_way_round(visit, 
     tab.page.route("**/*HistoryService/Rewind", lambda route: (route.fetch(), route.abort()))
     tab.press("Restore that state")
     expect(dialog).to_contain_text("There is nothing to undo since then.")
-    expect(dialog).to_contain_text("Your files may have been rewound all the same.")
+    expect(dialog.get_by_role("alert")).to_contain_text("Your files may have been rewound all the same.")
     assert user.names() == ["a"]
 
 

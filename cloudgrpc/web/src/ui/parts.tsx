@@ -45,13 +45,19 @@ export function FileName({ name: stored, isFolder = false }: { name: string; isF
   );
 }
 
-export function FieldError({ id, error }: { id: string; error?: unknown }): JSX.Element {
+interface FieldErrorProps {
+  id: string;
+  error?: unknown;
+  textOf?: (error: unknown) => string;
+}
+
+export function FieldError({ id, error, textOf = errorText }: FieldErrorProps): JSX.Element {
   return (
     <div id={id} role="alert">
       {!!error && (
         <p class="error">
           <Icon name="warning" />
-          {errorText(error)}
+          {textOf(error)}
         </p>
       )}
     </div>

@@ -2,6 +2,7 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { type Answers, call } from "../../../lib/api.ts";
+import { errorText, isAnswer } from "../../../lib/errors.ts";
 import { localInput, size, when } from "../../../lib/format.ts";
 import { msg, plural, t, translate } from "../../../lib/language.ts";
 import { useLoaded } from "../../../lib/loading.ts";
@@ -137,10 +138,9 @@ function Rewind({ folderId, name, suggestedMs, close }: Props): JSX.Element {
           {work.isBusy && `${t("Rewinding. It goes on if you close the page.")} `}
           {left > 0 && t("Changes left: {n}.", { n: left })}
         </p>
-        <FieldError id="rewind-error" error={loaded.error ?? work.error} />
-        {failed && !work.isBusy && (
-          <p class="hint">{t("Your files may have been rewound all the same. Check the changes before you go on.")}</p>
-        )}
+        {failed
+          ? <FieldError id="rewind-error" error={loaded.error ?? work.error} textOf={failureText} />
+          : <FieldError id="rewind-error" error={loaded.error} />}
         {isPreviewLost && <button type="button" class="button" onClick={loaded.reload}>{t("Try again")}</button>}
         {lastRewoundAt && !isUndo && !work.isBusy && (
           <button
@@ -210,6 +210,12 @@ function Consent({ text, danger, isChecked, isDisabled, change }: ConsentProps):
       <p class="hint">{danger}</p>
     </div>
   );
+}
+
+/** Explain a failed rewind. The usual text for a lost answer would promise that the files are unharmed. */
+function failureText(error: unknown): string {
+  const cause = isAnswer(error) ? errorText(error) : t("The server did not answer.");
+  return `${cause} ${t("Your files may have been rewound all the same. Check the changes before you go on.")}`;
 }
 
 /** Name the main button by what it does. A loss is named before a gain. */
