@@ -80,8 +80,11 @@ def test_a_video_with_a_lost_chunk_costs_less_than_five_times_its_size_in_a_day_
         pass_time(cluster, seconds)
     assert len(film) // 2 < read_bytes(cluster) - read_before < 5 * len(film)
 
-    for _ in range(2):
-        pass_time(cluster, DAY_S)
+    # The warning ends after a day, so the clock stops as soon as the job is given up.
+    for _ in range(48):
+        pass_time(cluster, HOUR_S)
+        if cluster.rows("SELECT 1 FROM job WHERE given_up_at IS NOT NULL"):
+            break
     status = admin(cluster, "--status", exit_code=Exit.LOST)
     assert "given up in the last 24 hours: 1 video_copy (data_lost)" in status
 
