@@ -277,6 +277,19 @@ def test_a_call_whose_rewind_is_undone_meanwhile_reports_no_success(database, al
     assert list(tree_of(database, alice.root_id)) == ["/a", "/b"]
 
 
+def test_an_undo_stops_a_rewind_that_has_taken_no_step_yet(database, alice):
+    moment = database.run(now)
+    database.put(alice, "a", 1)
+    plan = database.read(rewinding.plan, database.read(rewinding.job_for, alice, "", moment))
+    database.run(rewinding.take, plan, [], LIMITS)
+
+    assert rewind(database, alice, "", None) == {}
+    with pytest.raises(RewindSuperseded):
+        asyncio.run(rewinds_of(database).resume(alice, plan.job.began_at))
+    assert list(tree_of(database, alice.root_id)) == ["/a"]
+    assert database.rows("SELECT * FROM job") == []
+
+
 def test_upkeep_drops_a_rewind_that_is_undone_meanwhile(database, alice):
     began_at = half_rewound(database, alice).job.began_at
     database.age("job", "due_at", rewinding.ABANDONED_US)

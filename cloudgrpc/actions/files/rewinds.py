@@ -156,6 +156,11 @@ class Rewinds:
         try:
             while True:
                 plan = await self._db.read(rewinding.plan, job, work.failed_ids)
+                if job.is_undo and plan.was_rewinding and not plan.steps:
+                    # There is nothing to take back yet, but the running rewind must stop.
+                    progress = await self._db.run(rewinding.take, plan, [], self._limits)
+                    if progress.needs_new_plan:
+                        continue
                 left_count = await self._carry_out(plan, work)
                 if left_count == 0:
                     # A plan withholds the changes that would show something new to a share or link.

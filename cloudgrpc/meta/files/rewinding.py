@@ -199,8 +199,8 @@ def count_left(job: Job) -> int:
 def take(plan: Plan, steps: Sequence[Step], limits: Limits) -> Progress:
     """Take the next steps of a plan. The first call also stores the rewind.
 
-    It asks for a new plan instead if it interrupts an earlier rewind, or if the drive has got a share or link since the
-    plan was made. The plan could show that audience something that it has never seen.
+    It asks for a new plan instead if it interrupts an earlier rewind. It also does so if the drive has got a share or
+    link since the plan was made, because the plan could show that audience something that it has never seen.
 
     Raises: Missing; RewindSuperseded if a later rewind has begun.
     """
