@@ -16,6 +16,7 @@ from trash.test_retention import discard, save, trash
 
 pytestmark = pytest.mark.slow
 
+REWIND_CALL = "**/*HistoryService/Rewind"
 LOOKS = pytest.mark.parametrize("look", [("phone", "fr"), ("desktop", "en")], ids=" ".join)
 
 
@@ -50,51 +51,76 @@ def test_a_person_rewinds_a_folder_after_seeing_what_changes_and_undoes_it(visit
     assert trash(user) == ["/a.txt"]
 
 
-def test_after_a_lost_answer_a_rewind_is_offered_only_with_a_new_preview(visit, user):
-    for name in "ab":
-        user.upload(name, b"added")
-    tab = visit(user, "/")
+def choose_yesterday(tab):
     tab.press("More for this folder")
     tab.press("Rewind…", "menuitem")
     tab.field("Undo all changes since").fill(yesterday())
+
+
+def lose_the_answer(route):
+    route.fetch()
+    route.abort()
+
+
+def sees_only_the_failure(tab):
+    tab.sees("The rewind may be incomplete")
     dialog = tab.page.get_by_role("dialog")
+    expect(dialog).to_have_count(1)
+    expect(dialog.locator("p").first).to_have_text(tab.say("The server did not answer."))
+    expect(dialog.get_by_role("button")).to_have_text([tab.say("Close")])
 
-    def lose_the_connection(route):
-        route.fetch()
-        tab.page.route("**/*HistoryService/PreviewRewind", lambda preview: preview.abort())
-        route.abort()
 
-    tab.page.route("**/*HistoryService/Rewind", lose_the_connection)
+@LOOKS
+def test_after_a_lost_answer_a_rewind_needs_a_new_preview_and_a_new_consent(visit, user, look):
+    consent = "Move new photos and videos to the trash, too"
+    device = Dav(user)
+    for name in "ab":
+        device("PUT", f"/{name}.jpg", 201, "photo")
+    tab = visit(user, "/", *look)
+    choose_yesterday(tab)
+    tab.field(consent).check()
+    tab.page.route(REWIND_CALL, lose_the_answer)
     tab.press("Move {n} files to the trash", n=2)
-    expect(dialog.get_by_role("alert")).to_contain_text("did not answer")
-    expect(dialog.locator("[type=submit]")).to_be_disabled()
-    try_again = dialog.get_by_role("button", name="Try again")
-    expect(try_again).to_be_visible()
-    expect(dialog).not_to_contain_text("unharmed")
+    sees_only_the_failure(tab)
+    tab.is_accessible()
 
-    user.upload("saved meanwhile", b"new")
-    tab.page.unroute("**/*HistoryService/PreviewRewind")
-    try_again.click()
-    expect(dialog.locator(".trashed")).to_contain_text("/saved meanwhile")
-    assert user.names() == ["saved meanwhile"]
-
-    tab.field("Undo all changes since").fill("")
-    expect(dialog.get_by_role("alert")).to_be_empty()
+    device("PUT", "/baby.jpg", 201, "saved meanwhile")
+    tab.press("Close")
+    choose_yesterday(tab)
+    expect(tab.page.locator(".kept")).to_contain_text("/baby.jpg")
+    expect(tab.field(consent)).not_to_be_checked()
+    assert user.names() == ["baby.jpg"]
 
 
-def test_an_undo_whose_answer_is_lost_is_not_offered_the_other_way_round(visit, user):
+def test_an_undo_whose_answer_is_lost_does_not_promise_unchanged_files(visit, user):
+    for name in "ab":
+        user.upload(name, b"added")
+    tab = visit(user, "/")
+    choose_yesterday(tab)
+    tab.press("Move {n} files to the trash", n=2)
+    tab.sees("Rewound.")
+
+    tab.page.route(REWIND_CALL, lose_the_answer)
+    tab.press("Undo")
+    sees_only_the_failure(tab)
+    assert user.names() == ["a", "b"]
+
+
+def test_an_undo_that_fails_after_its_dialog_was_closed_is_reported(visit, user):
     user.upload("a", b"added")
     user.cluster.history.Rewind(pb.RewindRequest(session_token=user.token, moment=f"{yesterday()}:00Z"))
     tab = visit(user, "/trash")
     tab.press("Rewind…")
-    dialog = tab.page.get_by_role("dialog")
-    dialog.get_by_role("button", name="Undo the last rewind").click()
+    tab.page.get_by_role("button", name="Undo the last rewind").click()
 
-    tab.page.route("**/*HistoryService/Rewind", lambda route: (route.fetch(), route.abort()))
+    def close_and_fail(route):
+        tab.press("Close")
+        route.abort()
+
+    tab.page.route(REWIND_CALL, close_and_fail)
     tab.press("Restore that state")
-    expect(dialog).to_contain_text("There is nothing to undo since then.")
-    expect(dialog.get_by_role("alert")).to_contain_text("Your files may have been rewound all the same.")
-    assert user.names() == ["a"]
+    sees_only_the_failure(tab)
+    assert user.names() == []
 
 
 @LOOKS

@@ -35,13 +35,13 @@ const PLAIN_FAULTS: Partial<Record<keyof FieldFaults, Message>> = {
 };
 
 /** Return whether the gateway itself has sent this error. */
-export function isAnswer(error: unknown): error is ApiError {
+export function isGatewayError(error: unknown): error is ApiError {
   return error instanceof ApiError && !error.isOffline;
 }
 
 /** Return a clear sentence in the person's language about any error. */
 export function errorText(error: unknown): string {
-  if (!isAnswer(error)) return t("The server did not answer. Your files are unharmed.");
+  if (!isGatewayError(error)) return t("The server did not answer. Your files are unharmed.");
   return knownErrorText(error) ?? t("The server refused this ({code}).", { code: error.code });
 }
 

@@ -45,19 +45,13 @@ export function FileName({ name: stored, isFolder = false }: { name: string; isF
   );
 }
 
-interface FieldErrorProps {
-  id: string;
-  error?: unknown;
-  textOf?: (error: unknown) => string;
-}
-
-export function FieldError({ id, error, textOf = errorText }: FieldErrorProps): JSX.Element {
+export function FieldError({ id, error }: { id: string; error?: unknown }): JSX.Element {
   return (
     <div id={id} role="alert">
       {!!error && (
         <p class="error">
           <Icon name="warning" />
-          {textOf(error)}
+          {errorText(error)}
         </p>
       )}
     </div>

@@ -2,7 +2,7 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { type Answers, call } from "../../../lib/api.ts";
-import { errorText, isAnswer } from "../../../lib/errors.ts";
+import { errorText, isGatewayError } from "../../../lib/errors.ts";
 import { localInput, size, when } from "../../../lib/format.ts";
 import { msg, plural, t, translate } from "../../../lib/language.ts";
 import { useLoaded } from "../../../lib/loading.ts";
@@ -49,19 +49,15 @@ function Rewind({ folderId, name, suggestedMs, close }: Props): JSX.Element {
   const [reveal, setReveal] = useState(false);
   const [trashPhotos, setTrashPhotos] = useState(false);
   const [left, setLeft] = useState(0);
-  const [failureCount, setFailureCount] = useState(0);
-  const [failed, setFailed] = useState<Preview>();
   const work = useWork();
 
   const isChosen = isUndo || typed !== "";
   const load = () => {
     // Until a moment is chosen, a preview of the last minute only finds out whether there is a rewind to undo.
     const moment = isUndo ? "" : new Date(typed || serverNow() - MINUTE_MS).toISOString();
-    // A failed undo may have become the last rewind itself, so it is previewed again by its own folder and moment.
-    const target = isUndo && failed ? { folderId: failed.folderId, moment: failed.moment } : { folderId, moment };
-    return call("HistoryService/PreviewRewind", { ...target, options: { reveal, trashPhotos } });
+    return call("HistoryService/PreviewRewind", { folderId, moment, options: { reveal, trashPhotos } });
   };
-  const loaded = useLoaded(load, [isUndo, typed, reveal, trashPhotos, failureCount].join());
+  const loaded = useLoaded(load, [isUndo, typed, reveal, trashPhotos].join());
   const preview = isChosen ? loaded.data : undefined;
   const lastRewoundAt = loaded.data?.lastRewoundAt;
   const hasChanges = CHANGING.some((action) => preview?.counts?.[action]);
@@ -70,18 +66,9 @@ function Rewind({ folderId, name, suggestedMs, close }: Props): JSX.Element {
   const choose = (change: () => void) => {
     setReveal(false);
     setTrashPhotos(false);
-    setFailed(undefined);
     change();
   };
-  // The gateway may have rewound although its answer was lost, so a second try needs a new preview.
-  const discardPreview = (error: unknown) => {
-    setFailed(preview);
-    setLeft(0);
-    setFailureCount((count) => count + 1);
-    throw error;
-  };
-  const start = () => work.run(() => rewind(preview!, setLeft).then(close, discardPreview));
-  const isPreviewLost = failed !== undefined && loaded.error !== undefined;
+  const start = () => work.run(() => rewind(preview!, close, setLeft));
   const title = name ? t("Rewind “{name}”", { name }) : t("Rewind all files");
   const list = (action: Action) => preview && <Changes key={action} preview={preview} action={action} />;
   return (
@@ -138,10 +125,10 @@ function Rewind({ folderId, name, suggestedMs, close }: Props): JSX.Element {
           {work.isBusy && `${t("Rewinding. It goes on if you close the page.")} `}
           {left > 0 && t("Changes left: {n}.", { n: left })}
         </p>
-        {failed
-          ? <FieldError id="rewind-error" error={loaded.error ?? work.error} textOf={failureText} />
-          : <FieldError id="rewind-error" error={loaded.error} />}
-        {isPreviewLost && <button type="button" class="button" onClick={loaded.reload}>{t("Try again")}</button>}
+        <FieldError id="rewind-error" error={loaded.error ?? work.error} />
+        {!!loaded.error && !isGatewayError(loaded.error) && (
+          <button type="button" class="button" onClick={loaded.reload}>{t("Try again")}</button>
+        )}
         {lastRewoundAt && !isUndo && !work.isBusy && (
           <button
             type="button"
@@ -212,10 +199,22 @@ function Consent({ text, danger, isChecked, isDisabled, change }: ConsentProps):
   );
 }
 
-/** Explain a failed rewind. The usual text for a lost answer would promise that the files are unharmed. */
-function failureText(error: unknown): string {
-  const cause = isAnswer(error) ? errorText(error) : t("The server did not answer.");
-  return `${cause} ${t("Your files may have been rewound all the same. Check the changes before you go on.")}`;
+/** Report a failed rewind. The usual text for a lost answer would promise that the files are unharmed. */
+function Failure({ error, close }: { error: unknown; close: () => void }): JSX.Element {
+  return (
+    <form onSubmit={submitted(() => close())}>
+      <header>
+        <h2>{t("The rewind may be incomplete")}</h2>
+      </header>
+      <div class="body">
+        <p>{isGatewayError(error) ? errorText(error) : t("The server did not answer.")}</p>
+        <p>{t("If it had begun, files have changed or are still changing. Look at them before you try again.")}</p>
+      </div>
+      <footer>
+        <button type="submit" class="button main">{t("Close")}</button>
+      </footer>
+    </form>
+  );
 }
 
 /** Name the main button by what it does. A loss is named before a gain. */
@@ -228,13 +227,32 @@ function effectOf(preview: Preview | undefined): string {
   return t(plural("Move {n} file to the trash", "Move {n} files to the trash"), { n: trashed });
 }
 
-async function rewind(preview: Preview, onLeft = (_: number) => {}, rewindId = preview.rewindId): Promise<void> {
-  const { folderId, moment, options } = preview;
-  const reply = await call("HistoryService/Rewind", { folderId, moment, options, rewindId });
-  const left = reply.left ?? 0;
-  onLeft(left);
-  if (!reply.isFinished) return rewind(preview, onLeft, reply.rewindId);
+/** Carry out a previewed rewind, and report how it ended. */
+async function rewind(preview: Preview, closePreview = () => {}, onLeft = (_: number) => {}): Promise<void> {
+  let left: number;
+  try {
+    left = await callUntilFinished(preview, onLeft);
+  } catch (error) {
+    // The gateway may have rewound all the same, so neither the preview nor its consents hold for a second try.
+    closePreview();
+    await openDialog((close) => <Failure error={error} close={close} />);
+    return;
+  }
   await Promise.all([refresh(), refreshStorage()]);
+  closePreview();
   const undo = async () => rewind(await call("HistoryService/PreviewRewind", {}));
   toast(resultText(preview.counts, left), undo);
+}
+
+/** Return the number of changes that could not be made. */
+async function callUntilFinished(preview: Preview, onLeft: (count: number) => void): Promise<number> {
+  const { folderId, moment, options } = preview;
+  let rewindId = preview.rewindId;
+  for (;;) {
+    const reply = await call("HistoryService/Rewind", { folderId, moment, options, rewindId });
+    const left = reply.left ?? 0;
+    onLeft(left);
+    if (reply.isFinished) return left;
+    rewindId = reply.rewindId;
+  }
 }
