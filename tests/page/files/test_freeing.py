@@ -121,6 +121,59 @@ def test_an_undo_that_fails_after_its_dialog_was_closed_is_reported(visit, user)
     tab.press("Restore that state")
     sees_only_the_failure(tab)
     assert user.names() == []
+    # Somebody who is typing at that moment must not dismiss the dialog.
+    tab.page.keyboard.type("my notes")
+    sees_only_the_failure(tab)
+
+
+def test_a_rewind_closes_its_preview_even_if_the_page_cannot_be_refreshed(visit, user):
+    for name in "ab":
+        user.upload(name, b"added")
+    tab = visit(user, "/")
+    choose_yesterday(tab)
+    expect(tab.page.locator(".trashed")).to_be_visible()
+
+    def break_the_refresh(route):
+        tab.page.route("**/*StorageService/GetStorageInfo", lambda refresh: refresh.fulfill(status=500), times=1)
+        route.continue_()
+
+    tab.page.route(REWIND_CALL, break_the_refresh)
+    tab.press("Move {n} files to the trash", n=2)
+    tab.sees("Rewound.")
+    expect(tab.page.get_by_role("dialog")).to_have_count(0)
+
+
+def test_a_preview_that_was_lost_can_be_tried_again(visit, user):
+    user.upload("a", b"added")
+    tab = visit(user, "/")
+    tab.page.route("**/*HistoryService/PreviewRewind", lambda route: route.abort())
+    choose_yesterday(tab)
+    tab.sees("Try again")
+    tab.page.unroute_all()
+    tab.press("Try again")
+    expect(tab.page.locator(".trashed")).to_contain_text("/a")
+
+
+def test_the_trash_lists_what_a_rewind_has_put_there_when_the_line_returns(visit, user):
+    discard(user, "old.txt", 1)
+    for name in ("a.txt", "b.txt"):
+        user.upload(name, b"added")
+    tab = visit(user, "/trash")
+    tab.press("Rewind…")
+    tab.field("Undo all changes since").fill(yesterday())
+
+    def lose_the_line(route):
+        route.fetch()
+        tab.page.context.set_offline(True)
+        route.abort()
+
+    tab.page.route(REWIND_CALL, lose_the_line)
+    # The page asks for the used storage after it has given up reading the trash.
+    with tab.page.expect_request("**/*StorageService/GetStorageInfo"):
+        tab.press("Move {n} files to the trash", n=2)
+    tab.press("Close")
+    tab.page.context.set_offline(False)
+    expect(tab.page.locator(".trash li")).to_have_count(3)
 
 
 @LOOKS

@@ -204,11 +204,12 @@ function Failure({ error, close }: { error: unknown; close: () => void }): JSX.E
   return (
     <form onSubmit={submitted(() => close())}>
       <header>
-        <h2>{t("The rewind may be incomplete")}</h2>
+        {/* The dialog may open while somebody types, and a space would press a focused button. */}
+        <h2 tabIndex={-1} autofocus>{t("The rewind may be incomplete")}</h2>
       </header>
       <div class="body">
         <p>{isGatewayError(error) ? errorText(error) : t("The server did not answer.")}</p>
-        <p>{t("If it had begun, files have changed or are still changing. Look at them before you try again.")}</p>
+        <p>{t("Files may have changed, or may still be changing. Look at them before you try again.")}</p>
       </div>
       <footer>
         <button type="submit" class="button main">{t("Close")}</button>
@@ -238,7 +239,7 @@ async function rewind(preview: Preview, closePreview = () => {}, onLeft = (_: nu
     await openDialog((close) => <Failure error={error} close={close} />);
     return;
   }
-  await Promise.all([refresh(), refreshStorage()]);
+  await Promise.allSettled([refresh(), refreshStorage()]);
   closePreview();
   const undo = async () => rewind(await call("HistoryService/PreviewRewind", {}));
   toast(resultText(preview.counts, left), undo);

@@ -1,7 +1,7 @@
 /** Deleted files: bring them back, or delete them permanently. */
 import type { JSX } from "preact";
-import { useMemo, useState } from "preact/hooks";
-import { type Answers, call } from "../../../lib/api.ts";
+import { useEffect, useMemo, useState } from "preact/hooks";
+import { type Answers, call, isOnline } from "../../../lib/api.ts";
 import { byName } from "../../../lib/collation.ts";
 import { errorText } from "../../../lib/errors.ts";
 import { daysBetween, daysLeft, size } from "../../../lib/format.ts";
@@ -51,6 +51,10 @@ function isOwn({ ownerEmail }: Trashed): boolean {
 export function TrashPage(): JSX.Element {
   const trash = useLoaded(readTrash, storage.value?.massDeletions.length);
   const work = useWork();
+  // A failed reload leaves the old list, which may lack files that "Empty the trash" would delete.
+  useEffect(() => {
+    if (isOnline.value && trash.error) work.run(trash.reload);
+  }, [isOnline.value]);
   const entries = trash.data?.entries ?? [];
   /** Do something, then show what is left. */
   const change = (action: () => Promise<unknown>) =>
