@@ -37,12 +37,13 @@ umask 022
 mirror=$(apt-get indextargets --no-release-info --format '$(RELEASE) $(REPO_URI)' 'Component: main' |
     awk '$1 ~ /^(bookworm|trixie|oldstable|stable)$/ && !found++ { print $2 }')
 debootstrap --variant=minbase \
-    --include=systemd-sysv,dbus,apt-utils,python3,curl,wget,ca-certificates,iproute2,procps,sudo \
+    --include=systemd-sysv,dbus,apt-utils,python3,curl,wget,ca-certificates,iproute2,procps,sudo,e2fsprogs \
     "$RELEASE" . "${mirror:-http://deb.debian.org/debian}"
 chroot . sh -ec '
     apt-get clean
     apt-get update
-    for package in caddy ffmpeg postgresql avahi-daemon systemd-timesyncd binutils python3-venv libpython3-dev; do
+    for package in caddy ffmpeg postgresql avahi-daemon systemd-timesyncd ntfs-3g \
+        binutils python3-venv libpython3-dev; do
         apt-get -o Acquire::Retries=5 install --yes --download-only --no-install-recommends $package
     done
     mkdir /var/cache/mirror
