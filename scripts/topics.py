@@ -1,6 +1,7 @@
 """Name the topics of the tests, and find those that a change touches.
 
-A topic is a folder of tests/. The source uses the same names on every layer, so most paths name their topic.
+A topic is a folder of tests/, including its subfolders. The source uses the same names on every layer, so most paths
+name their topic.
 """
 
 from __future__ import annotations
@@ -39,7 +40,8 @@ FURTHER_TOPICS = {
 
 
 def all_topics() -> list[str]:
-    return sorted({path.parent.name for path in ROOT.glob("tests/*/test_*.py")})
+    tests = ROOT / "tests"
+    return sorted({path.relative_to(tests).parts[0] for path in tests.glob("*/**/test_*.py")})
 
 
 def topics_of(path: str) -> set[str]:

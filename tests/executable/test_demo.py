@@ -93,7 +93,7 @@ def test_its_confined_decoder_reads_a_workbook_and_a_pdf(demo: Demo) -> None:
     row = ["ULTABCQZXM", "2026-12-28 09:12:00", "Funds received from - PAYER", "Completed", "150.00", "", "950.00"]
     (demo.folder / "statement.pdf").write_bytes(pdf([row], password=""))
     words = ["admin", "--data-dir", str(demo.folder / "cloudgrpc-data"), "--gateway", demo.address]
-    for statement in (ROOT / "tests/payments/orange_report.xls", demo.folder / "statement.pdf"):
+    for statement in (ROOT / "tests/payments/statements/orange_report.xls", demo.folder / "statement.pdf"):
         added = demo.run(*words, "transactions", "add", str(statement))
         assert "New incoming ones: 1." in added.stdout, added.stderr
 

@@ -25,6 +25,12 @@ def in_scripts(checkout, expression):
     return subprocess.check_output(command, env={"PYTHONPATH": str(checkout / "scripts")}, text=True).split()
 
 
+def copy_scripts(checkout):
+    (checkout / "scripts").mkdir()
+    for script in ("topics.py", "environment.py"):
+        shutil.copy(ROOT / "scripts" / script, checkout / "scripts")
+
+
 def test_every_topic_has_a_story_with_the_production_defaults():
     topics = set(in_scripts(ROOT, "topics.all_topics()")) - WITHOUT_STORY.keys()
     assert topics == {path.parent.name for path in ROOT.glob("tests/*/test_production_story.py")}
@@ -37,6 +43,7 @@ def test_every_topic_has_a_story_with_the_production_defaults():
         ("cloudgrpc/api/http/links/pages.py", ["api", "links"]),
         ("cloudgrpc/web/src/app/routes.tsx", ["page"]),
         ("tests/files/test_files.py", ["files"]),
+        ("tests/payments/transfers/test_claims_meta.py", ["payments"]),
         ("docs/limits.md", ["repository"]),
         ("cloudgrpc/meta/db.py", []),
         ("tests/support/cluster.py", []),
@@ -46,10 +53,16 @@ def test_a_path_belongs_to_the_topics_that_test_it(path, expected):
     assert in_scripts(ROOT, f"topics.touched_topics([{path!r}])") == expected
 
 
+def test_topic_is_found_when_all_its_tests_are_in_subfolders(tmp_path):
+    copy_scripts(tmp_path)
+    subfolder = tmp_path / "tests" / "payments" / "shop"
+    subfolder.mkdir(parents=True)
+    (subfolder / "test_plans.py").touch()
+    assert in_scripts(tmp_path, "topics.all_topics()") == ["payments"]
+
+
 def test_edited_new_and_deleted_files_count_as_changed(tmp_path):
-    (tmp_path / "scripts").mkdir()
-    for script in ("topics.py", "environment.py"):
-        shutil.copy(ROOT / "scripts" / script, tmp_path / "scripts")
+    copy_scripts(tmp_path)
     (tmp_path / ".gitignore").write_text("__pycache__")
     for name in ("edited", "deleted", "untouched"):
         (tmp_path / name).write_text(name)
