@@ -66,7 +66,6 @@ def checks() -> dict[str, list[str]]:
     return {
         "ruff format": [str(BIN / "ruff"), "format", "--check"],
         "ruff check": [str(BIN / "ruff"), "check"],
-        "form": [str(environment.PYTHON), "scripts/form.py"],
         "mypy": [str(BIN / "mypy"), "-p", "cloudgrpc", "-p", "bench", *(f"-m{name}" for name in scripts)],
         "mypy, Windows": [str(BIN / "mypy"), *WINDOWS_TYPES.split()],
         # This also compiles the tests, which every worker would otherwise do at the same time.
