@@ -419,7 +419,11 @@ class DiskStore:
     def _count_all(self) -> None:
         for prefix in PREFIXES:
             for entry in self._chunks_in(prefix):
-                self._count(1, _stored_bytes(entry.stat(follow_symlinks=False).st_size))
+                try:
+                    self._count(1, _stored_bytes(entry.stat(follow_symlinks=False).st_size))
+                except OSError as error:
+                    # One damaged inode must not take the disk's other chunks offline.
+                    log.warning("cannot read %s: %s", entry.path, error)
 
     def _reserve(self, length: int) -> None:
         """Count a chunk before it is written, so that concurrent writers cannot overfill the node.

@@ -14,6 +14,7 @@ from __future__ import annotations
 
 import fcntl
 import os
+import re
 import secrets
 from typing import TYPE_CHECKING
 
@@ -30,9 +31,10 @@ if TYPE_CHECKING:
     from cloudgrpc.chunks.durable import Os
 
 PREFIXES = tuple(f"{number:02x}" for number in range(256))
-# The files that a crash during a node's first start can leave. If a folder without identity.json contains any other
-# file, it belongs to another program. A new disk comes with lost+found.
-BEFORE_IDENTITY = frozenset({"lock", "identity.json.new", "lost+found"})
+# If a folder without identity.json contains any other file, it belongs to another program. A crash during a node's
+# first start can leave the first two, and a new disk comes with lost+found. A node that is running while its disk is
+# replaced writes its recovery kit into the new folder, under a temporary name at first.
+BEFORE_IDENTITY = re.compile(r"lock|identity\.json\.new|lost\+found|recovery\.sealed|\.recovery-[0-9a-f]{8}")
 
 
 class Identity(Struct, frozen=True):
@@ -139,7 +141,7 @@ def _refuse_foreign(path: Path, node_id: str) -> Identity | None:
         identity = msgspec.json.decode(_identity_path(path).read_bytes(), type=Identity)
     except FileNotFoundError:
         # A lost identity must not be replaced by a new one: the gateway would count all chunks of the old one as lost.
-        if path.is_dir() and any(entry.name not in BEFORE_IDENTITY for entry in path.iterdir()):
+        if path.is_dir() and not all(BEFORE_IDENTITY.fullmatch(entry.name) for entry in path.iterdir()):
             raise FolderForeign(folder=path, owner="another program: it contains files, but no identity.json") from None
         return None
     except msgspec.DecodeError as error:

@@ -24,6 +24,7 @@ from cloudgrpc.errors import (
     LocalFile,
     NodeForeign,
 )
+from cloudgrpc.trust import private_files, sealed_kit
 from support.servers.chunk_stores import Driven, driving, open_disk, random_chunk, tree
 from support.waiting import wait_until
 
@@ -493,6 +494,12 @@ def test_a_first_start_that_broke_off_is_finished_by_the_next(run: Callable[...,
     (tmp_path / "node" / "identity.json.new").write_text("{")
     store = run(tmp_path / "node")
     store.put(random_chunk())
+
+
+def test_new_disk_is_accepted_if_it_has_only_the_recovery_kit(run: Callable[..., Any], tmp_path: Path) -> None:
+    (tmp_path / "node").mkdir()
+    private_files.write(tmp_path / "node" / sealed_kit.NAME, b"written by the node before its restart")
+    run(tmp_path / "node").put(random_chunk())
 
 
 def test_a_folder_serves_one_process_at_a_time(run: Callable[..., Any], tmp_path: Path) -> None:
