@@ -164,8 +164,8 @@ class AdminClient:
         request = pb.MoveDriveRequest(admin_key=self._key, action=action, backup=backup, force=force)
         return self._gateway.call(self._admin.MoveDrive, request, RESTORE_TIMEOUT_S)
 
-    def restore_from_nodes(self, name: str) -> pb.RestoreMetadataResponse:
-        request = pb.RestoreMetadataRequest(admin_key=self._key, node_backup=name)
+    def restore_from_nodes(self, name: str, lost_ids: Iterable[str] = ()) -> pb.RestoreMetadataResponse:
+        request = pb.RestoreMetadataRequest(admin_key=self._key, node_backup=name, lost_node_ids=lost_ids)
         try:
             return self._admin.RestoreMetadata(iter([request]), timeout=RESTORE_TIMEOUT_S)
         except grpc.RpcError as failure:

@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: 16bad25f6c10c32f3a0655add0f033dcb08765d1e4d8b89933725d5bbee8b511
+# sha256 of the proto: 47e047bbd0734d7b67c190ae32d5a12c0641c0ea04c64175e711f1b4eff3baf6

@@ -13643,6 +13643,7 @@ class RestoreMetadataRequest(_message.Message):
     DATA_FIELD_NUMBER: _builtins.int
     IS_LATER_FIELD_NUMBER: _builtins.int
     NODE_BACKUP_FIELD_NUMBER: _builtins.int
+    LOST_NODE_IDS_FIELD_NUMBER: _builtins.int
     admin_key: _builtins.str
     """only in the first message"""
     data: _builtins.bytes
@@ -13652,6 +13653,10 @@ class RestoreMetadataRequest(_message.Message):
     """
     node_backup: _builtins.str
     """only in the first message, instead of data: the name of a backup on the nodes"""
+    @_builtins.property
+    def lost_node_ids(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
+        """With node_backup: the nodes that are lost for good. The backup then counts as the newest without them."""
+
     def __init__(
         self,
         *,
@@ -13659,10 +13664,11 @@ class RestoreMetadataRequest(_message.Message):
         data: _builtins.bytes = ...,
         is_later: _builtins.bool = ...,
         node_backup: _builtins.str = ...,
+        lost_node_ids: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["admin_key", b"admin_key", "data", b"data", "is_later", b"is_later", "node_backup", b"node_backup"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["admin_key", b"admin_key", "data", b"data", "is_later", b"is_later", "lost_node_ids", b"lost_node_ids", "node_backup", b"node_backup"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

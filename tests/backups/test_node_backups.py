@@ -103,6 +103,22 @@ def test_a_backup_that_may_not_be_the_newest_must_be_named_and_brings_no_keys_ba
         passkey.log_in(cluster)
 
 
+def test_restore_without_a_node_declared_lost_keeps_access_keys(make_cluster):
+    cluster = make_cluster(nodes=2, **SETTINGS)
+    alice = cluster.enroll("alice@example.org")
+    key = alice.add_key("phone").key
+    alice.upload("photo", b"beach")
+    back_up(cluster)
+    cluster.kill("node2")
+
+    lose_database(cluster)
+    restore = ("backups", "--restore", "newest", "--yes", "--lost")
+    refusal = cluster.run("admin", "--data-dir", str(cluster.data), *restore, "node3")
+    assert "may have a later backup: node2" in refusal.stderr
+    admin(cluster, *restore, "node2")
+    assert User(cluster, alice.email, alice.user_id, key).names() == ["photo"]
+
+
 def test_a_backup_that_fails_is_reported_and_then_made_again(make_cluster):
     cluster = make_cluster(nodes=1, **SETTINGS)
     back_up(cluster)

@@ -19,7 +19,7 @@ from cloudgrpc.meta.database import journal, money_replay, restore_mode, revocat
 from cloudgrpc.system import clock
 
 if TYPE_CHECKING:
-    from collections.abc import AsyncIterator
+    from collections.abc import AsyncIterator, Collection
 
     from cloudgrpc.actions.database.backup_reader import Found
     from cloudgrpc.actions.database.backup_store import BackupStore
@@ -75,16 +75,20 @@ class Recovery:
             later = await self._read_before_restore(await self._store.find(), restored_moment=None)
         return await self._backups.restore(operator, pieces, later)
 
-    async def restore(self, operator: Operator, name: str, *, is_move: bool = False) -> Restored:
+    async def restore(
+        self, operator: Operator, name: str, *, is_move: bool = False, lost_ids: Collection[str] = ()
+    ) -> Restored:
         """Restore a moment from the nodes into this empty gateway.
 
         Access keys come back only with a moment that is certainly the last: an earlier one has keys that were ended.
         `is_move`: the operator names the last backup of a move, so nodes that do not answer have no later one.
+        `lost_ids`: the nodes that the admin has given up, so nothing later can come from them.
         Raises: NoBackupFound, MoveOutdated, GatewayNotEmpty, BackupUnreadable, LocalFile.
         """
         found = await self._store.find()
         backup = found.named(name)
-        may_have_later = bool(found.unreadable or backup.gap or (found.missing and not is_move))
+        awaited_ids = set(found.missing) - set(lost_ids)
+        may_have_later = bool(found.unreadable or backup.gap or (awaited_ids and not is_move))
         is_newest = backup is found.backups[0] and not may_have_later
         if is_move and not (is_newest and backup.manifest.is_last):
             raise MoveOutdated(name=name)

@@ -319,4 +319,5 @@ def _reconcile_facts(reply: pb.ReconcileClusterResponse) -> dict[str, object]:
         "payments_waiting": reply.payments_waiting,
         "payments_attention": reply.payments_attention,
         "payments_unknown": list(reply.payments_unknown),
+        "payments_unchecked": reply.are_payments_unchecked,
     }

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.admin.commands import common, database
 from cloudgrpc.core.monitoring.concerns import BackupForged
 from cloudgrpc.core.units import format_size
-from cloudgrpc.errors import NoBackupFound, NodesTooFew
+from cloudgrpc.errors import NoBackupFound, NodesTooFew, UsageWrong
 from cloudgrpc.terminal import render, terminal
 from cloudgrpc.terminal.flags import add_yes
 from cloudgrpc.terminal.language import tr
@@ -15,6 +15,7 @@ from cloudgrpc.terminal.parser import Parser
 
 if TYPE_CHECKING:
     import argparse
+    from collections.abc import Collection
 
     from cloudgrpc.admin.client import AdminClient
     from cloudgrpc.pb import cloud_storage_pb2 as pb
@@ -34,6 +35,13 @@ def parser_of(subcommand: str) -> Parser:
         metavar="NAME",
         help=f"restore this moment to an empty gateway; the name {NEWEST} means the last state",
     )
+    parser.add_argument(
+        "--lost",
+        action="append",
+        default=[],
+        metavar="NODE",
+        help="with --restore: this node is lost for good, so don't wait for a later backup from it; may be repeated",
+    )
     add_yes(parser)
     common.add_json(parser)
     return parser
@@ -45,6 +53,8 @@ def _run(client: AdminClient, args: argparse.Namespace) -> None:
     A backup `is_whole` if the nodes were told to keep all chunks that it refers to. `nodes_suspect` hold pieces that
     the gateway did not write, and `unreadable` counts later backups that no key of this gateway opens.
     """
+    if args.lost and not args.restore:
+        raise UsageWrong(reason="--lost needs --restore")
     listing = client.node_backups(make_first=args.now)
     if args.restore:
         _restore(client, listing, args)
@@ -87,7 +97,7 @@ def _restore(client: AdminClient, listing: pb.ListNodeBackupsResponse, args: arg
     terminal.check_can_ask(args)
     chosen = next((one for one in listing.backups if args.restore in {NEWEST, one.name}), None)
     if args.restore == NEWEST:
-        _check_is_newest(listing)
+        _check_is_newest(listing, args.lost)
     # The end of an earlier list is no longer listed once the log has gone on, but the gateway may still find it.
     name = chosen.name if chosen else args.restore
     title = f"Backup of {render.local_time(chosen.made_at)}" if chosen else f"Backup {render.printable(name)}"
@@ -95,25 +105,26 @@ def _restore(client: AdminClient, listing: pb.ListNodeBackupsResponse, args: arg
     if not (chosen and chosen.is_whole):
         lines.append("Files that were permanently deleted since then may be incomplete.")
     if common.confirm_unless_yes(args, lines, "Restore the backup?"):
-        database.show_restored(client, client.restore_from_nodes(name))
+        database.show_restored(client, client.restore_from_nodes(name, args.lost))
 
 
-def _check_is_newest(listing: pb.ListNodeBackupsResponse) -> None:
+def _check_is_newest(listing: pb.ListNodeBackupsResponse, lost_ids: Collection[str]) -> None:
     """Check that the first listed moment is certainly the newest. Raises: NoBackupFound, NodesTooFew."""
     if not listing.backups:
         raise NoBackupFound
     first = listing.backups[0]
-    if doubts := _doubts(listing):
+    if doubts := _doubts(listing, lost_ids):
         way_on = f"To go back to {render.local_time(first.made_at)}: cloudgrpc admin backups --restore {first.name}"
         raise NodesTooFew.told(" ".join([*doubts, way_on]))
 
 
-def _doubts(listing: pb.ListNodeBackupsResponse) -> list[str]:
+def _doubts(listing: pb.ListNodeBackupsResponse, lost_ids: Collection[str] = ()) -> list[str]:
     """Return the reasons for which there may be a later backup than those listed."""
-    missing = f"These nodes do not answer, and may have a later backup: {', '.join(listing.nodes_missing)}."
+    awaited_ids = [node_id for node_id in listing.nodes_missing if node_id not in lost_ids]
+    missing = f"These nodes do not answer, and may have a later backup: {', '.join(awaited_ids)}."
     later = render.count(listing.unreadable, "later backup")
     unreadable = f"No master key of this gateway opens {later}; look for a newer recovery kit."
-    return [*([missing] if listing.nodes_missing else []), *([unreadable] if listing.unreadable else [])]
+    return [*([missing] if awaited_ids else []), *([unreadable] if listing.unreadable else [])]
 
 
 def _row(backup: pb.NodeBackupInfo) -> list[str]:

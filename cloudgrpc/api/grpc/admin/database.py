@@ -107,7 +107,7 @@ class AdminCare:
                 ended=pb.AccessCounts(**asdict(ended)),
             )
         if first.node_backup:
-            restored = await self.recovery.restore(operator, first.node_backup)
+            restored = await self.recovery.restore(operator, first.node_backup, lost_ids=first.lost_node_ids)
         else:
             restored = await self.recovery.restore_file(operator, _data(first, messages))
         return pb.RestoreMetadataResponse(

@@ -2905,6 +2905,7 @@ export interface RestoreMetadataRequest {
   data?: string;
   isLater?: boolean;
   nodeBackup?: string;
+  lostNodeIds?: string[];
 }
 
 export interface RestoreMetadataResponse {
