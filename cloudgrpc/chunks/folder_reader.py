@@ -9,9 +9,11 @@ from __future__ import annotations
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
+import msgspec
+
 from cloudgrpc.chunks.base import CHUNK_ID, check_id
 from cloudgrpc.chunks.disk import HEADER, verified
-from cloudgrpc.chunks.folder import PREFIXES
+from cloudgrpc.chunks.folder import PREFIXES, Identity
 from cloudgrpc.errors import ChunkCorrupt, ChunkMissing, DiskFailed
 from cloudgrpc.text.reasons import system_reason
 
@@ -28,6 +30,17 @@ class FolderReader:
         self.name = str(path)
         self._path = path
         self._damaged_ids: set[str] = set()
+
+    def identity(self) -> Identity | None:
+        """Return None if identity.json is missing or damaged."""
+        try:
+            return msgspec.json.decode((self._path / "identity.json").read_bytes(), type=Identity)
+        except (OSError, ValueError):
+            return None
+
+    def cluster_id(self) -> str | None:
+        identity = self.identity()
+        return identity.cluster_id if identity else None
 
     def read(self, chunk_id: str) -> Chunk:
         """Return a chunk that matches its checksum. Raises: ChunkMissing, ChunkCorrupt, DiskFailed."""

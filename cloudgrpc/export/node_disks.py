@@ -11,7 +11,8 @@ from cloudgrpc.actions.database.backup_reader import BackupReader
 from cloudgrpc.chunks.folder_reader import FolderReader
 from cloudgrpc.errors import BackupUnreadable, ChunkCorrupt, ChunkMissing, DiskFailed, ExportFailed
 from cloudgrpc.export.target import EARLIER, INCOMPLETE, STATE
-from cloudgrpc.terminal.language import tr
+from cloudgrpc.setup.disk_choice import choose_own_folders
+from cloudgrpc.terminal.language import listed, tr
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Generator, Iterator, Sequence
@@ -19,9 +20,9 @@ if TYPE_CHECKING:
 
     from cloudgrpc.actions.database.backup_reader import StoredBackup
     from cloudgrpc.chunks.base import ChunkStore
-    from cloudgrpc.export.keys import DriveSecrets
     from cloudgrpc.export.source import ChunkRequest, ChunkResult
     from cloudgrpc.meta.export.snapshot import Owner
+    from cloudgrpc.setup.kit_secrets import DriveSecrets
 
 PREFIX = "node_storage_"
 
@@ -75,15 +76,19 @@ def _folders_below(folder: Path, depth: int, closed: list[Path]) -> Iterator[Pat
 
 
 class NodeDisks:
-    """The Source for the disks of a drive."""
+    """The Source for the disks of a drive. Raises: ExportFailed if they all belong to another installation."""
 
     def __init__(self, folders: Sequence[Path], secrets: DriveSecrets, scratch_folder: Path) -> None:
         self.master_keys = secrets.master_keys
         self.warnings: list[str] = []
         self.is_outdated = False
+        self.nodes_missing: list[str] = []
         self._scratch_folder = scratch_folder
-        self._readers = [FolderReader(folder) for folder in folders]
-        self._backup_keys = [*secrets.master_keys.keys.values(), secrets.digest_key.encode()]
+        own_folders = choose_own_folders(folders, secrets, note=self.warnings.append)
+        if not own_folders:
+            raise ExportFailed(reason=_no_backup_words(has_unreadable=True))
+        self._readers = [FolderReader(folder) for folder in own_folders]
+        self._backup_keys = secrets.backup_keys
 
     def write_metadata(self, file: BinaryIO) -> int:
         return asyncio.run(self._write_newest(file))
@@ -137,9 +142,27 @@ class NodeDisks:
             self.is_outdated = has_fallen_back or bool(backup.gap or first_search.unreadable)
             if self.is_outdated or first_search.suspects:
                 self.warnings.append(_outdated_words())
+            self._note_missing_nodes(backup.manifest.node_ids)
             return backup.moment
         has_unreadable = bool(failed or found.unreadable or found.suspects)
         raise ExportFailed(reason=_no_backup_words(has_unreadable=has_unreadable))
+
+    def _note_missing_nodes(self, node_ids: Sequence[str]) -> None:
+        """Warn about the cluster's other nodes. A disk can't know that it was unplugged while they carried on."""
+        self.nodes_missing = sorted(set(node_ids) - set(map(_node_id_of, self._readers)))
+        if self.nodes_missing:
+            self.warnings.append(
+                tr(
+                    "Warning: the server also had other disks, which may have later changes: {nodes}."
+                    " If you still have them, add them with --from.",
+                    nodes=listed(self.nodes_missing),
+                )
+            )
+
+
+def _node_id_of(reader: FolderReader) -> str:
+    identity = reader.identity()
+    return identity.node_id if identity else Path(reader.name).name.removeprefix(PREFIX)
 
 
 def _file_names(backup: StoredBackup) -> list[str]:

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.core.units import rfc3339
 from cloudgrpc.errors import ChunkCorrupt, ChunkMissing, KeyDamaged, LocalFile, MasterKeyMissing
-from cloudgrpc.terminal.language import reader, say, size_words, tr
+from cloudgrpc.terminal.language import listed, reader, say, size_words, tr
 from cloudgrpc.text.reasons import system_reason
 
 if TYPE_CHECKING:
@@ -77,13 +77,20 @@ def newer_copy(folder: Path, moment: int) -> str:
     )
 
 
-def outcome_lines(outcome: Outcome, folder: Path) -> Iterator[str]:
+def outcome_lines(outcome: Outcome, folder: Path, moment: int, nodes_missing: list[str]) -> Iterator[str]:
     written = _amount(outcome.written_files, outcome.written_bytes)
     yield tr("Files written and verified: {written}", written=written)
     if outcome.earlier:
         earlier = folder / outcome.earlier
         yield tr("Replaced and deleted files are in {earlier}.", earlier=earlier)
-    if outcome.is_complete:
+    if outcome.is_complete and nodes_missing:
+        yield tr(
+            "The copy in {folder} has every file as of {time}. Any later changes are only on the other disks: {nodes}.",
+            folder=folder,
+            time=reader().minute(moment),
+            nodes=listed(nodes_missing),
+        )
+    elif outcome.is_complete:
         yield tr("The copy in {folder} is complete.", folder=folder)
     if outcome.is_outdated:
         yield tr(
@@ -102,7 +109,9 @@ def outcome_lines(outcome: Outcome, folder: Path) -> Iterator[str]:
     )
 
 
-def document(plan: Plan, outcome: Outcome | None, moment: int, warnings: list[str]) -> dict[str, object]:
+def document(
+    plan: Plan, outcome: Outcome | None, moment: int, warnings: list[str], nodes_missing: list[str]
+) -> dict[str, object]:
     """Return the result for --json. `outcome` is None if the export has stopped after its plan."""
     return {
         "moment": rfc3339(moment),
@@ -116,6 +125,7 @@ def document(plan: Plan, outcome: Outcome | None, moment: int, warnings: list[st
         "free_bytes": plan.free_bytes,
         "fits": plan.fits,
         "warnings": warnings,
+        "nodes_missing": nodes_missing,
         "complete": outcome is not None and outcome.is_complete,
         **(asdict(outcome) if outcome else {}),
     }

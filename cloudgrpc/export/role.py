@@ -104,9 +104,9 @@ def _export(source: Source, folder: Path, args: argparse.Namespace) -> Outcome |
                 except (OSError, LocalFile) as error:
                     raise ExportFailed(reason=report.disk_fault(error, folder)) from error
             outcome.is_outdated = source.is_outdated
-            _say(args, report.outcome_lines(outcome, folder))
+            _say(args, report.outcome_lines(outcome, folder, moment, source.nodes_missing))
     if args.json:
-        render.print_json(report.document(plan, outcome, moment, warnings))
+        render.print_json(report.document(plan, outcome, moment, warnings, source.nodes_missing))
     if not plan.fits:
         raise ExportFailed(reason=report.shortage(plan, folder))
     return outcome

@@ -33,6 +33,7 @@ class RunningDrive:
     def __init__(self, load: Callable[[], Config], *, is_installed: bool) -> None:
         self.warnings: list[str] = []
         self.is_outdated = False
+        self.nodes_missing: list[str] = []
         self._as_gateway = _as_service if is_installed else nullcontext
         with self._as_gateway():
             config = load()

@@ -43,6 +43,9 @@ class Source(Protocol):
     # The drive is known to have had later changes than the metadata shows.
     is_outdated: bool
 
+    # The nodes whose disks weren't read, and which may have later metadata.
+    nodes_missing: list[str]
+
     def write_metadata(self, file: BinaryIO) -> int | None:
         """Write a verified backup of the metadata. Return its moment, or None if that is the present."""
 

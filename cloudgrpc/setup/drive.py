@@ -182,7 +182,7 @@ def _settings(args: argparse.Namespace, kit: dict[str, bytes]) -> tuple[Settings
         settings.put_missing("links", daily_mb=102_400)
     is_asking = terminal.can_ask() and not args.yes and not (args.recover and text)
     before = settings.load([])
-    questions = interview.Interview(args, settings, is_asking=is_asking, is_new=not text)
+    questions = interview.Interview(args, settings, kit, is_asking=is_asking, is_new=not text)
     questions.run()
     config = settings.load([])
     earlier = address.host_of(before)

@@ -46,7 +46,10 @@ class Interview:
     `is_asking`: there is a person, who can also correct an answer. `is_new`: the drive has no settings yet.
     """
 
-    def __init__(self, args: argparse.Namespace, settings: SettingsFile, *, is_asking: bool, is_new: bool) -> None:
+    def __init__(
+        self, args: argparse.Namespace, settings: SettingsFile, kit: dict[str, bytes], *, is_asking: bool, is_new: bool
+    ) -> None:
+        self._kit = kit
         self.new_nodes: list[local_nodes.NewNode] = []
         self.export_destination: nightly_export.Destination | None = None
         self._answers = Answers(args, is_asking=is_asking)
@@ -106,7 +109,7 @@ class Interview:
 
     def _disks(self) -> None:
         """Choose the disks that get a node. A recovery first takes over the nodes that it finds on them."""
-        earlier = local_nodes.find_earlier() if self._flags["recover"] else []
+        earlier = local_nodes.find_earlier(self._kit) if self._flags["recover"] else []
         config = self._current()
         is_resumed = not self._flags["recover"] and local_nodes.are_unfinished(config)
         is_proposing = (self._is_new or is_resumed) and not config.site.sells

@@ -22,6 +22,8 @@ from cloudgrpc.core.nodes.node_registration import NODE_ID
 from cloudgrpc.doctor.checks_ports import listening_program
 from cloudgrpc.errors import AuthorityMissing, SetupFailed
 from cloudgrpc.setup import disks, gateways, machine, node, recovery, trial
+from cloudgrpc.setup.disk_choice import choose_own_folders
+from cloudgrpc.setup.kit_secrets import read_secrets
 from cloudgrpc.setup.service_user import HOME, UPGRADES, USER, as_user
 from cloudgrpc.terminal import language, render
 from cloudgrpc.terminal.language import tr
@@ -88,14 +90,15 @@ def ask(answer: Callable[[str, str, str], str], earlier: Sequence[NewNode], *, i
     return _named(chosen, set(folders))
 
 
-def find_earlier() -> list[NewNode]:
-    """Return the nodes whose folders an earlier machine or system has left on the disks, for a recovery."""
+def find_earlier(kit: dict[str, bytes]) -> list[NewNode]:
+    """Return the nodes whose folders an earlier machine or system has left on the disks, if they fit this kit."""
     usable, _ = _look()
     places = [*(disk.folder for disk in usable if not disk.is_system), CARRIED_OVER]
     known = node.installed()
     found = {}
-    for identity in (path for place in places for path in sorted(place.glob(f"{node.STORE}*/identity.json"))):
-        store = identity.parent
+    stores = [path.parent for place in places for path in sorted(place.glob(f"{node.STORE}*/identity.json"))]
+    for store in choose_own_folders(stores, read_secrets(kit), note=lambda line: print(render.printable(line))):
+        identity = store / "identity.json"
         node_id = store.name.removeprefix(node.STORE)
         cluster_id = json.loads(machine.read(identity)).get("cluster_id")
         if cluster_id and NODE_ID.match(node_id) and node_id not in known and not store.is_symlink():

@@ -163,7 +163,7 @@ class SealedFiles:
     async def listings(self) -> list[tuple[ChunkStore, list[Piece]]]:
         """Return each node that answers, with the pieces that it lists."""
         stores = await self._stores()
-        listed = await asyncio.gather(*(_pieces_on(store, self.prefix) for store in stores))
+        listed = await asyncio.gather(*(pieces_on(store, self.prefix) for store in stores))
         return [(store, pieces) for store, pieces in zip(stores, listed, strict=True) if pieces is not None]
 
     async def _probe_node(
@@ -232,15 +232,19 @@ class SealedFiles:
     async def _open(self, piece: Piece, store: ChunkStore) -> tuple[Chunk, bytes]:
         """Raises: ChunkCorrupt if no key opens it; as `ChunkStore.get`."""
         chunk = await store.get(piece.chunk_id)
-        length = len(chunk.data) - TAG_BYTES
-        for key in self._keys():
-            with suppress(ChunkCorrupt):
-                parts = await sealed.decrypted(piece.seal(key), piece.position, chunk, length, CHUNK_BYTES)
-                return chunk, b"".join(parts)
-        raise ChunkCorrupt(chunk_id=piece.chunk_id)
+        return chunk, await unseal(piece, chunk, self._keys())
 
 
-async def _pieces_on(store: ChunkStore, prefix: str) -> list[Piece] | None:
+async def unseal(piece: Piece, chunk: Chunk, keys: Sequence[bytes]) -> bytes:
+    """Decrypt a piece. Raises: ChunkCorrupt if no key opens it."""
+    length = len(chunk.data) - TAG_BYTES
+    for key in keys:
+        with suppress(ChunkCorrupt):
+            return b"".join(await sealed.decrypted(piece.seal(key), piece.position, chunk, length, CHUNK_BYTES))
+    raise ChunkCorrupt(chunk_id=piece.chunk_id)
+
+
+async def pieces_on(store: ChunkStore, prefix: str) -> list[Piece] | None:
     """Return the pieces that a node lists, or None if it does not answer."""
     # The list begins after the highest ID below the prefix, and so skips the chunks of users' files.
     chunk_ids = [f"{int(prefix, 16) - 1:x}".ljust(32, "f")]

@@ -143,6 +143,17 @@ def await_backup(cluster_id: str) -> None:
         events.record(kinds.ClusterFound(cluster_id=cluster_id))
 
 
+def await_other_cluster(cluster_id: str) -> bool:
+    """Forget the registered nodes, and wait for this cluster's backup instead. Return False if it's too late."""
+    locked(Cluster.select()).get()
+    if not awaits_backup():
+        return False
+    Node.delete().execute()
+    Cluster.update(cluster_id=cluster_id).execute()
+    events.record(kinds.ClusterFound(cluster_id=cluster_id))
+    return True
+
+
 @prepared.exists
 def awaits_backup() -> Any:
     query = Cluster.select(Cluster.cluster_id)

@@ -25,6 +25,7 @@ from cloudgrpc.actions.activity import Activity
 from cloudgrpc.actions.clock_watch import ClockWatch
 from cloudgrpc.actions.database.backup_store import BackupStore
 from cloudgrpc.actions.database.backups import Backups
+from cloudgrpc.actions.database.cluster_choice import ClusterChoice
 from cloudgrpc.actions.database.log_keeping import LogKeeper
 from cloudgrpc.actions.database.log_shipping import LogShipper
 from cloudgrpc.actions.database.moving import Moving
@@ -501,6 +502,7 @@ class DatabaseComponents:
         self.master_keys = MasterKeys(database)
         self.backups = Backups(database, config.data_folder, nodes, built.restore_mode)
         keys = self_backup.sealing_keys(config)
+        self.cluster_choice = ClusterChoice(database, nodes, keys)
         store = BackupStore(nodes, keys, built.cluster.is_here, config.data_folder)
         way_back_at = upgrade_backups.way_back_at
         is_on_trial = (config.data_folder / ON_TRIAL).exists()

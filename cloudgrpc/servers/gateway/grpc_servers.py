@@ -188,6 +188,7 @@ def _add_node_service(components: GatewayComponents, server: grpc.aio.Server) ->
         restore_mode=components.restore_mode,
         upgrades=components.cluster.upgrades,
         kits=components.kits,
+        cluster_choice=components.database.cluster_choice,
     )  # type: ignore[abstract]
     services.add_NodeServiceServicer_to_server(service, server)
 

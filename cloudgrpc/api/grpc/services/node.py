@@ -23,6 +23,7 @@ if TYPE_CHECKING:
     import grpc
 
     from cloudgrpc.actions.clock_watch import ClockWatch
+    from cloudgrpc.actions.database.cluster_choice import ClusterChoice
     from cloudgrpc.actions.database.restore_mode import RestoreMode
     from cloudgrpc.actions.events.audit import Audit
     from cloudgrpc.actions.nodes.former_names import FormerNames
@@ -50,7 +51,9 @@ class NodeService(NodeServiceServicer):
         restore_mode: RestoreMode,
         upgrades: NodeUpgrades,
         kits: KitDelivery,
+        cluster_choice: ClusterChoice,
     ) -> None:
+        self._cluster_choice = cluster_choice
         self._kits = kits
         self._names = names
         self._restore_mode = restore_mode
@@ -68,25 +71,23 @@ class NodeService(NodeServiceServicer):
         `way` says whether this gateway calls the node at its address or through tunnels. `peer` is the node's address
         as the gateway sees it, by which the node notices that its router's address has changed.
         """
-        pool, way = await self._nodes.register(
-            check_introduction(
-                node_id=request.node_id,
-                instance_id=request.instance_id,
-                host=request.host,
-                port=request.port,
-                capacity_bytes=request.storage_capacity,
-                used_bytes=request.storage_used,
-                chunk_count=request.chunk_count,
-                cpu_cores=request.cpu_cores,
-                is_read_only=request.read_only,
-                read_only_reason=_problem(request),
-                zone=request.zone,
-                metrics_address=request.metrics_address,
-                machine=request.clock_id,
-            ),
-            request.cluster_id,
-            opens_tunnels=request.opens_tunnels,
+        registration = check_introduction(
+            node_id=request.node_id,
+            instance_id=request.instance_id,
+            host=request.host,
+            port=request.port,
+            capacity_bytes=request.storage_capacity,
+            used_bytes=request.storage_used,
+            chunk_count=request.chunk_count,
+            cpu_cores=request.cpu_cores,
+            is_read_only=request.read_only,
+            read_only_reason=_problem(request),
+            zone=request.zone,
+            metrics_address=request.metrics_address,
+            machine=request.clock_id,
         )
+        await self._cluster_choice.consider(request.cluster_id, registration.instance_id)
+        pool, way = await self._nodes.register(registration, request.cluster_id, opens_tunnels=request.opens_tunnels)
         await self._upgrades.hear(request.node_id, _report(request.program))
         return pb.RegisterNodeResponse(
             success=True,

@@ -1,0 +1,73 @@
+"""Choose the cluster that an empty gateway recovers, when nodes of several installations connect to it.
+
+The gateway can read a node's disk only after the node has registered. So the first node's cluster is accepted for now,
+and gives way to another cluster unless our keys open its backups. Each disk is judged once, so the choice settles.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from typing import TYPE_CHECKING
+
+from cloudgrpc.actions.database.disk_ownership import Ownership, examine
+from cloudgrpc.core.nodes.node_registration import INSTANCE_ID
+from cloudgrpc.errors import NodeUnavailable
+from cloudgrpc.meta.database import restore_mode
+
+if TYPE_CHECKING:
+    from cloudgrpc.actions.database.sealed_files import Keys
+    from cloudgrpc.actions.nodes.nodes import Nodes
+    from cloudgrpc.meta.db import Database
+    from cloudgrpc.meta.nodes.nodes import NodeState
+
+log = logging.getLogger(__name__)
+
+
+class ClusterChoice:
+    def __init__(self, database: Database, nodes: Nodes, keys: Keys) -> None:
+        self._db = database
+        self._nodes = nodes
+        self._keys = keys
+        self._lock = asyncio.Lock()
+        # The disks that were examined, by instance ID.
+        self._ownerships: dict[str, Ownership] = {}
+
+    async def consider(self, cluster_id: str, instance_id: str) -> None:
+        """Switch to a registering node's cluster, if that may have a better claim than the current one.
+
+        Raises: NodeUnavailable if that can't be decided yet. The node then retries.
+        """
+        if cluster_id == self._nodes.cluster_id or not INSTANCE_ID.match(cluster_id):
+            return
+        async with self._lock:
+            await self._nodes.take_cluster_id()
+            current_id = self._nodes.cluster_id
+            if cluster_id == current_id or not await self._db.read(restore_mode.awaits_backup):
+                return
+            current_nodes = await self._nodes.view()
+            if self._ownerships.get(instance_id, Ownership.OURS) <= await self._best_claim(*current_nodes.values()):
+                return
+            if await self._db.run(restore_mode.await_other_cluster, cluster_id):
+                log.warning(
+                    "ignoring cluster %s (%s), because this gateway's keys open no backup on its nodes",
+                    current_id,
+                    ", ".join(current_nodes),
+                )
+            await self._nodes.take_cluster_id()
+
+    async def _best_claim(self, *nodes: NodeState) -> Ownership:
+        """An offline node that was never examined doesn't count. It can make its own claim when it returns."""
+        unexamined = [node for node in nodes if node.is_online and node.instance_id not in self._ownerships]
+        claims = await asyncio.gather(*(examine(self._nodes.store(node), self._keys()) for node in unexamined))
+        silent_ids = []
+        for node, claim in zip(unexamined, claims, strict=True):
+            if claim is None:
+                silent_ids.append(node.node_id)
+            else:
+                self._ownerships[node.instance_id] = claim.ownership
+
+        ownerships = [self._ownerships.get(node.instance_id, Ownership.FOREIGN) for node in nodes]
+        if silent_ids and Ownership.OURS not in ownerships:
+            raise NodeUnavailable(node_id=silent_ids[0], reason="its backups must be checked first")
+        return max(ownerships, default=Ownership.FOREIGN)

@@ -1,0 +1,50 @@
+"""Choose the node folders that belong to a recovery code or kit, for `setup --recover` and `export`."""
+
+from __future__ import annotations
+
+import asyncio
+from typing import TYPE_CHECKING, cast
+
+from cloudgrpc.actions.database.disk_ownership import DiskClaim, Ownership, examine
+from cloudgrpc.chunks.folder_reader import FolderReader
+from cloudgrpc.terminal.language import tr
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Sequence
+    from pathlib import Path
+
+    from cloudgrpc.chunks.base import ChunkStore
+    from cloudgrpc.setup.kit_secrets import DriveSecrets
+
+
+def choose_own_folders(folders: Sequence[Path], secrets: DriveSecrets, note: Callable[[str], None]) -> list[Path]:
+    """Return the folders of the installation that has these secrets, and call `note` for each of the others.
+
+    If the keys open several clusters, as after a reset of the database, the one with the newest backup is chosen. A
+    folder stays in unless its cluster ID or its backups speak against it, because a damaged disk still has chunks.
+    """
+    readers = {folder: FolderReader(folder) for folder in folders}
+    claims = {folder: _examine(reader, secrets) for folder, reader in readers.items()}
+    cluster_ids = {folder: reader.cluster_id() for folder, reader in readers.items()}
+    proven = [folder for folder in folders if claims[folder].ownership is Ownership.OURS and cluster_ids[folder]]
+    own_id = cluster_ids[max(proven, key=claims.__getitem__)] if proven else None
+
+    own_folders = []
+    for folder in folders:
+        if own_id and cluster_ids[folder]:
+            is_own = cluster_ids[folder] == own_id
+        else:
+            is_own = claims[folder].ownership is not Ownership.FOREIGN
+        if is_own:
+            own_folders.append(folder)
+        elif own_id:
+            note(tr("Ignoring {folder}, because it belongs to another installation.", folder=folder))
+        else:
+            note(tr("Ignoring {folder}, because this recovery code or kit doesn't open its backups.", folder=folder))
+    return own_folders
+
+
+def _examine(reader: FolderReader, secrets: DriveSecrets) -> DiskClaim:
+    # This never calls the methods that write.
+    store = cast("ChunkStore", reader)
+    return asyncio.run(examine(store, secrets.backup_keys)) or DiskClaim(Ownership.UNKNOWN)

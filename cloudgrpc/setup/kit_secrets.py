@@ -1,0 +1,36 @@
+"""Read the keys that open an installation's backups and files from its recovery kit."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+
+from cloudgrpc.core.encryption import rotation
+from cloudgrpc.setup.settings_file import SettingsFile
+from cloudgrpc.text import text_files
+from cloudgrpc.trust.secrets import NO_KEYS
+
+
+@dataclass(frozen=True)
+class DriveSecrets:
+    """A drive without encryption at rest may have no master key. The digest key then seals its backups."""
+
+    master_keys: rotation.MasterKeys = field(repr=False)
+    digest_key: str = field(repr=False)
+
+    @property
+    def backup_keys(self) -> list[bytes]:
+        return [*self.master_keys.keys.values(), self.digest_key.encode()]
+
+
+def read_secrets(kit: dict[str, bytes]) -> DriveSecrets:
+    """`kit` has the kit's files by name."""
+
+    def text_of(name: str) -> str:
+        return text_files.decode_leniently(kit.get(name, b""))
+
+    # An operator may have put the secrets into the settings. Other settings may name files that are not here.
+    config = SettingsFile(text_of("config.toml"), text_of(".env")).load(tolerated=[])
+    encryption = config.encryption
+    lines = "\n".join([encryption.master_key, text_of("secrets/master.key"), *encryption.old_master_keys])
+    digest_key = config.gateway.digest_key or text_files.decode_digest_key(kit.get("secrets/digest.key", b""))
+    return DriveSecrets(rotation.master_keys(lines, "master.key") if lines.strip() else NO_KEYS, digest_key.strip())
