@@ -72,6 +72,7 @@ def checks() -> dict[str, list[str]]:
         "test collection": [str(environment.PYTHON), "-m", "pytest", "--collect-only", "-qq"],
         "import laws": [str(BIN / "lint-imports"), "--no-logo"],
         "generated code": [str(environment.PYTHON), "scripts/generate.py", "--check"],
+        "generated docs": [str(environment.PYTHON), "scripts/docs.py", "--check"],
         "translations": [str(environment.PYTHON), "scripts/languages.py", "--check"],
         "page bundle": [str(environment.PYTHON), "scripts/page.py", "--check"],
         "page types": [deno, "check", *page, "cloudgrpc/web/src"],

@@ -1,9 +1,8 @@
-"""Check the structure of the repository: the direction of imports, the size of folders, and the top-level files."""
+"""Check the structure of the repository: module docstrings, the size of folders, and the top-level files."""
 
 from __future__ import annotations
 
 import subprocess
-import sys
 from collections import Counter
 from pathlib import Path
 
@@ -37,12 +36,6 @@ def written_modules(folder: Path = PACKAGE) -> list[Path]:
 
 def lines_of(path: Path) -> int:
     return len(path.read_text(encoding="utf-8").splitlines())
-
-
-def test_imports_point_down() -> None:
-    lint_imports = Path(sys.executable).with_name("lint-imports")
-    checked = subprocess.run([lint_imports, "--no-logo"], cwd=ROOT, capture_output=True, text=True, check=False)
-    assert checked.returncode == 0, checked.stdout + checked.stderr
 
 
 def test_the_top_level_holds_only_what_belongs_there() -> None:

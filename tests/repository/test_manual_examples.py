@@ -8,6 +8,7 @@ import functools
 import io
 import re
 import runpy
+from collections import Counter
 from contextlib import redirect_stderr
 from typing import TYPE_CHECKING
 
@@ -111,9 +112,9 @@ def refusal(tmp_path: Path, pytestconfig: pytest.Config) -> Callable[[CommandLin
     return refusal
 
 
-@pytest.mark.parametrize(("page", "line"), ALL, ids=str)
-def test_a_command_on_a_page_is_understood(page: str, line: CommandLine, refusal: Callable[[CommandLine], str]) -> None:
-    assert refusal(line) == "", page
+def test_documented_commands_are_valid(refusal: Callable[[CommandLine], str]) -> None:
+    rejected = [f"{page}: {line}: {reason}" for page, line in ALL if (reason := refusal(line))]
+    assert not rejected, "\n".join(rejected)
 
 
 @pytest.mark.parametrize(
@@ -190,26 +191,43 @@ def test_every_short_mention_of_a_command_is_one() -> None:
     assert found >= 100
 
 
-@pytest.mark.parametrize("page", PAGES)
-def test_every_script_that_a_page_names_exists(page: str) -> None:
-    named = set(re.findall(r"(?<![\w/])(?:scripts|tests|docs|proto)/[\w./-]*\w", PAGES[page]))
-    assert [name for name in sorted(named) if not (ROOT / name).exists()] == []
+def test_documented_paths_exist() -> None:
+    missing = [
+        f"{page}: {path}"
+        for page, text in PAGES.items()
+        for path in sorted(set(re.findall(r"(?<![\w/])(?:scripts|tests|docs|proto)/[\w./-]*\w", text)))
+        if not (ROOT / path).exists()
+    ]
+    assert not missing, "\n".join(missing)
 
 
-@pytest.mark.parametrize("page", PAGES)
-def test_every_link_leads_somewhere(page: str) -> None:
-    text, folder = PAGES[page], (ROOT / page).parent
-    for part in re.split(r"(?m)^(?=## )", text) if page == "CHANGELOG.md" else [text]:  # releases repeat headings
-        assert len(set(anchors(part))) == len(anchors(part)), "a second heading of one name has another anchor"
-    broken = []
-    for link in re.findall(r"\]\(([^)\s]+)\)", prose(text)):
-        path, _, anchor = link.partition("#")
-        target = (folder / path).resolve() if path else ROOT / page
-        if link.startswith("http"):
-            continue
-        if not target.exists() or (anchor and anchor not in anchors(target.read_text(encoding="utf-8"))):
-            broken.append(link)
-    assert broken == []
+def test_headings_are_unique_within_a_page() -> None:
+    """A repeated heading gets a numbered anchor, so a link to it would open the first one."""
+    repeated = []
+    for page, text in PAGES.items():
+        # Each release in the changelog repeats the same headings.
+        parts = re.split(r"(?m)^(?=## )", text) if page == "CHANGELOG.md" else [text]
+        for part in parts:
+            repeated += [f"{page}: {anchor}" for anchor, count in Counter(anchors(part)).items() if count > 1]
+    assert not repeated, "\n".join(repeated)
+
+
+def is_broken_link(page: str, link: str) -> bool:
+    path, _, anchor = link.partition("#")
+    target = ((ROOT / page).parent / path).resolve() if path else ROOT / page
+    if not target.exists():
+        return True
+    return bool(anchor) and anchor not in anchors(target.read_text(encoding="utf-8"))
+
+
+def test_links_point_to_existing_files_and_headings() -> None:
+    broken = [
+        f"{page}: {link}"
+        for page, text in PAGES.items()
+        for link in re.findall(r"\]\(([^)\s]+)\)", prose(text))
+        if not link.startswith("http") and is_broken_link(page, link)
+    ]
+    assert not broken, "\n".join(broken)
 
 
 def test_the_readme_leads_to_the_index_and_the_index_to_every_page() -> None:
