@@ -28,6 +28,7 @@ from support.metadata.purchases import MONTH, order_transfer
 pytestmark = pytest.mark.quick
 
 A, B, C = "ULTAB7Q2XA", "ULTAB7Q2XB", "ULTAB7Q2XC"
+D = "ULTAB7Q2XD"
 AIRTEL_ID = "X4HEY21MH7L"
 JOHN = "JOHN OTIENO 0733000222"
 KEY = "the phone's key"
@@ -152,6 +153,25 @@ def test_after_a_lost_sms_one_confirmation_releases_the_later_payments(shop):
     assert shop.outcome(second) == "unverified"
     shop.confirm(first, A)
     assert shop.outcome(second) == "completed"
+
+
+def test_forged_sms_with_real_id_does_not_make_its_balance_trusted(shop):
+    # This SMS is lost, so the next real one doesn't fit the balance and the admin has to confirm its payment.
+    shop.mpesa.send(C, 1000, fee=13)
+    forger = Mpesa(balance=100)
+    shop.forward(shop.mpesa.receive(A, PRICE))
+    shop.forward(forger.receive(A, PRICE))
+    real_payment_id = shop.claim(A)
+    assert shop.outcome(real_payment_id) == "unverified"
+    shop.confirm(real_payment_id, A)
+    assert shop.outcome(real_payment_id) == "completed"
+
+    shop.forward(forger.receive(B, PRICE))
+    assert shop.outcome(shop.claim(B)) == "unverified"
+
+    # The confirmation did vouch for the real balance.
+    shop.forward(shop.mpesa.receive(D, PRICE))
+    assert shop.outcome(shop.claim(D)) == "completed"
 
 
 def test_confirming_another_amount_than_an_sms_reports_does_not_vouch_for_the_next_sms(shop):
