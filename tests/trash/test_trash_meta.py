@@ -118,6 +118,35 @@ def test_what_is_restored_is_where_it_was_with_its_versions_and_its_shares(
     assert database.events("entry.restored") == 1
 
 
+@pytest.mark.parametrize("is_folder_deleted", [False, True], ids=["live folder", "deleted folder"])
+def test_member_sees_and_restores_deleted_files_only_with_edit_permission(
+    database: Meta, alice: Caller, bob: Caller, is_folder_deleted: bool
+) -> None:
+    share_id = database.mkdir(alice, "shared")
+    folder_id = database.mkdir(alice, "folder", share_id)
+    file_id = database.put(alice, "file", 5, parent_id=folder_id)
+    database.run(sharing.share, alice, share_id, bob.email, Terms("write", None))
+    deleted_ids = [file_id, folder_id] if is_folder_deleted else [file_id]
+    for entry_id in deleted_ids:
+        database.run(changes.trash, bob, entry_id)
+
+    def listed_ids(person: Caller) -> set[str]:
+        return {entry.entry_id for entry in database.read(trash.page, person, None, 10)[0]}
+
+    database.run(sharing.share, alice, share_id, bob.email, Terms("read", None))
+    assert listed_ids(bob) == set()
+    for entry_id in deleted_ids:
+        with pytest.raises(NotInTrash):
+            restore(database, bob, entry_id, ANYHOW)
+    assert listed_ids(alice) == set(deleted_ids)
+
+    database.run(sharing.share, alice, share_id, bob.email, Terms("write", None))
+    assert listed_ids(bob) == set(deleted_ids)
+    for entry_id in reversed(deleted_ids):
+        restore(database, bob, entry_id)
+    assert database.read(tree.reach, alice, file_id).owner_path == "/shared/folder/file"
+
+
 def test_a_place_that_was_moved_or_renamed_is_still_the_place(database: Meta, alice: Caller) -> None:
     folder, target = database.mkdir(alice, "folder"), database.mkdir(alice, "target")
     file_id = trashed(database, alice, "file", 1, parent_id=folder)
