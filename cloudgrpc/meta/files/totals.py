@@ -55,7 +55,7 @@ class Totals:
 
 @dataclass(slots=True)
 class _Group:
-    """Folders, or versions that are alike."""
+    """Entries without versions, or versions that are alike."""
 
     kind: str
     is_newest: bool | None
@@ -114,7 +114,10 @@ def _summed(groups: Iterable[_Group]) -> Totals:
     """
     found = Totals()
     for group in groups:
-        if group.kind == "folder" or group.is_newest:
+        # Folders have no versions. Neither has an editor's temporary file once `saves` has moved its only version to
+        # the document, but it still has to be subtracted.
+        has_no_versions = group.mime_type is None
+        if has_no_versions or group.is_newest:
             found.add(ENTRY, group.kind, group.count)
         if group.mime_type is not None and not group.is_extra:
             found.add(TYPE, group.mime_type, group.count, int(group.size_bytes or 0))
