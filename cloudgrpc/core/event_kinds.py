@@ -575,6 +575,13 @@ class KeysRewrapped(Event):
     counted_by = "accounts"
     key_id: str
     accounts: int
+class KeysRepaired(Event):
+    code = "keys.repaired"
+    words = "{count} damaged encryption keys were replaced with good copies"
+    words_for_one = "{count} damaged encryption key was replaced with a good copy"
+    counted_by = "count"
+    gravity = "warning"
+    count: int
 class SealingBegun(Event):
     code = "sealing.begun"
     words = "the background encryption of previously stored data started"

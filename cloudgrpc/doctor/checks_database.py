@@ -6,18 +6,22 @@ import time
 from typing import TYPE_CHECKING
 
 from cloudgrpc.core.clock import CONFIRM, find_jump
+from cloudgrpc.core.database.key_check import KeyCheck
+from cloudgrpc.core.encryption.sealing import Keyring
 from cloudgrpc.core.monitoring.concerns import DatabaseExposed
 from cloudgrpc.doctor.checks_machine import judge_skew
 from cloudgrpc.doctor.findings import Finding, failed, note, ok, wrong
-from cloudgrpc.errors import DatabaseUnavailable, SchemaNewer, SqliteTooOld
+from cloudgrpc.errors import CloudError, DatabaseUnavailable, SchemaNewer, SqliteTooOld
 from cloudgrpc.meta import connection, db, schema_steps
 from cloudgrpc.meta.database import inspection
-from cloudgrpc.terminal.language import advice_of, tr
+from cloudgrpc.terminal.language import advice_of, tr, trn
+from cloudgrpc.trust.secrets import MASTER, NO_KEYS, file_of, master_keys
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from cloudgrpc.config import Config
+    from cloudgrpc.core.encryption.rotation import MasterKeys
     from cloudgrpc.meta.database.inspection import PostgresLook
 
 CHECK = "database"
@@ -52,7 +56,10 @@ def _place(config: Config) -> str:
 def _advice(config: Config) -> str:
     if config.database.host:
         return tr("Start the server, or correct [database] host, port, name, user, password and sslmode (DB_HOST, …).")
-    return tr("Stop the gateway, keep a copy of the file, and restore a backup with: cloudgrpc admin restore FILE")
+    return tr(
+        "Stop the gateway, move the database aside, start the gateway again, and restore the backup from the nodes"
+        " with: cloudgrpc admin backups --restore newest"
+    )
 
 
 def _sqlite(config: Config, place: str) -> Iterator[Finding]:
@@ -79,6 +86,7 @@ def _sqlite(config: Config, place: str) -> Iterator[Finding]:
         words = tr("{place} is intact", place=place)
     yield _schema(words, seen.steps)
     yield from _jumps(config, seen.steps, time.time())
+    yield from _account_keys(config, seen.steps)
 
 
 def _schema(words: str, steps: list[str]) -> Finding:
@@ -129,6 +137,39 @@ def _postgres(config: Config, place: str) -> Iterator[Finding]:
     yield judge_skew(seen.asked_at - seen.clock, "PostgreSQL")
     if not seen.unusable:
         yield from _jumps(config, seen.steps, seen.clock)
+        yield from _account_keys(config, seen.steps)
+
+
+def _account_keys(config: Config, steps: list[str]) -> Iterator[Finding]:
+    """Report the account keys that don't unwrap. The files' keys take too long, so only a restore test checks them."""
+    if steps != schema_steps.known():
+        return
+    try:
+        master = existing_master_keys(config)
+    except CloudError:
+        # The check of the secrets reports this.
+        return
+    stored = inspection.account_keys(config.database, config.data_folder / db.SQLITE_FILE)
+    if count := KeyCheck(Keyring(master.keys, master.current), stored).damaged_count:
+        yield judge_damaged_keys(CHECK, count)
+
+
+def existing_master_keys(config: Config) -> MasterKeys:
+    """Do as `master_keys`, but don't create a missing key file."""
+    key_file = file_of(config, MASTER)
+    return NO_KEYS if key_file and not key_file.exists() else master_keys(config)
+
+
+def judge_damaged_keys(check: str, count: int) -> Finding:
+    return wrong(
+        check,
+        trn(
+            "{n} encryption key is damaged, so some files can't be read",
+            "{n} encryption keys are damaged, so some files can't be read",
+            count,
+        ),
+        tr("Repair the live database from the backups on the nodes with: cloudgrpc admin backups --now"),
+    )
 
 
 def _jumps(config: Config, steps: list[str], now_s: float) -> Iterator[Finding]:

@@ -9,17 +9,17 @@ from typing import TYPE_CHECKING
 from cloudgrpc.admin.commands import backup_file
 from cloudgrpc.config import Database
 from cloudgrpc.core.units import day
+from cloudgrpc.doctor.checks_database import existing_master_keys, judge_damaged_keys
 from cloudgrpc.doctor.findings import Finding, failed, ok, wrong
 from cloudgrpc.errors import CloudError
 from cloudgrpc.meta import db, schema
 from cloudgrpc.meta.database import restoring
-from cloudgrpc.meta.encryption import sealing
+from cloudgrpc.meta.encryption import sealing, stored_keys
 from cloudgrpc.servers.restore_folders import scratch_folder
 from cloudgrpc.terminal.language import tr, trn
 from cloudgrpc.text.reasons import system_reason
 from cloudgrpc.trust import private_files
 from cloudgrpc.trust.authority import DAY_S
-from cloudgrpc.trust.secrets import MASTER, NO_KEYS, file_of, master_keys
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -55,7 +55,9 @@ def attempt(config: Config, path: Path) -> Finding:
     try:
         made_at = backup_file.read(path).made_at
         with scratch_folder(config.data_folder) as folder:
-            rows = _restore(config, path, folder).rows
+            rows, damaged_keys = _restore(config, path, folder)
+        if damaged_keys:
+            return judge_damaged_keys(CHECK, damaged_keys)
         words = trn(
             "{path} of {time} can be restored with the keys of this machine: {n} row",
             "{path} of {time} can be restored with the keys of this machine: {n} rows",
@@ -74,19 +76,20 @@ def attempt(config: Config, path: Path) -> Finding:
     return ok(CHECK, words)
 
 
-def _restore(config: Config, path: Path, folder: Path) -> restoring.Restored:
-    """Restore the backup at `path` into a new SQLite database in `folder`.
+def _restore(config: Config, path: Path, folder: Path) -> tuple[dict[str, int], int]:
+    """Restore the backup at `path` into a new SQLite database in `folder`, and unwrap all its keys.
+
+    Return the number of rows in each table, and the number of damaged keys.
 
     `sealing.bind` gives this process the machine's master keys for the duration, so that the trial also shows whether
     they suit the backup.
     """
-    key_file = file_of(config, MASTER)
-    # `master_keys` is not called for a missing file, because it would create one.
-    keys = NO_KEYS if key_file and not key_file.exists() else master_keys(config)
+    keys = existing_master_keys(config)
     sealing.bind(lambda: keys)
     try:
         with path.open("rb") as file, closing(db.open_database(Database(), folder)) as database:
             database.call(schema.migrate)
-            return database.call(restoring.restore, file, "doctor")
+            restored = database.call(restoring.restore, file, "doctor")
+            return restored.rows, database.call(stored_keys.check, with_files=True).damaged_count
     finally:
         sealing.bind(None)

@@ -162,6 +162,15 @@ class DatabaseUnavailable(Unavailable):
     reason: Cause
 
 
+class DatabaseDamaged(DatabaseUnavailable):
+    code = "database_damaged"
+    words = "The database is damaged: {reason}."
+    hint = (
+        "Admins: stop the gateway, move the database aside, start the gateway again, and restore the backup from the"
+        " nodes with: cloudgrpc admin backups --restore newest"
+    )
+
+
 class RowDiffers(CloudError):
     code = "row_differs"
     status = Status.DATA_LOSS

@@ -47,7 +47,7 @@ class Outcome:
     earlier: str = ""
     failures: list[Failure] = field(default_factory=list)
 
-    # The drive had later changes, whose metadata could not be read.
+    # The drive had further changes, whose metadata could not be read.
     is_outdated: bool = False
 
     @property

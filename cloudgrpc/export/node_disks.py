@@ -9,19 +9,22 @@ from typing import TYPE_CHECKING, cast
 
 from cloudgrpc.actions.database.backup_reader import BackupReader
 from cloudgrpc.chunks.folder_reader import FolderReader
-from cloudgrpc.errors import BackupUnreadable, ChunkCorrupt, ChunkMissing, DiskFailed, ExportFailed
+from cloudgrpc.core.encryption.sealing import Keyring
+from cloudgrpc.errors import ChunkCorrupt, ChunkMissing, DiskFailed, ExportFailed
+from cloudgrpc.export import report
+from cloudgrpc.export.disk_metadata import MetadataLoader, no_backup_words
 from cloudgrpc.export.target import EARLIER, INCOMPLETE, STATE
 from cloudgrpc.setup.disk_choice import choose_own_folders
-from cloudgrpc.terminal.language import listed, tr
+from cloudgrpc.terminal.language import listed, tr, trn
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Generator, Iterator, Sequence
+    from contextlib import ExitStack
     from typing import BinaryIO
 
-    from cloudgrpc.actions.database.backup_reader import StoredBackup
     from cloudgrpc.chunks.base import ChunkStore
-    from cloudgrpc.export.source import ChunkRequest, ChunkResult
-    from cloudgrpc.meta.export.snapshot import Owner
+    from cloudgrpc.export.source import ChunkRequest, ChunkResult, Gap
+    from cloudgrpc.meta.export.snapshot import Owner, Snapshot
     from cloudgrpc.setup.kit_secrets import DriveSecrets
 
 PREFIX = "node_storage_"
@@ -81,17 +84,33 @@ class NodeDisks:
     def __init__(self, folders: Sequence[Path], secrets: DriveSecrets, scratch_folder: Path) -> None:
         self.master_keys = secrets.master_keys
         self.warnings: list[str] = []
-        self.is_outdated = False
+        self.gaps: list[Gap] = []
         self.nodes_missing: list[str] = []
         self._scratch_folder = scratch_folder
         own_folders = choose_own_folders(folders, secrets, note=self.warnings.append)
         if not own_folders:
-            raise ExportFailed(reason=_no_backup_words(has_unreadable=True))
+            raise ExportFailed(reason=no_backup_words(has_unreadable=True))
         self._readers = [FolderReader(folder) for folder in own_folders]
         self._backup_keys = secrets.backup_keys
 
-    def write_metadata(self, file: BinaryIO) -> int:
-        return asyncio.run(self._write_newest(file))
+    def load_snapshot(self, file: BinaryIO, stack: ExitStack) -> Snapshot:
+        reader = BackupReader(self._stores, lambda: self._backup_keys, self._scratch_folder)
+        keyring = Keyring(self.master_keys.keys, self.master_keys.current)
+        metadata = asyncio.run(MetadataLoader(reader, keyring, file, stack).load())
+        self.gaps = metadata.gaps
+        if metadata.gaps or metadata.has_suspects:
+            self.warnings.append(_outdated_words())
+        self.warnings += map(report.gap_line, metadata.gaps)
+        if metadata.repaired_keys:
+            self.warnings.append(
+                trn(
+                    "{n} encryption key was damaged, so its copy from an earlier restore point is used.",
+                    "{n} encryption keys were damaged, so their copies from an earlier restore point are used.",
+                    metadata.repaired_keys,
+                )
+            )
+        self._note_missing_nodes(metadata.node_ids)
+        return metadata.snapshot
 
     def announce(self, owners: Sequence[Owner]) -> None:
         """Do nothing, because no gateway is there to tell anybody."""
@@ -116,37 +135,6 @@ class NodeDisks:
         # The reader of backups never calls the methods that write.
         return cast("Sequence[ChunkStore]", self._readers)
 
-    async def _write_newest(self, file: BinaryIO) -> int:
-        """Write the newest state that can be read to its end, and return its moment. Raises: ExportFailed.
-
-        Each failure is followed by a new search. That finds a way around a damaged piece, and also finds the segment
-        into which a running gateway has just merged the ones that have vanished.
-        """
-        reader = BackupReader(self._stores, lambda: self._backup_keys, self._scratch_folder)
-        first_search = await reader.find()
-        # A merge during the search looks like a gap.
-        has_gap = any(one.gap for one in first_search.backups)
-        found = await reader.find() if has_gap else first_search
-        failed: list[list[str]] = []
-        while backup := next((one for one in found.backups if _file_names(one) not in failed), None):
-            file.seek(0)
-            file.truncate()
-            try:
-                async for piece in reader.read_by_any_way(backup):
-                    file.write(piece)
-            except BackupUnreadable:
-                failed.append(_file_names(backup))
-                found = await reader.find()
-                continue
-            has_fallen_back = backup.position < first_search.backups[0].position
-            self.is_outdated = has_fallen_back or bool(backup.gap or first_search.unreadable)
-            if self.is_outdated or first_search.suspects:
-                self.warnings.append(_outdated_words())
-            self._note_missing_nodes(backup.manifest.node_ids)
-            return backup.moment
-        has_unreadable = bool(failed or found.unreadable or found.suspects)
-        raise ExportFailed(reason=_no_backup_words(has_unreadable=has_unreadable))
-
     def _note_missing_nodes(self, node_ids: Sequence[str]) -> None:
         """Warn about the cluster's other nodes. A disk can't know that it was unplugged while they carried on."""
         self.nodes_missing = sorted(set(node_ids) - set(map(_node_id_of, self._readers)))
@@ -165,10 +153,6 @@ def _node_id_of(reader: FolderReader) -> str:
     return identity.node_id if identity else Path(reader.name).name.removeprefix(PREFIX)
 
 
-def _file_names(backup: StoredBackup) -> list[str]:
-    return [file.name for file in backup.files]
-
-
 def _no_folder_words(place: Path, closed: Sequence[Path]) -> str:
     if closed:
         return tr("only its owner may read {folder}; put sudo before the command", folder=closed[0])
@@ -180,11 +164,3 @@ def _outdated_words() -> str:
         "Warning: a part of the metadata on these disks is missing, damaged or has another key, so later changes may"
         " be missing. Add the other disks with --from, and use the newest code or kit."
     )
-
-
-def _no_backup_words(*, has_unreadable: bool) -> str:
-    if has_unreadable:
-        return tr(
-            "no backup on these disks opens with these keys; use this drive's newest code or kit, or add another disk"
-        )
-    return tr("these disks have no backup of the metadata; add the drive's other disks with --from")

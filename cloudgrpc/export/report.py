@@ -7,7 +7,7 @@ from dataclasses import asdict
 from typing import TYPE_CHECKING
 
 from cloudgrpc.core.units import rfc3339
-from cloudgrpc.errors import ChunkCorrupt, ChunkMissing, KeyDamaged, LocalFile, MasterKeyMissing
+from cloudgrpc.errors import BackupUnreadable, ChunkCorrupt, ChunkMissing, KeyDamaged, LocalFile, MasterKeyMissing
 from cloudgrpc.terminal.language import listed, reader, say, size_words, tr
 from cloudgrpc.text.reasons import system_reason
 
@@ -17,6 +17,7 @@ if TYPE_CHECKING:
 
     from cloudgrpc.export.applying import Outcome
     from cloudgrpc.export.planning import Plan
+    from cloudgrpc.export.source import Gap, Source
     from cloudgrpc.export.writing import Failure
 
 
@@ -77,6 +78,21 @@ def newer_copy(folder: Path, moment: int) -> str:
     )
 
 
+def gap_line(gap: Gap) -> str:
+    start = reader().minute(gap.since_at) if gap.since_at else ""
+    end = reader().minute(gap.until_at) if gap.until_at else ""
+    if not start:
+        return tr("Files and folders that were last changed before {end} may be missing.", end=end)
+    if not end:
+        return tr("Files that were added or changed after {start} may be missing.", start=start)
+    return tr(
+        "Some changes made between {start} and {end} are missing. Files from that time may be absent or out of date,"
+        " and deleted ones may be back.",
+        start=start,
+        end=end,
+    )
+
+
 def outcome_lines(outcome: Outcome, folder: Path, moment: int, nodes_missing: list[str]) -> Iterator[str]:
     written = _amount(outcome.written_files, outcome.written_bytes)
     yield tr("Files written and verified: {written}", written=written)
@@ -93,9 +109,7 @@ def outcome_lines(outcome: Outcome, folder: Path, moment: int, nodes_missing: li
     elif outcome.is_complete:
         yield tr("The copy in {folder} is complete.", folder=folder)
     if outcome.is_outdated:
-        yield tr(
-            "The copy lacks the drive's last changes. Repeat the export with all disks, and the newest code or kit."
-        )
+        yield tr("The copy may lack some changes. Repeat the export with all disks, and the newest code or kit.")
     if not outcome.failures:
         return
     for failure in outcome.failures:
@@ -110,7 +124,7 @@ def outcome_lines(outcome: Outcome, folder: Path, moment: int, nodes_missing: li
 
 
 def document(
-    plan: Plan, outcome: Outcome | None, moment: int, warnings: list[str], nodes_missing: list[str]
+    plan: Plan, outcome: Outcome | None, moment: int, warnings: list[str], source: Source
 ) -> dict[str, object]:
     """Return the result for --json. `outcome` is None if the export has stopped after its plan."""
     return {
@@ -125,7 +139,11 @@ def document(
         "free_bytes": plan.free_bytes,
         "fits": plan.fits,
         "warnings": warnings,
-        "nodes_missing": nodes_missing,
+        "nodes_missing": source.nodes_missing,
+        "gaps": [
+            {"from": gap.since_at and rfc3339(gap.since_at), "until": gap.until_at and rfc3339(gap.until_at)}
+            for gap in source.gaps
+        ],
         "complete": outcome is not None and outcome.is_complete,
         **(asdict(outcome) if outcome else {}),
     }
@@ -139,6 +157,7 @@ def _reason(failure: Failure) -> str:
     reasons = {
         ChunkMissing.code: tr("a part is on none of the disks"),
         ChunkCorrupt.code: tr("every copy of a part is damaged"),
+        BackupUnreadable.code: tr("its details are in a damaged part of the backup"),
         MasterKeyMissing.code: tr("its master key is missing"),
         KeyDamaged.code: tr("its key is damaged"),
         LocalFile.code: say(failure.detail),

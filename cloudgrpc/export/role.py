@@ -19,7 +19,6 @@ from cloudgrpc.export.source import ContentKeys
 from cloudgrpc.export.target import INDEX, Target
 from cloudgrpc.export.writing import BatchWriter
 from cloudgrpc.meta.export.index import Index
-from cloudgrpc.meta.export.snapshot import loaded
 from cloudgrpc.setup import service_user
 from cloudgrpc.terminal import render, terminal
 from cloudgrpc.terminal.language import tr
@@ -83,7 +82,8 @@ def _export(source: Source, folder: Path, args: argparse.Namespace) -> Outcome |
         target = stack.enter_context(closing(Target(folder)))
         index = stack.enter_context(closing(Index(folder / INDEX)))
         _say(args, [tr("Reading the list of files …")])
-        snapshot, moment = _load_snapshot(source, stack)
+        snapshot = _load_snapshot(source, stack)
+        moment = snapshot.made_at
         owners = _selected(snapshot.owners(), args.user)
         content_keys = ContentKeys(source.master_keys, owners)
         plan = Planner(snapshot, target, index, content_keys).plan(owners)
@@ -103,25 +103,23 @@ def _export(source: Source, folder: Path, args: argparse.Namespace) -> Outcome |
                     index.set_moment(moment)
                 except (OSError, LocalFile) as error:
                     raise ExportFailed(reason=report.disk_fault(error, folder)) from error
-            outcome.is_outdated = source.is_outdated
+            outcome.is_outdated = bool(source.gaps)
             _say(args, report.outcome_lines(outcome, folder, moment, source.nodes_missing))
     if args.json:
-        render.print_json(report.document(plan, outcome, moment, warnings, source.nodes_missing))
+        render.print_json(report.document(plan, outcome, moment, warnings, source))
     if not plan.fits:
         raise ExportFailed(reason=report.shortage(plan, folder))
     return outcome
 
 
-def _load_snapshot(source: Source, stack: ExitStack) -> tuple[Snapshot, int]:
-    """Return the drive's metadata, which stays open as long as the stack, and its moment."""
+def _load_snapshot(source: Source, stack: ExitStack) -> Snapshot:
+    """Return the drive's metadata, which stays open as long as the stack."""
     scratch = _scratch_folder()
     try:
         with tempfile.TemporaryFile(dir=scratch) as file:
-            moment = source.write_metadata(file)
-            snapshot = stack.enter_context(loaded(file))
+            return source.load_snapshot(file, stack)
     except OSError as error:
         raise LocalFile(path=scratch, reason=system_reason(error)) from error
-    return snapshot, moment or snapshot.made_at
 
 
 def _scratch_folder() -> Path:

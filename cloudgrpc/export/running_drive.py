@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from contextlib import chdir, contextmanager, nullcontext
+from contextlib import ExitStack, chdir, contextmanager, nullcontext
 from typing import TYPE_CHECKING
 
 from cloudgrpc.actions.export import schedule
@@ -14,6 +14,7 @@ from cloudgrpc.core.accounts import server_proof
 from cloudgrpc.core.database.backup_format import Seal
 from cloudgrpc.errors import ChunkCorrupt
 from cloudgrpc.export import keys
+from cloudgrpc.meta.export.snapshot import loaded
 from cloudgrpc.network.rpc import BATCH_FILES
 from cloudgrpc.setup import service_user
 
@@ -23,8 +24,8 @@ if TYPE_CHECKING:
     from typing import BinaryIO
 
     from cloudgrpc.config import Config
-    from cloudgrpc.export.source import ChunkRequest, ChunkResult
-    from cloudgrpc.meta.export.snapshot import Owner
+    from cloudgrpc.export.source import ChunkRequest, ChunkResult, Gap
+    from cloudgrpc.meta.export.snapshot import Owner, Snapshot
 
 
 class RunningDrive:
@@ -32,7 +33,7 @@ class RunningDrive:
 
     def __init__(self, load: Callable[[], Config], *, is_installed: bool) -> None:
         self.warnings: list[str] = []
-        self.is_outdated = False
+        self.gaps: list[Gap] = []
         self.nodes_missing: list[str] = []
         self._as_gateway = _as_service if is_installed else nullcontext
         with self._as_gateway():
@@ -45,7 +46,7 @@ class RunningDrive:
         self._proof = server_proof.for_export(secrets.digest_key)
         self._client = AdminClient(self._gateway, key)
 
-    def write_metadata(self, file: BinaryIO) -> None:
+    def load_snapshot(self, file: BinaryIO, stack: ExitStack) -> Snapshot:
         # This call tells nobody. It fails early if the secrets belong to another drive.
         self._client.announce_export(self._proof, user_ids=[])
 
@@ -55,6 +56,7 @@ class RunningDrive:
             seal.update(piece)
             file.write(piece)
         seal.check()
+        return stack.enter_context(loaded(file))
 
     def announce(self, owners: Sequence[Owner]) -> None:
         for start in range(0, len(owners), BATCH_FILES):

@@ -11,12 +11,13 @@ from cloudgrpc.network.rpc import PIECE_BYTES
 
 if TYPE_CHECKING:
     from collections.abc import Generator, Sequence
+    from contextlib import ExitStack
     from typing import BinaryIO
 
     from cloudgrpc.chunks.base import Chunk
     from cloudgrpc.core.encryption.rotation import MasterKeys
     from cloudgrpc.core.encryption.sealing import Seal
-    from cloudgrpc.meta.export.snapshot import Owner, StoredEntry, StoredExtent
+    from cloudgrpc.meta.export.snapshot import Owner, Snapshot, StoredEntry, StoredExtent
 
     # This is the plain content of a chunk, or the code of the error that made it unreadable.
     ChunkResult = Sequence[memoryview] | str
@@ -34,20 +35,28 @@ class ChunkRequest:
         return sealed.opened(self.seal, self.extent.position, chunk, self.extent.length, PIECE_BYTES)
 
 
+@dataclass(frozen=True)
+class Gap:
+    """A period whose changes could not all be read. None stands for an open end."""
+
+    since_at: int | None
+    until_at: int | None
+
+
 class Source(Protocol):
     master_keys: MasterKeys
 
     # These sentences say why the metadata may not be the newest.
     warnings: list[str]
 
-    # The drive is known to have had later changes than the metadata shows.
-    is_outdated: bool
+    # The periods whose changes the metadata is known to lack.
+    gaps: list[Gap]
 
     # The nodes whose disks weren't read, and which may have later metadata.
     nodes_missing: list[str]
 
-    def write_metadata(self, file: BinaryIO) -> int | None:
-        """Write a verified backup of the metadata. Return its moment, or None if that is the present."""
+    def load_snapshot(self, file: BinaryIO, stack: ExitStack) -> Snapshot:
+        """Return the metadata, which stays open as long as `stack`. `file` is an empty temporary file."""
 
     def announce(self, owners: Sequence[Owner]) -> None:
         """Tell these people that their files are copied, if the drive can still tell anybody."""

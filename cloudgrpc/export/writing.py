@@ -17,7 +17,7 @@ from cloudgrpc.client.transfers.attributes import restore
 from cloudgrpc.client.transfers.local_files import has_content
 from cloudgrpc.client.transfers.partial_file import WRITE_BYTES, part_name, part_of
 from cloudgrpc.core.files.attributes import Attributes
-from cloudgrpc.errors import ChunkCorrupt, ChunkMissing, KeyDamaged, LocalFile, MasterKeyMissing
+from cloudgrpc.errors import BackupUnreadable, ChunkCorrupt, ChunkMissing, KeyDamaged, LocalFile, MasterKeyMissing
 from cloudgrpc.export.comparing import becomes_link, holds_content, stamp_of
 from cloudgrpc.export.source import ChunkRequest
 from cloudgrpc.export.target import INCOMPLETE, PARTIAL
@@ -126,6 +126,10 @@ class BatchWriter:
         with self._target.folder(PARTIAL) as folder, ExitStack() as parts:
             transfers = []
             for task, extents in batch:
+                if not task.entry.has_version_row:
+                    # Only a salvaged snapshot has files without their version.
+                    result.failures.append(Failure(task.path, BackupUnreadable.code))
+                    continue
                 with noting_failure(task.path, result.failures):
                     if self._finish_without_chunks(task):
                         self._meter.kept(task.entry.size_bytes)

@@ -22,8 +22,9 @@ from typing import TYPE_CHECKING, Any, ParamSpec, TypeVar
 
 import peewee
 import psycopg2
+from psycopg2 import errorcodes
 
-from cloudgrpc.errors import DatabaseUnavailable, SqliteTooOld
+from cloudgrpc.errors import DatabaseDamaged, DatabaseUnavailable, SqliteTooOld
 from cloudgrpc.meta import connection, prepared
 from cloudgrpc.meta.events import event_notifier
 from cloudgrpc.meta.events.event_notifier import EventNotifier, PostgresNotifier
@@ -77,6 +78,9 @@ _IS_IN_LOOP: ContextVar[bool] = ContextVar("is_in_loop", default=False)
 
 _CLOCK_US = "(extract(epoch FROM clock_timestamp()) * 1000000)::bigint"
 _CLOCK = Statement(f"SELECT {_CLOCK_US}")
+
+# A flipped bit in a text can cause this error of Python's sqlite3 module, which has no code.
+_NOT_UTF_8 = "Could not decode to UTF-8"
 
 SQLITE_FILE = "metadata.sqlite3"
 
@@ -213,6 +217,8 @@ class Database:
         self.notifier = notifier
         # This counts the calls of `run` for which the database was unavailable.
         self.failed_writes = 0
+        # The reason of the first error that showed the database to be damaged, or "".
+        self.damage = ""
         self._writers = writers
         self._readers = readers
         # Where both share the threads, reads leave some to writes.
@@ -246,7 +252,7 @@ class Database:
             return function(*args, **kwargs)
 
         try:
-            return await _wait_until_done(self._writers.submit(work))
+            return await self._result_of(self._writers.submit(work))
         except DatabaseUnavailable:
             self.failed_writes += 1
             raise
@@ -258,7 +264,7 @@ class Database:
         """
         with await self.reads.take():
             work = functools.partial(function, *args, **kwargs)
-            return await _wait_until_done(self._readers.submit(work, is_read=True))
+            return await self._result_of(self._readers.submit(work, is_read=True))
 
     async def look(self, function: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> T:
         """Do as `read`, for a function that finds a few rows by an index, or else calls `leave_loop_if`."""
@@ -271,9 +277,22 @@ class Database:
                 return _on_snapshot(engine, work)
             except _TooManyRows:
                 pass
+            except DatabaseDamaged as error:
+                self._note_damage(error)
+                raise
             finally:
                 _IS_IN_LOOP.reset(token)
         return await self.read(work)
+
+    async def _result_of(self, future: Future[T]) -> T:
+        try:
+            return await _wait_until_done(future)
+        except DatabaseDamaged as error:
+            self._note_damage(error)
+            raise
+
+    def _note_damage(self, error: DatabaseDamaged) -> None:
+        self.damage = self.damage or str(error.reason)
 
     def call(self, function: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> T:
         """Run `function` as `run` does, for callers without an event loop."""
@@ -534,20 +553,36 @@ def _translate_error(error: Exception) -> Exception:
     is_foreign = isinstance(
         error, peewee.OperationalError | peewee.InterfaceError | sqlite3.OperationalError | psycopg2.OperationalError
     )
-    # A plain DatabaseError means a damaged file. Its other subclasses mean bugs of our own.
-    if is_foreign or type(error) is peewee.DatabaseError:
+    is_damage = _is_damage(error)
+    # The other subclasses of DatabaseError mean bugs of our own.
+    if is_foreign or is_damage or type(error) is peewee.DatabaseError:
         reason = _first_reason(error)
         log.warning("database: %s", reason)
-        unavailable = DatabaseUnavailable(reason=reason)
+        unavailable = (DatabaseDamaged if is_damage else DatabaseUnavailable)(reason=reason)
         unavailable.__cause__ = error
         return unavailable
     return error
+
+
+def _is_damage(error: BaseException) -> bool:
+    """Return whether this error of a driver or of peewee, or one that led to it, reports damaged data."""
+    if not isinstance(error, peewee.PeeweeException | sqlite3.Error | psycopg2.Error):
+        return False
+    if getattr(error, "pgcode", None) in {errorcodes.DATA_CORRUPTED, errorcodes.INDEX_CORRUPTED}:
+        return True
+    # Python raises this class itself, and no subclass, for SQLITE_CORRUPT and SQLITE_NOTADB.
+    if type(error) is sqlite3.DatabaseError or str(error).startswith(_NOT_UTF_8):
+        return True
+    return error.__context__ is not None and _is_damage(error.__context__)
 
 
 def _first_reason(error: BaseException) -> str:
     """Return the text of the first error in a chain. Later ones, such as a failed rollback, do not show the cause."""
     while isinstance(error.__context__, peewee.PeeweeException | sqlite3.Error | psycopg2.Error):
         error = error.__context__
+    if str(error).startswith(_NOT_UTF_8):
+        # The rest quotes the value, which may be a file's name or a key.
+        return str(error).partition(" with text ")[0]
     return next(iter(str(error).strip().splitlines()), "no reason given")
 
 

@@ -204,7 +204,7 @@ def test_trials_that_keep_failing_cost_one_whole_backup_an_hour(make_cluster):
     cluster = make_cluster(nodes=1, movable=True, **SETTINGS)
     save(first_user(cluster), "a")
     # No restore accepts an account whose master key is unknown.
-    cluster.change("UPDATE account SET wrapped_key = '00000000' || substr(wrapped_key, 9)")
+    cluster.change("UPDATE account SET wrapped_key = '00000000:unknown'")
 
     def backup_after(minutes):
         with suppress(AssertionError):

@@ -50,12 +50,43 @@ def test_a_running_box_gives_the_same_files_through_its_tunnel_and_from_its_fold
     assert tree(tmp_path / "tunnel" / HERS) == tree(tmp_path / "folder" / HERS) == FILES
 
 
-def test_a_gap_in_the_log_saves_the_earlier_files_and_fails(drive, disk, tmp_path):
-    piece_on(disk, drive, SEGMENTS, -2).unlink()
+def test_export_reads_past_a_damaged_segment_and_says_what_may_be_missing(drive, disk, tmp_path):
+    os.truncate(piece_on(disk, drive, SEGMENTS, -2), 100)
     done = drive.run(*export_words(drive, tmp_path / "out"), "--from", str(disk))
-    assert sorted(tree(tmp_path / "out" / HERS)) == ["film", "one"]
+    assert sorted(tree(tmp_path / "out" / HERS)) == ["film", "one", "three"]
     assert done.returncode == Exit.FAILED
-    assert "lacks the drive's last changes" in done.stdout.splitlines()[-1]
+    assert "changes made between" in done.stdout
+    assert "may lack some changes" in done.stdout.splitlines()[-1]
+
+
+def test_export_without_any_readable_backup_saves_the_files_in_the_log(drive, disk, tmp_path):
+    for index in (1, -1):
+        os.truncate(piece_on(disk, drive, BACKUPS, index), 100)
+    result = export(drive, tmp_path / "out", "--from", disk, exit_code=Exit.FAILED)
+    assert sorted(tree(tmp_path / "out" / HERS)) == ["one", "three", "two"]
+    assert [gap["from"] for gap in result["gaps"]] == [None]
+
+
+def test_export_saves_files_whose_folder_was_in_a_damaged_segment(make_cluster, tmp_path):
+    cluster = make_cluster(nodes=1, **CALM)
+    alice = cluster.enroll(HERS)
+    cluster.run_round("backups")
+    outer = alice.mkdir("outer")
+    inner = alice.mkdir("inner", outer)
+    renamed_id = alice.upload("lost", b"lost").file_id
+    cluster.run_round("change log")
+    lost_segment = max(stored(cluster, SEGMENTS).values())
+    alice.upload("saved", b"saved", folder=inner)
+    alice.move(renamed_id, name="renamed")
+    cluster.run_round("change log")
+    cluster.close()
+    os.truncate(lost_segment, 100)
+
+    result = export(cluster, tmp_path / "out", "--from", cluster.data, exit_code=Exit.FAILED)
+
+    ((path, saved),) = tree(tmp_path / "out" / HERS).items()
+    assert (path.rpartition("/")[2], saved) == ("saved", b"saved")
+    assert [(one["path"], one["code"]) for one in result["failures"]] == [(f"{HERS}/renamed", "backup_unreadable")]
 
 
 def test_a_stale_disk_warns_before_it_sets_a_newer_copys_files_aside(drive, disk, tmp_path):

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import asyncio
 from dataclasses import dataclass, replace
+from itertools import islice
 from typing import TYPE_CHECKING, TypeVar
 
 from cloudgrpc.actions.database import spool
@@ -47,6 +48,11 @@ class StoredBackup:
     @property
     def files(self) -> list[SealedFile]:
         return [self.base, *self.segments]
+
+    @property
+    def ways(self) -> list[StoredBackup]:
+        """Return every way to read this restore point, starting with the newest full backup."""
+        return [self, *(self.fallback.ways if self.fallback else ())]
 
     @property
     def manifest(self) -> Manifest:
@@ -153,34 +159,50 @@ class BackupReader:
             return self.bases.read(backup.base)
         return self.folded(backup.segments, backup.base)
 
-    async def read_by_any_way(self, backup: StoredBackup) -> AsyncIterator[bytes]:
-        """Do as `read`, but use the fallback if the whole backup is damaged."""
-        pieces = self.read(backup)
-        try:
-            # A moment with a fallback has segments, so all its files are read before the first piece comes.
-            first = await anext(pieces)
-        except BackupUnreadable:
-            if backup.fallback is None:
-                raise
-            pieces = self.read_by_any_way(backup.fallback)
-        else:
-            yield first
-        async for piece in pieces:
-            yield piece
-
     async def folded(self, segments: Sequence[SealedFile], base: SealedFile | None = None) -> AsyncIterator[bytes]:
         """Yield consecutive segments as one, or `base` with them applied. Raises: BackupUnreadable, LocalFile."""
         with spool.opened(self.folder) as file, folding.opened(self.folder) as changes:
             for segment in segments:
                 await spool.receive(file, self.segments.read(segment))
-                await _in_thread(lambda: changes.add(parts_of(file, with_empty=True)))
+                await in_thread(lambda: changes.add(parts_of(file, with_empty=True)))
             if base:
                 await spool.receive(file, self.bases.read(base))
                 parts = changes.applied_to(parts_of(file, with_empty=True))
             else:
                 parts = changes.as_segment()
             pieces = backup_format.write(parts)
-            while (piece := await _in_thread(lambda: next(pieces, None))) is not None:
+            while (piece := await in_thread(lambda: next(pieces, None))) is not None:
+                yield piece
+
+    async def salvaged(
+        self, segments: Sequence[SealedFile], base: SealedFile | None, skipped: list[SealedFile]
+    ) -> AsyncIterator[bytes]:
+        """Do as `folded` for segments that needn't connect. Those that can't be applied are added to `skipped`.
+
+        The result may have rows without their counterparts, so only an export can use it.
+        Raises: BackupUnreadable if `base` is unreadable, LocalFile.
+        """
+        with (
+            spool.opened(self.folder) as base_file,
+            spool.opened(self.folder) as file,
+            folding.opened(self.folder) as changes,
+        ):
+            if base:
+                await spool.receive(base_file, self.bases.read(base))
+                # With the backup's header in place, the segments of another schema are rejected.
+                changes.add(islice(parts_of(base_file), 1))
+            for segment in segments:
+                try:
+                    await spool.receive(file, self.segments.read(segment))
+                    await in_thread(lambda: changes.add(parts_of(file, with_empty=True)))
+                except BackupUnreadable:
+                    skipped.append(segment)
+            if base:
+                parts = changes.applied_to(parts_of(base_file, with_empty=True), is_ordered=False)
+            else:
+                parts = changes.as_segment()
+            pieces = backup_format.write(parts)
+            while (piece := await in_thread(lambda: next(pieces, None))) is not None:
                 yield piece
 
 
@@ -199,7 +221,7 @@ def _moments_from(base: SealedFile, segments: Sequence[SealedFile]) -> dict[str,
     }
 
 
-async def _in_thread(step: Callable[[], T]) -> T:
+async def in_thread(step: Callable[[], T]) -> T:
     """Run a step in a thread. A cancelled caller still waits for it, because it then closes the step's files."""
     running = asyncio.ensure_future(asyncio.to_thread(step))
     try:

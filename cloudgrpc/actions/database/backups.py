@@ -11,8 +11,8 @@ from cloudgrpc import __version__
 from cloudgrpc.actions.database import spool
 from cloudgrpc.actions.database.restored_access import Review, review
 from cloudgrpc.core import event_kinds as kinds
-from cloudgrpc.errors import NotRestored
-from cloudgrpc.meta.database import backup, recent_backups, restored_access, restoring, revocation_replay
+from cloudgrpc.errors import DatabaseDamaged, NotRestored
+from cloudgrpc.meta.database import backup, integrity, recent_backups, restored_access, restoring, revocation_replay
 from cloudgrpc.meta.events import events
 
 if TYPE_CHECKING:
@@ -63,17 +63,17 @@ class Backups:
     async def snapshot(
         self, *, with_keys: bool = False, is_last: bool = False
     ) -> AsyncIterator[tuple[BinaryIO, Made, str]]:
-        """Yield a temporary file with a new backup, its facts, and its ID in `recent_backups`. Raises: LocalFile.
+        """Yield a temporary file with a new backup, its facts, and its ID in `recent_backups`.
 
         `with_keys` includes the users' access keys. `is_last` marks the last backup before the drive moves to another
-        server, which has further tables.
+        server, which has further tables. Raises: LocalFile, DatabaseDamaged.
         """
         with spool.opened(self._folder) as file:
             async with self._lock:
                 backup_id = await self._db.run(recent_backups.begin)
                 try:
-                    made = await self._db.read(backup.write, file, __version__, with_keys=with_keys, is_last=is_last)
-                except OSError:
+                    made = await self._db.read(_check_and_write, file, with_keys=with_keys, is_last=is_last)
+                except (OSError, DatabaseDamaged):
                     await self._db.run(recent_backups.forget, backup_id)
                     raise
                 await self._db.run(recent_backups.finish, backup_id, made.made_at)
@@ -127,6 +127,12 @@ class Backups:
     async def review(self, operator: Operator, selection: Selection, action: str, size: int, token: str) -> Review:
         """Do what `restored_access.review` does."""
         return await review(self._db, operator, selection, action, size=size, token=token)
+
+
+def _check_and_write(file: BinaryIO, *, with_keys: bool, is_last: bool) -> Made:
+    """A damaged database can yield a backup that silently lacks rows, so the same snapshot is checked first."""
+    integrity.check()
+    return backup.write(file, __version__, with_keys=with_keys, is_last=is_last)
 
 
 def _note_made(made: Made, operator: str) -> None:

@@ -102,6 +102,10 @@ class LogKeeper:
         if taker_ids and await self._compare():
             self._compared_position = series.log.position
 
+    def compare_soon(self) -> None:
+        """Compare the nodes in the next round, because one of them has lost a piece."""
+        self._compared_facts = ()
+
     async def thin(self) -> None:
         """Forget the moments that are no longer kept, and delete the files that only they have needed."""
         gone = await self._db.run(node_backups.thin, self._every_us, self._grace_us)

@@ -25,6 +25,7 @@ if TYPE_CHECKING:
     from cloudgrpc.actions.database.backup_reader import Found
     from cloudgrpc.actions.database.backup_store import BackupStore
     from cloudgrpc.actions.database.backups import Backups
+    from cloudgrpc.actions.database.key_repair import LiveKeyRepair
     from cloudgrpc.actions.database.log_keeping import LogKeeper
     from cloudgrpc.actions.database.log_shipping import LogShipper
     from cloudgrpc.actions.nodes.nodes import Nodes
@@ -46,7 +47,8 @@ REST_FACTOR = 5
 # No trial runs for this long after the gateway's start, so that the nodes are back and people are served first.
 FIRST_TRIAL_S = 600.0
 
-# A drive that has changed is tried after this many intervals. An unchanged one waits for `retention.INTERVALS`.
+# Each new full backup is tested. After that, a drive that has changed is tested after this many intervals, and an
+# unchanged one after `retention.INTERVALS`.
 TRIED_EVERY = 24
 
 # Operators are warned when changes could not be sent for the first time, or are still on their way after the second.
@@ -70,8 +72,10 @@ class NodeBackups:
         *,
         shipper: LogShipper,
         keeper: LogKeeper,
+        key_repair: LiveKeyRepair,
         trial: Trial,
     ) -> None:
+        self._key_repair = key_repair
         self._db = database
         self._backups = backups
         self._store = store
@@ -83,18 +87,25 @@ class NodeBackups:
         self._lock = asyncio.Lock()
         self._started_s = clock.monotonic()
         self._first_trial_s = self._started_s + min(settings.backup_s, FIRST_TRIAL_S)
+        self._key_check_s = self._first_trial_s
         self._rest_until_s = self._started_s
         self._retry_s = FIRST_RETRY_S
 
     async def round(self) -> None:
-        """Make a whole backup or try a restore, if that is due."""
+        """Check the accounts' keys, and make a full backup or test a restore, if these are due."""
         if not self._every_us or clock.monotonic() < self._rest_until_s or not await self._nodes.view():
             return
+        if self._db.damage:
+            return
         async with self._lock:
+            # Merges drop the earlier values of a row, so a good key doesn't stay on the nodes for long.
+            if clock.monotonic() >= self._key_check_s:
+                self._key_check_s = clock.monotonic() + self._every_us / SECOND_US
+                await self._key_repair.run(with_files=False)
             series = await self._db.read(node_backups.series)
             if self._is_backup_due(series):
                 await self._make_due(series)
-            elif series.base and self._is_trial_due(series) and await self._is_holder_online(series):
+            elif series.base and await self._is_trial_due(series, series.base) and await self._is_holder_online(series):
                 await self._try(series.base.name)
 
     async def make(self, *, is_stopped: bool = False, is_last: bool = False) -> str:
@@ -163,12 +174,19 @@ class NodeBackups:
             return True
         return base.name == self._keeper.outgrown_name and has_interval_passed
 
-    def _is_trial_due(self, series: Series) -> bool:
+    async def _is_trial_due(self, series: Series, base: NodeBackup) -> bool:
         if clock.monotonic() < self._first_trial_s:
             return False
         tried_at = series.log.tried_at or 0
-        intervals = TRIED_EVERY if series.log.position_at > tried_at else retention.INTERVALS
-        return abs(series.read_at - tried_at) >= intervals * self._every_us
+        if tried_at < base.began_at:
+            return True
+        untried_us = abs(series.read_at - tried_at)
+        if untried_us < TRIED_EVERY * self._every_us:
+            return False
+        if series.log.position_at > tried_at or untried_us >= retention.INTERVALS * self._every_us:
+            return True
+        # The last test may have been interrupted.
+        return not await self._db.read(node_backups.has_passed_since, base.began_at)
 
     async def _is_holder_online(self, series: Series) -> bool:
         view = await self._nodes.view()
@@ -200,6 +218,7 @@ class NodeBackups:
     async def _make(self, *, is_stopped: bool = False, is_last: bool = False) -> str:
         # The start could not create the triggers if the disk was full.
         await self._db.run(change_log.set_marking, is_on=bool(self._every_us))
+        await self._key_repair.run(with_files=True)
         # What has changed so far belongs to the log of the earlier backup, and leaves the nodes with that.
         await self._shipper.round()
         last_name = await self._last_name()

@@ -7,15 +7,18 @@ revoked. So those are taken from the end of the change log, and from the journal
 from __future__ import annotations
 
 import asyncio
+import logging
 from contextlib import suppress
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from cloudgrpc.actions.database import spool
+from cloudgrpc.actions.database.key_repair import BackupKeyRepair
 from cloudgrpc.core.clock import SECOND_US
 from cloudgrpc.core.database.node_backups import next_name
 from cloudgrpc.errors import BackupUnreadable, MoveOutdated
 from cloudgrpc.meta.database import journal, money_replay, restore_mode, revocation_replay
+from cloudgrpc.meta.encryption import sealing, stored_keys
 from cloudgrpc.system import clock
 
 if TYPE_CHECKING:
@@ -30,6 +33,8 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.database.journal import Records
     from cloudgrpc.meta.database.restoring import Restored
     from cloudgrpc.meta.db import Database
+
+log = logging.getLogger(__name__)
 
 
 @dataclass(frozen=True)
@@ -73,7 +78,7 @@ class Recovery:
         later = []
         if await self._db.read(restore_mode.awaits_backup):
             later = await self._read_before_restore(await self._store.find(), restored_moment=None)
-        return await self._backups.restore(operator, pieces, later)
+        return await self._restore_with_good_keys(operator, pieces, later)
 
     async def restore(
         self, operator: Operator, name: str, *, is_move: bool = False, lost_ids: Collection[str] = ()
@@ -95,8 +100,25 @@ class Recovery:
         later = []
         if not is_move and await self._db.read(restore_mode.awaits_backup):
             later = await self._read_before_restore(found, backup.moment)
-        pieces = self._store.read_by_any_way(backup)
-        return await self._backups.restore(operator, pieces, later, with_keys=is_newest, is_move=is_move)
+        while True:
+            try:
+                pieces = self._store.read(backup)
+                return await self._restore_with_good_keys(operator, pieces, later, with_keys=is_newest, is_move=is_move)
+            except BackupUnreadable as error:
+                # The full backup may be damaged on the nodes, or have been made from a damaged database.
+                if backup.fallback is None:
+                    raise
+                log.warning("trying the backup before %s with its change log: %s", backup.base.name, error)
+                backup = backup.fallback
+
+    async def _restore_with_good_keys(
+        self, operator: Operator, pieces: AsyncIterator[bytes], later: list[Records], **options: bool
+    ) -> Restored:
+        """Do as `Backups.restore`, but take any damaged encryption key from an earlier restore point."""
+        key_repair = BackupKeyRepair(self._store, sealing.keyring())
+        restored = await self._backups.restore(operator, key_repair.repaired(pieces), later, **options)
+        await self._db.run(stored_keys.note_repaired, key_repair.repaired_count)
+        return restored
 
     async def replay(self) -> bool:
         """After a restore, take over what the online nodes know. Return False while more nodes are worth waiting for.

@@ -98,6 +98,9 @@ class GarbageCollector:
 
         Also delete the database rows of chunks that have no copy left.
         """
+        # A damaged database may have lost the rows of chunks that the backup still needs.
+        if self._db.damage:
+            return
         # Keep these rows while an inventory runs, because its list may contain files that were deleted since. An
         # inventory that begins later cannot contain them, because the nodes have already deleted them.
         if not self._is_listing:

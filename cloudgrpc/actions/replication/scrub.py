@@ -1,6 +1,7 @@
 """Scrub: find damaged and missing copies while another one is intact.
 
 Every node reads all its chunks slowly. It could lie about the result, so the gateway also reads random ones back.
+A pass ends with the node's backups and change log, whose IDs sort last.
 On an idle node, both wait for the daily window of `core.nodes.disk_rest`, and then catch up.
 """
 
@@ -28,6 +29,7 @@ from cloudgrpc.system import clock
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
+    from cloudgrpc.actions.database.piece_scrub import PieceScrub
     from cloudgrpc.actions.nodes.nodes import Nodes
     from cloudgrpc.config import Upkeep
     from cloudgrpc.core.replication.scrub import Claim
@@ -84,8 +86,16 @@ class _Proving:
 
 class Scrub:
     def __init__(
-        self, database: Database, nodes: Nodes, settings: Upkeep, busy: Callable[[], float], meters: Meters
+        self,
+        database: Database,
+        nodes: Nodes,
+        settings: Upkeep,
+        busy: Callable[[], float],
+        meters: Meters,
+        *,
+        pieces: PieceScrub | None = None,
     ) -> None:
+        self._pieces = pieces
         self._db = database
         self._nodes = nodes
         self._uses_windows = settings.scrub_days >= MIN_DAYS_FOR_WINDOWS
@@ -251,12 +261,13 @@ class Scrub:
         until = clock.monotonic() + ROUND_S
         while True:
             claims = await self._db.read(scrubs.next_claims, one.node_id, after, scrub.BATCH)
-            if not claims:
-                await self._end(one.node_id, began_at)
-                return
-            batch = scrub.batch(claims)
-            after = batch[-1].chunk_id
-            is_read = await self._read(one.node_id, began_at, batch)
+            if claims:
+                batch = scrub.batch(claims)
+                after = batch[-1].chunk_id
+                is_read = await self._read(one.node_id, began_at, batch)
+            else:
+                after = await self._read_pieces(one.node_id, began_at, after)
+                is_read = bool(after)
             if not is_read or not one.is_asked or clock.monotonic() > until or not self._may_read(one):
                 return
 
@@ -285,6 +296,24 @@ class Scrub:
             self._meters.scrub_bad_copies.inc(found.bad)
             self._nodes.repair_wanted.set()
         return found.is_going_on
+
+    async def _read_pieces(self, node_id: str, began_at: int, after: str) -> str:
+        """Verify a batch of backup pieces, and end the pass after the last. Return where to continue now, or ""."""
+        node = (await self._nodes.view()).get(node_id)
+        if node and self._pieces:
+            try:
+                batch = await self._pieces.verify_batch(node, after)
+            except CloudError as error:
+                log.warning("could not scrub the backups on %s, which will be retried: %s", node_id, error)
+                return ""
+            self._meters.scrubbed_bytes.inc(batch.bytes_read)
+            self._meters.scrub_bad_copies.inc(len(batch.bad))
+            found = await self._db.run(scrubs.note, node_id, began_at, batch.last_id, batch.bad)
+            await self._throttles[node_id].let(batch.bytes_read)
+            if not batch.is_last:
+                return batch.last_id if found.is_going_on else ""
+        await self._end(node_id, began_at)
+        return ""
 
     async def _end(self, node_id: str, began_at: int) -> None:
         if await self._db.run(scrubs.end, node_id, began_at):

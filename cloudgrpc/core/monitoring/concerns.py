@@ -273,6 +273,27 @@ class DatabaseFails(Concern):
     error: str
 
 
+class DatabaseCorrupt(Concern):
+    code = "database_damaged"
+    words = "The database is damaged: {reason}."
+    gravity = "critical"
+    hint = (
+        "Stop the gateway, move the database aside, start the gateway again, and restore the backup from the nodes"
+        " with: cloudgrpc admin backups --restore newest"
+    )
+    reason: str
+
+
+class KeysDamaged(Concern):
+    code = "keys_damaged"
+    words = "{count} encryption keys are damaged, and the nodes that are online have no good copy."
+    words_for_one = "{count} encryption key is damaged, and the nodes that are online have no good copy."
+    counted_by = "count"
+    gravity = "critical"
+    hint = "Bring back any offline nodes. List the files that can't be read with: cloudgrpc admin check"
+    count: int
+
+
 class DatabaseExposed(Concern):
     code = "database_exposed"
     words = "The connection to PostgreSQL uses {protection}."

@@ -99,8 +99,11 @@ class Changes:
         for heading in self._headings.values():
             yield from self._section(heading)
 
-    def applied_to(self, backup: Parts) -> Parts:
-        """Yield the backup that would have been made at the moment of the last segment. Raises: BackupUnreadable."""
+    def applied_to(self, backup: Parts, *, is_ordered: bool = True) -> Parts:
+        """Yield the backup that would have been made at the moment of the last segment. Raises: BackupUnreadable.
+
+        Without `is_ordered`, an entry may come before its folder, or lack one.
+        """
         header = next(backup)
         if isinstance(header, Header):
             self._check_schema(header)
@@ -114,7 +117,7 @@ class Changes:
             if heading != self._headings[heading.table]:
                 raise BackupUnreadable(reason=f"its change log has other columns in {heading.table}")
             present = chain(map(self._unchanged, parts), self._section(heading))
-            yield from self._folders_first(heading, present) if heading.table == "entry" else present
+            yield from self._folders_first(heading, present) if is_ordered and heading.table == "entry" else present
 
     def _check_schema(self, header: Header) -> None:
         if self._header and (header.cluster_id, header.schema) != (self._header.cluster_id, self._header.schema):

@@ -12,6 +12,7 @@ from urllib.parse import quote
 import psycopg2
 
 from cloudgrpc.core.clock import ClockState
+from cloudgrpc.core.database.key_check import ACCOUNT, StoredKey
 from cloudgrpc.errors import DatabaseUnavailable
 from cloudgrpc.meta.clock import confirmed
 from cloudgrpc.meta.connection import parameters
@@ -115,7 +116,7 @@ def look_at_sqlite(path: Path, timeout_s: float) -> SqliteLook:
         until = time.monotonic() + timeout_s
         connection.set_progress_handler(lambda: time.monotonic() > until, PROGRESS_STEPS)
         try:
-            faults = [str(fault) for (fault,) in connection.execute("PRAGMA quick_check(5)") if fault != "ok"]
+            faults = [str(fault) for (fault,) in connection.execute("PRAGMA integrity_check(5)") if fault != "ok"]
         except sqlite3.OperationalError as error:
             if error.sqlite_errorcode != sqlite3.SQLITE_INTERRUPT:
                 raise
@@ -143,6 +144,19 @@ def clock_state(settings: config.Database, path: Path) -> ClockState | None:
         with _sqlite(path) as connection:
             row = connection.execute(query).fetchone()
     return ClockState(*row) if row else None
+
+
+def account_keys(settings: config.Database, path: Path) -> list[StoredKey]:
+    """Return the accounts' wrapped keys, from PostgreSQL or from SQLite at `path`. Raises: DatabaseUnavailable."""
+    query = "SELECT account_id, wrapped_key FROM account WHERE wrapped_key <> ''"
+    if settings.host:
+        with _postgres(settings, CONNECT_S) as cursor:
+            cursor.execute(query)
+            rows = cursor.fetchall()
+    else:
+        with _sqlite(path) as connection:
+            rows = connection.execute(query).fetchall()
+    return [StoredKey(ACCOUNT, account_id, account_id, wrapped) for account_id, wrapped in rows]
 
 
 def standbys(settings: config.Database) -> tuple[int, bool]:

@@ -13,6 +13,7 @@ from cloudgrpc.meta.database import change_log, change_marks, recent_backups, re
 from cloudgrpc.meta.database.models import Backup, ChangeLog, NodeBackup
 from cloudgrpc.meta.db import now, rows
 from cloudgrpc.meta.events import events
+from cloudgrpc.meta.events.models import Event
 from cloudgrpc.meta.models import new_id
 
 if TYPE_CHECKING:
@@ -217,6 +218,23 @@ def note_tried() -> None:
     events.record(kinds.BackupTried())
 
 
+def has_passed_since(moment: int) -> bool:
+    """Return whether a restore test has passed since then."""
+    return Event.select().where(Event.at >= moment, Event.kind == kinds.BackupTried.code).exists()
+
+
+def _last_tested_name(found: Series) -> str:
+    """Return the newest full backup that has passed a test, or else the oldest one. It may have failed a later test.
+
+    A test always takes the newest backup, so its time says which one it was.
+    """
+    finished = [row for row in found.attempts if row.number is not None]
+    for row in finished[:-1]:
+        if has_passed_since(row.began_at):
+            return str(row.name)
+    return finished[-1].name if finished else ""
+
+
 def plan_thinning(found: Series, every_us: int, grace_us: int) -> Thinning:
     moment = confirmed_now()
     # While the nodes lack the present state, the series stands still, because its moments are all that is safe.
@@ -235,8 +253,12 @@ def plan_thinning(found: Series, every_us: int, grace_us: int) -> Thinning:
         for row in found.moments
     ]
     has_good_base = bool(found.base and not found.base.failure)
+    names = retention.obsolete(moments, intervals)
+    if any(row.name in names for row in found.attempts):
+        # A backup stays until a newer one has passed its test. The log after it still leads to the present.
+        names.discard(_last_tested_name(found))
     return Thinning(
-        names=retention.obsolete(moments, intervals),
+        names=names,
         yielding_ids=_firm_hold_ids() if intervals else [],
         is_past_grace=has_good_base and found.log.created_at < moment - grace_us,
     )

@@ -28,8 +28,10 @@ if TYPE_CHECKING:
 # The first column of each table gets an index. A column that an older backup lacks is null.
 COLUMNS = {
     "account": "account_id, email, full_name, root_id, wrapped_key, hides_screenshots",
-    "entry": "parent_id, entry_id, name, version_id, created_at, modified_at, modified_ns, is_hidden",
-    "version": "version_id, size_bytes, digest, wrapped_key, claimed_by, created_at, modified_ns, mode, link_target",
+    "entry": "parent_id, entry_id, account_id, name, version_id, created_at, modified_at, modified_ns, is_hidden",
+    "version": (
+        "version_id, entry_id, size_bytes, digest, wrapped_key, claimed_by, created_at, modified_ns, mode, link_target"
+    ),
     "extent": "version_id, position, chunk_id, length",
     "chunk": "chunk_id, is_sealed",
     "album": "account_id, album_id, name, is_selection, created_at",
@@ -53,7 +55,24 @@ SCHEMA = """
 ENTRY_FIELDS = """
     entry.rowid, entry.entry_id, entry.name, IFNULL(entry.version_id, ''), IFNULL(size_bytes, 0),
     COALESCE(version.modified_ns, version.created_at * 1000, entry.modified_ns, entry.modified_at * 1000), mode,
-    IFNULL(link_target, ''), IFNULL(digest, ''), IFNULL(wrapped_key, ''), IFNULL(claimed_by, '')
+    IFNULL(link_target, ''), IFNULL(digest, ''), IFNULL(wrapped_key, ''), IFNULL(claimed_by, ''),
+    version.rowid IS NOT NULL
+"""
+
+# Each of these finds a row whose counterpart is missing. A backup that was made from a damaged database has some.
+DANGLING = (
+    "SELECT 1 FROM account WHERE root_id <> '' AND root_id NOT IN (SELECT entry_id FROM entry)",
+    "SELECT 1 FROM entry WHERE parent_id IS NOT NULL AND parent_id NOT IN (SELECT entry_id FROM entry)",
+    "SELECT 1 FROM version WHERE entry_id NOT IN (SELECT entry_id FROM entry)",
+    "SELECT 1 FROM extent WHERE version_id NOT IN (SELECT version_id FROM version)",
+)
+
+# The entries that can't be reached from a root folder or from the trash, because a folder above them is unknown.
+UNREACHABLE = """
+    WITH RECURSIVE reachable (entry_id) AS (
+        SELECT root_id FROM account UNION SELECT entry_id FROM entry WHERE parent_id IS NULL
+        UNION SELECT entry.entry_id FROM reachable JOIN entry ON entry.parent_id = reachable.entry_id)
+    SELECT entry_id, parent_id, account_id, modified_at FROM entry WHERE entry_id NOT IN reachable
 """
 
 
@@ -80,6 +99,7 @@ class StoredEntry(NamedTuple):
     digest: str
     wrapped_key: str
     claimed_by: str
+    has_version_row: bool
 
 
 class StoredExtent(NamedTuple):
@@ -134,6 +154,50 @@ class Snapshot:
             self._db.execute(f"CREATE INDEX {table}_lookup ON {table} ({first_column})")
         self._db.execute("CREATE INDEX entry_marked ON entry (entry_id, is_hidden) WHERE is_hidden IS NOT NULL")
 
+    def is_consistent(self) -> bool:
+        return not any(self._db.execute(query).fetchone() for query in DANGLING)
+
+    def adopt_orphans(self, folder_name: str) -> None:
+        """Move the entries whose folder is unknown into a folder with this name, at the top of their account.
+
+        Each unknown folder becomes a subfolder that is named after its ID, so that its files stay together.
+        """
+        unreachable = {entry_id: rest for entry_id, *rest in self._db.execute(UNREACHABLE)}
+        self._db.execute("CREATE INDEX entry_by_id ON entry (entry_id)")
+        seen = set[str]()
+        for start_id, (_, account_id, modified_at) in unreachable.items():
+            path = set[str]()
+            top_id = start_id
+            while top_id in unreachable and top_id not in seen:
+                seen.add(top_id)
+                path.add(top_id)
+                top_id = unreachable[top_id][0]
+            if top_id in seen and top_id not in path:
+                continue
+            seen.add(top_id)
+            home_id = self._make_home(account_id, folder_name, modified_at)
+            if top_id in path:
+                # A move is missing, so that two folders are inside each other.
+                self._db.execute("UPDATE entry SET parent_id = ? WHERE entry_id = ?", (home_id, top_id))
+            else:
+                self._add_folder(top_id, home_id, top_id, modified_at)
+
+    def _make_home(self, account_id: str, name: str, modified_at: int) -> str:
+        """Return the ID of an account's folder for orphans, and add that folder if it's missing."""
+        home_id = f"orphans of {account_id}"
+        account = self._db.execute("SELECT root_id FROM account WHERE account_id = ?", [account_id]).fetchone()
+        if account and not self._db.execute("SELECT 1 FROM entry WHERE entry_id = ?", [home_id]).fetchone():
+            (root_id,) = account
+            taken = self.names_in(root_id)
+            while name in taken:
+                name += "_"
+            self._add_folder(home_id, root_id, name, modified_at)
+        return home_id
+
+    def _add_folder(self, entry_id: str, parent_id: str, name: str, modified_at: int) -> None:
+        statement = "INSERT INTO entry (entry_id, parent_id, name, created_at, modified_at) VALUES (?, ?, ?, ?, ?)"
+        self._db.execute(statement, (entry_id, parent_id, name, modified_at, modified_at))
+
     def owners(self) -> list[Owner]:
         """Return all accounts that are not removed, sorted by address."""
         query = f"SELECT {COLUMNS['account']} FROM account WHERE root_id <> '' ORDER BY email"
@@ -150,7 +214,7 @@ class Snapshot:
 
     def extents_of(self, version_id: str) -> list[StoredExtent]:
         """Return the chunks of a version's content in order, without its previews."""
-        query = """SELECT position, chunk_id, length, is_sealed FROM extent LEFT JOIN chunk USING (chunk_id)
+        query = """SELECT position, chunk_id, length, IFNULL(is_sealed, 1) FROM extent LEFT JOIN chunk USING (chunk_id)
             WHERE version_id = ? AND position >= 0 ORDER BY position"""
         return [StoredExtent(*row) for row in self._db.execute(query, [version_id])]
 
@@ -168,7 +232,7 @@ class Snapshot:
 
     def tasks(self, action: Action) -> Iterator[Task]:
         """Yield the tasks of one kind in the order in which they were added."""
-        query = f"""SELECT path, account_id, former_path, {ENTRY_FIELDS}
+        query = f"""SELECT path, task.account_id, former_path, {ENTRY_FIELDS}
             FROM task CROSS JOIN entry ON entry.rowid = entry_row LEFT JOIN version USING (version_id)
             WHERE action = ? ORDER BY task.rowid"""
         for path, account_id, former_path, *fields in self._db.execute(query, [action.value]):
@@ -203,7 +267,7 @@ class Snapshot:
             WHERE account_id = ? AND dated_by = 'owner'""")
         hidden_days = select("SELECT day FROM hidden_day WHERE account_id = ?")
         hidden = select("""SELECT path, is_hidden FROM entry CROSS JOIN place USING (entry_id)
-            WHERE account_id = ? AND is_hidden IS NOT NULL""")
+            WHERE place.account_id = ? AND is_hidden IS NOT NULL""")
         renamed = select("SELECT path, original_name FROM place WHERE account_id = ? AND original_name IS NOT NULL")
         return ExportedAccount(
             cloudgrpc_export=FORMAT,

@@ -9,6 +9,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from cloudgrpc.core import event_kinds as kinds
+from cloudgrpc.core.database.node_backups import is_piece
 from cloudgrpc.core.replication import scrub
 from cloudgrpc.core.replication.scrub import Claim, ProofResult, Trust
 from cloudgrpc.errors import NodeUnknown
@@ -95,13 +96,22 @@ def note(node_id: str, began_at: int, after: str, bad: Sequence[tuple[str, str]]
     `began_at` identifies the pass. If it has been restarted or ended since, only the bad copies are recorded.
     """
     node = locked(Node.select().where((Node.node_id == node_id) & (Node.scrub_began_at == began_at))).first()
-    found = sum(copies.mark_bad(chunk_id, node_id, reason) for chunk_id, reason in bad)
+    found = sum(_note_bad(chunk_id, node_id, reason) for chunk_id, reason in bad)
     if node is not None:
         # Never go back, because another gateway may have continued this pass at the same time.
         Node.update(scrub_after=max(after, node.scrub_after), scrub_bad=Node.scrub_bad + found).where(
             Node.node_id == node_id
         ).execute()
     return Noted(found, node is not None)
+
+
+def _note_bad(chunk_id: str, node_id: str, reason: str) -> bool:
+    """Return False if the copy was already known to be bad."""
+    if not is_piece(chunk_id):
+        return copies.mark_bad(chunk_id, node_id, reason)
+    # The pieces of backups have no rows to mark.
+    events.record(kinds.CopyBad(node_id=node_id, chunk_id=chunk_id, reason=reason))
+    return True
 
 
 def end(node_id: str, began_at: int) -> bool:

@@ -26,10 +26,13 @@ from cloudgrpc.actions.clock_watch import ClockWatch
 from cloudgrpc.actions.database.backup_store import BackupStore
 from cloudgrpc.actions.database.backups import Backups
 from cloudgrpc.actions.database.cluster_choice import ClusterChoice
+from cloudgrpc.actions.database.damage_watch import DamageWatch
+from cloudgrpc.actions.database.key_repair import LiveKeyRepair
 from cloudgrpc.actions.database.log_keeping import LogKeeper
 from cloudgrpc.actions.database.log_shipping import LogShipper
 from cloudgrpc.actions.database.moving import Moving
 from cloudgrpc.actions.database.node_backups import NodeBackups
+from cloudgrpc.actions.database.piece_scrub import PieceScrub
 from cloudgrpc.actions.database.recovery import Recovery
 from cloudgrpc.actions.database.restore_mode import RestoreMode
 from cloudgrpc.actions.encryption.master_keys import MasterKeys
@@ -210,11 +213,11 @@ class GatewayComponents:
         self.cluster = ClusterComponents(base)
         self.people = AccountComponents(base, self)
         self.drive = FileComponents(base, self)
+        self.database = DatabaseComponents(base, self)
         self.replication = ReplicationComponents(base, self)
         self.transfers = TransferComponents(base, self)
         self.public = LinkComponents(base, self)
         self.photos = PhotoComponents(base, self)
-        self.database = DatabaseComponents(base, self)
         self.sales = PaymentComponents(base, self)
         self.monitoring = MonitoringComponents(base, self)
 
@@ -382,7 +385,7 @@ class ReplicationComponents:
             extras=surplus,
             rebalance=Rebalance(database, copier, surplus, meters, throttle=slow, settings=settings),
         )
-        self.scrub = Scrub(database, nodes, settings, built.busy, meters)
+        self.scrub = Scrub(database, nodes, settings, built.busy, meters, pieces=built.database.piece_scrub)
         self.garbage_collector = GarbageCollector(database, nodes, settings)
         # The collector waits out the grace period of unused chunks. `Reclaiming` deletes them earlier if space is
         # short.
@@ -508,6 +511,9 @@ class DatabaseComponents:
         is_on_trial = (config.data_folder / ON_TRIAL).exists()
         self.log_shipper = LogShipper(database, store, nodes, config.upkeep, way_back_at, is_on_trial=is_on_trial)
         self.log_keeper = LogKeeper(database, store, self.log_shipper, nodes, config.upkeep, way_back_at=way_back_at)
+        self.piece_scrub = PieceScrub(store, nodes, keys, on_loss=self.log_keeper.compare_soon)
+        self.damage_watch = DamageWatch(database, config.data_folder)
+        self.key_repair = LiveKeyRepair(database, store)
         self.node_backups = NodeBackups(
             database,
             self.backups,
@@ -516,6 +522,7 @@ class DatabaseComponents:
             config.upkeep,
             shipper=self.log_shipper,
             keeper=self.log_keeper,
+            key_repair=self.key_repair,
             trial=partial(self_backup.try_restore, config, base.config_file),
         )
         self.moving = Moving(database, nodes, self.node_backups, built.restore_mode, keys)
@@ -558,6 +565,8 @@ class MonitoringComponents:
                 partial(schedule.concerns, config.data_folder),
                 built.sales.claims.concerns,
                 built.public.links.concerns,
+                built.database.damage_watch.concerns,
+                built.database.key_repair.concerns,
                 built.database.node_backups.concerns,
                 built.overload.concerns,
             ],

@@ -156,6 +156,7 @@ def _of_database(built: GatewayComponents) -> dict[str, Task]:
         "change log": periodic(built.database.log_shipper.round),
         "backups": Task(built.database.node_backups.round),
         "backup copies": Task(built.database.log_keeper.round),
+        "database damage": periodic(built.database.damage_watch.round),
         "upgrade backups": Task(partial(upgrade_backups.delete_expired, database, config.upkeep)),
         "old events": Task(built.monitoring.feed.tidy, is_pausable=False),
         "event trimming": Task(Trimming(database).round),

@@ -3524,6 +3524,8 @@ export interface Concerns {
   "disk_low": { node_id: string; free_bytes: number; folder: string };
   "disk_low.full": { node_id: string; free_bytes: number; folder: string };
   "database_fails": { node_id: string; error: string };
+  "database_damaged": { node_id: string; reason: string };
+  "keys_damaged": { node_id: string; count: number };
   "database_exposed": { node_id: string; protection: string };
   "mail_near": { node_id: string; sent: number; per_day: number };
   "mail_budget.low": { node_id: string; sent: number; per_day: number };
@@ -4017,6 +4019,7 @@ export interface Events {
   "clock.jumped": { finding: string; seconds: number };
   "clock.confirmed": { witness: string };
   "master_key.rewrapped": { key_id: string; accounts: number };
+  "keys.repaired": { count: number };
   "sealing.begun": object;
   "sealing.done": object;
   "repair.asked": { now: boolean };

@@ -1,0 +1,66 @@
+"""Warn that the database is damaged, from the first error that says so until a full check passes.
+
+Most queries never touch a damaged page, so a single error must be enough for an alert. It's recorded in a file, which
+survives a restart and doesn't need the database.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from contextlib import suppress
+from typing import TYPE_CHECKING
+
+from cloudgrpc.core.monitoring.concerns import DatabaseCorrupt
+from cloudgrpc.errors import DatabaseDamaged
+from cloudgrpc.meta.database import integrity
+from cloudgrpc.system import clock
+from cloudgrpc.trust import private_files
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+    from cloudgrpc.core.monitoring.concerns import Concern
+    from cloudgrpc.meta.db import Database
+
+log = logging.getLogger(__name__)
+
+RECORD = "database-damaged"
+
+# A damaged database is checked again this often, and at each start, because the admin may have replaced it.
+RECHECK_S = 3600.0
+
+
+class DamageWatch:
+    def __init__(self, database: Database, data_folder: Path) -> None:
+        self._db = database
+        self._record = data_folder / RECORD
+        with suppress(OSError):
+            database.damage = database.damage or self._record.read_text(errors="replace")
+        self._recheck_at_s = clock.monotonic() if database.damage else None
+
+    async def round(self) -> None:
+        """Record new damage, or check whether known damage is gone. Raises: LocalFile, DatabaseUnavailable."""
+        if not self._db.damage:
+            return
+        if self._recheck_at_s is None:
+            self._recheck_at_s = clock.monotonic() + RECHECK_S
+        elif clock.monotonic() >= self._recheck_at_s and await self._is_intact():
+            log.info("the database has passed its integrity check")
+            await asyncio.to_thread(private_files.forget, self._record)
+            self._db.damage = ""
+            self._recheck_at_s = None
+            return
+        if not self._record.exists():
+            await asyncio.to_thread(private_files.write, self._record, self._db.damage.encode())
+
+    async def concerns(self) -> list[Concern]:
+        return [DatabaseCorrupt(reason=self._db.damage)] if self._db.damage else []
+
+    async def _is_intact(self) -> bool:
+        try:
+            await self._db.read(integrity.check)
+        except DatabaseDamaged:
+            self._recheck_at_s = clock.monotonic() + RECHECK_S
+            return False
+        return True

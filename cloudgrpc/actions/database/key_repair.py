@@ -1,0 +1,101 @@
+"""Replace damaged keys with their good copies from earlier restore points, in a backup or in the live database.
+
+The change log copies a damaged key like any other change. But the full backups and the earlier segments on the nodes
+still have the key as it was.
+"""
+
+from __future__ import annotations
+
+import logging
+from typing import TYPE_CHECKING
+
+from cloudgrpc.actions.database import spool
+from cloudgrpc.actions.database.backup_reader import in_thread
+from cloudgrpc.core.database import backup_format
+from cloudgrpc.core.database.key_check import KeyCheck, keys_in, replace_keys
+from cloudgrpc.core.monitoring.concerns import KeysDamaged
+from cloudgrpc.errors import BackupUnreadable
+from cloudgrpc.meta.database.restoring import PIECE_BYTES, parts_of
+from cloudgrpc.meta.encryption import stored_keys
+
+if TYPE_CHECKING:
+    from collections.abc import AsyncIterator
+
+    from cloudgrpc.actions.database.backup_reader import BackupReader
+    from cloudgrpc.core.database.key_check import StoredKey
+    from cloudgrpc.core.encryption.sealing import Keyring
+    from cloudgrpc.core.monitoring.concerns import Concern
+    from cloudgrpc.meta.db import Database
+
+log = logging.getLogger(__name__)
+
+
+class BackupKeyRepair:
+    """Repairs the keys in a backup on its way to a restore or an export."""
+
+    def __init__(self, reader: BackupReader, keyring: Keyring) -> None:
+        self._reader = reader
+        self._keyring = keyring
+        # How many keys were replaced in the last backup.
+        self.repaired_count = 0
+
+    async def repaired(self, pieces: AsyncIterator[bytes]) -> AsyncIterator[bytes]:
+        """Yield the backup again. A key without a good copy stays as it is. Raises: BackupUnreadable, LocalFile."""
+        with spool.opened(self._reader.folder) as file:
+            await spool.receive(file, pieces)
+            check = await in_thread(lambda: KeyCheck(self._keyring, keys_in(parts_of(file))))
+            await _find_good_copies(self._reader, check)
+            self.repaired_count = len(check.replacements)
+            if check.replacements:
+                output = backup_format.write(replace_keys(parts_of(file, with_empty=True), check.replacements))
+            else:
+                file.seek(0)
+                output = iter(lambda: file.read(PIECE_BYTES), b"")
+            while (piece := await in_thread(lambda: next(output, None))) is not None:
+                yield piece
+
+
+class LiveKeyRepair:
+    """Repairs the keys in the gateway's own database, and warns about those that it can't repair."""
+
+    def __init__(self, database: Database, reader: BackupReader) -> None:
+        self._db = database
+        self._reader = reader
+        self._unrepaired: list[StoredKey] = []
+        # The nodes that were searched for those keys in vain.
+        self._searched_ids: set[str] = set()
+
+    async def run(self, *, with_files: bool) -> None:
+        """Check the keys of all accounts. `with_files` adds those of the files, which takes much longer."""
+        check = await self._db.read(stored_keys.check, with_files=with_files)
+        if (check.unrepaired or self._unrepaired) and not with_files:
+            # A replacement for an account's key is verified with the keys of its files.
+            check = await self._db.read(stored_keys.check, with_files=True)
+        if check.unrepaired:
+            node_ids = {store.name for store, _ in await self._reader.bases.listings()}
+            if check.unrepaired != self._unrepaired or not node_ids <= self._searched_ids:
+                await _find_good_copies(self._reader, check)
+                self._searched_ids = node_ids
+        if check.replacements:
+            await self._db.run(stored_keys.replace, check.replacements)
+            log.warning("replaced %d damaged encryption keys with good copies", len(check.replacements))
+        self._unrepaired = check.unrepaired
+
+    async def concerns(self) -> list[Concern]:
+        return [KeysDamaged(count=len(self._unrepaired))] if self._unrepaired else []
+
+
+async def _find_good_copies(reader: BackupReader, check: KeyCheck) -> None:
+    """Search the full backups and then the segments, newest first, until every damaged key has a replacement."""
+    for kind in (reader.bases, reader.segments):
+        if not check.unrepaired:
+            return
+        with spool.opened(reader.folder) as file:
+            for stored in (await kind.find()).files:
+                try:
+                    await spool.receive(file, kind.read(stored))
+                    await in_thread(lambda: check.offer(keys_in(parts_of(file))))
+                except BackupUnreadable:
+                    continue
+                if not check.unrepaired:
+                    return

@@ -1,0 +1,124 @@
+"""Verify and repair one node's copies of the backups and the change log, as the last part of its scrub pass.
+
+No table has the checksums of these pieces, so the node can't verify them alone. The gateway reads them back and
+decrypts them, which also works with the nodes of earlier releases.
+"""
+
+from __future__ import annotations
+
+import logging
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING
+
+from cloudgrpc.actions.database.sealed_files import pieces_on, unseal
+from cloudgrpc.core.replication.scrub import BATCH
+from cloudgrpc.errors import BackupUnreadable, ChunkCorrupt, ChunkMissing, CloudError, DiskFailed, NodeUnavailable
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from cloudgrpc.actions.database.backup_store import BackupStore
+    from cloudgrpc.actions.database.sealed_files import Keys
+    from cloudgrpc.actions.nodes.nodes import Nodes
+    from cloudgrpc.chunks.base import Chunk, ChunkStore
+    from cloudgrpc.core.database.node_backups import Piece
+    from cloudgrpc.meta.nodes.nodes import NodeState
+
+log = logging.getLogger(__name__)
+
+# Smaller than a batch of chunks, because these bytes cross the node's connection.
+BATCH_BYTES = 8 << 20
+
+
+@dataclass
+class PieceBatch:
+    """The result of verifying some pieces. `bad` has the ID of each damaged one, with the reason."""
+
+    last_id: str
+    bytes_read: int = 0
+    bad: list[tuple[str, str]] = field(default_factory=list)
+    is_last: bool = True
+
+
+class PieceScrub:
+    """`on_loss` is called when a damaged piece has no good copy, so that a new backup replaces it."""
+
+    def __init__(self, store: BackupStore, nodes: Nodes, keys: Keys, on_loss: Callable[[], None]) -> None:
+        self._store = store
+        self._nodes = nodes
+        self._keys = keys
+        self._on_loss = on_loss
+        self._kinds = {kind.prefix: kind for kind in (store.bases, store.segments, store.journals)}
+
+    async def verify_batch(self, node: NodeState, after: str) -> PieceBatch:
+        """Verify and repair the pieces that follow this chunk ID. Raises: CloudError if the node doesn't respond."""
+        target = self._nodes.store(node)
+        listed = await self._list(target)
+        batch = PieceBatch(last_id=after)
+        for count, piece in enumerate(piece for piece in listed if piece.chunk_id > after):
+            if count == BATCH or batch.bytes_read >= BATCH_BYTES:
+                batch.is_last = False
+                return batch
+            await self._verify(piece, target, batch)
+            batch.last_id = piece.chunk_id
+        if listed:
+            await self._add_missing(node, {piece.name for piece in listed})
+        return batch
+
+    async def _list(self, target: ChunkStore) -> list[Piece]:
+        listed = []
+        for prefix in sorted(self._kinds):
+            pieces = await pieces_on(target, prefix)
+            if pieces is None:
+                raise NodeUnavailable(node_id=target.name, reason="it didn't list its backups")
+            listed += pieces
+        return listed
+
+    async def _verify(self, piece: Piece, target: ChunkStore, batch: PieceBatch) -> None:
+        chunk = None
+        try:
+            chunk = await target.get(piece.chunk_id)
+            batch.bytes_read += len(chunk.data)
+            await unseal(piece, chunk, self._keys())
+        except ChunkMissing:
+            # It was merged or has expired since it was listed.
+            return
+        except (ChunkCorrupt, DiskFailed) as error:
+            good_copy = await self._find_good_copy(piece, target)
+            if chunk and not good_copy:
+                # It matches its checksum, so it may be intact but sealed with a master key that was removed.
+                return
+            batch.bad.append((piece.chunk_id, f"found by scrubbing: {error.code}"))
+            if not good_copy:
+                self._on_loss()
+                return
+            try:
+                await target.put(good_copy)
+            except CloudError as put_error:
+                log.warning("could not repair the backup %s on %s: %s", piece.name, target.name, put_error)
+
+    async def _find_good_copy(self, piece: Piece, target: ChunkStore) -> Chunk | None:
+        kind = self._kinds[piece.prefix]
+        holders = [store for store, pieces in await kind.listings() if store.name != target.name and piece in pieces]
+        try:
+            chunk, _ = await kind.fetch(piece, holders)
+        except BackupUnreadable:
+            return None
+        return chunk
+
+    async def _add_missing(self, node: NodeState, held_names: set[str]) -> None:
+        """Complete the restore points whose full backup this node has, where they have too few copies.
+
+        A node sets a damaged piece aside whenever it reads one, so the piece may be gone before the scrub gets to it.
+        """
+        store = self._store
+        copies = await store.copies()
+        ways = [way for point in (await store.find()).backups for way in point.ways if way.base.name in held_names]
+        files = {way.base: store.bases for way in ways}
+        files |= {segment: store.segments for way in ways for segment in way.segments}
+        for file, kind in files.items():
+            if len(file.node_ids) < copies:
+                try:
+                    await store.complete(kind, file, node)
+                except CloudError as error:
+                    log.warning("could not repair the backup %s on %s: %s", file.name, node.node_id, error)

@@ -1,0 +1,161 @@
+"""Find the wrapped keys of accounts and files that are damaged, and choose good copies to replace them.
+
+Key wrapping (RFC 3394) has an integrity check, so a damaged key never unwraps. The key of an account or a version never
+changes either, so a copy from any earlier time is still the right one.
+"""
+
+from __future__ import annotations
+
+import re
+from collections import defaultdict
+from typing import TYPE_CHECKING, NamedTuple
+
+from cloudgrpc.core.database.backup_format import TableRows
+from cloudgrpc.core.encryption.rotation import FINGERPRINT_DIGITS
+from cloudgrpc.errors import KeyDamaged, MasterKeyMissing
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator
+
+    from cloudgrpc.core.database.backup_format import Header
+    from cloudgrpc.core.encryption.sealing import AccountKey, Keyring
+
+ACCOUNT = "account"
+VERSION = "version"
+
+# A replacement for an account's key must unwrap one of this many file keys. After a restore, an account that had no key
+# yet gets a different one, and the nodes may still have the first.
+SAMPLE_SIZE = 8
+
+_MASTER_ID = re.compile(rf"[0-9a-f]{{{FINGERPRINT_DIGITS}}}:")
+
+
+class StoredKey(NamedTuple):
+    """The wrapped key in a row of ACCOUNT or VERSION. An account is its own owner."""
+
+    table: str
+    row_id: str
+    owner_id: str
+    wrapped: str
+
+
+class KeyCheck:
+    """Checks keys, of which an account's must come before those of its files.
+
+    The files of an account whose key is damaged or needs a missing master key can't be checked, and don't count.
+    """
+
+    def __init__(self, keyring: Keyring, keys: Iterable[StoredKey]) -> None:
+        self._keyring = keyring
+        self._account_keys: dict[str, AccountKey] = {}
+        self._samples = defaultdict[str, list[str]](list)
+        # The damaged keys that have no replacement yet, by table and row.
+        self._damaged: dict[tuple[str, str], StoredKey] = {}
+        self.replacements: dict[StoredKey, str] = {}
+        for key in keys:
+            if key.table == ACCOUNT:
+                self._check_account(key)
+            else:
+                self._check_version(key)
+
+    @property
+    def unrepaired(self) -> list[StoredKey]:
+        return list(self._damaged.values())
+
+    @property
+    def damaged_count(self) -> int:
+        return len(self._damaged) + len(self.replacements)
+
+    def offer(self, earlier_keys: Iterable[StoredKey]) -> None:
+        """Take replacements from the keys of an earlier restore point."""
+        for earlier in earlier_keys:
+            damaged = self._damaged.get((earlier.table, earlier.row_id))
+            if damaged and self._fits(damaged, earlier.wrapped):
+                self.replacements[damaged] = earlier.wrapped
+                del self._damaged[earlier.table, earlier.row_id]
+
+    def _check_account(self, key: StoredKey) -> None:
+        if account_key := self._unwrap_account(key.wrapped):
+            self._account_keys[key.row_id] = account_key
+            return
+        # If only the master key's ID is damaged, the rest still unwraps with one of our master keys.
+        for key_id in self._keyring.ids:
+            corrected = f"{key_id}:{key.wrapped[FINGERPRINT_DIGITS + 1 :]}"
+            if account_key := self._unwrap_account(corrected):
+                self._account_keys[key.row_id] = account_key
+                self.replacements[key] = corrected
+                return
+        needs_other_master_key = (
+            _MASTER_ID.match(key.wrapped) and key.wrapped[:FINGERPRINT_DIGITS] not in self._keyring.ids
+        )
+        if not needs_other_master_key:
+            self._damaged[ACCOUNT, key.row_id] = key
+
+    def _check_version(self, key: StoredKey) -> None:
+        if account_key := self._account_keys.get(key.owner_id):
+            if not _unwraps(account_key, key.wrapped):
+                self._damaged[VERSION, key.row_id] = key
+        elif (ACCOUNT, key.owner_id) in self._damaged and len(self._samples[key.owner_id]) < SAMPLE_SIZE:
+            self._samples[key.owner_id].append(key.wrapped)
+
+    def _fits(self, damaged: StoredKey, wrapped: str) -> bool:
+        if damaged.table == VERSION:
+            return _unwraps(self._account_keys[damaged.owner_id], wrapped)
+        account_key = self._unwrap_account(wrapped)
+        if account_key is None:
+            return False
+        samples = self._samples[damaged.row_id]
+        return not samples or any(_unwraps(account_key, sample) for sample in samples)
+
+    def _unwrap_account(self, wrapped: str) -> AccountKey | None:
+        try:
+            return self._keyring.account_key(wrapped)
+        except (KeyDamaged, MasterKeyMissing):
+            return None
+
+
+def keys_in(parts: Iterable[Header | TableRows]) -> Iterator[StoredKey]:
+    """Yield the keys in a backup or a segment, and stop reading after the last one."""
+    unseen_tables = {ACCOUNT, VERSION}
+    for part in parts:
+        if not isinstance(part, TableRows):
+            continue
+        if not unseen_tables and part.heading.table not in {ACCOUNT, VERSION}:
+            return
+        unseen_tables.discard(part.heading.table)
+        yield from (key for key, _ in _keyed_rows(part))
+
+
+def replace_keys(
+    parts: Iterable[Header | TableRows], replacements: dict[StoredKey, str]
+) -> Iterator[Header | TableRows]:
+    """Yield the parts of a backup with these keys replaced."""
+    for part in parts:
+        if isinstance(part, TableRows):
+            for key, row in _keyed_rows(part):
+                if key in replacements:
+                    row[part.heading.columns.index("wrapped_key")] = replacements[key]
+        yield part
+
+
+def _keyed_rows(part: TableRows) -> Iterator[tuple[StoredKey, list[object]]]:
+    table = part.heading.table
+    columns = part.heading.columns
+    if table not in {ACCOUNT, VERSION}:
+        return
+    # The backups of early releases lack some of these columns. Their keys aren't checked.
+    names = (f"{table}_id", "account_id" if table == ACCOUNT else "owner_id", "wrapped_key")
+    if not set(names) <= set(columns):
+        return
+    id_place, owner_place, key_place = map(columns.index, names)
+    for row in part.rows:
+        if row[key_place]:
+            yield StoredKey(table, row[id_place], row[owner_place], str(row[key_place])), row
+
+
+def _unwraps(account_key: AccountKey, wrapped: str) -> bool:
+    try:
+        account_key.unwrap(wrapped)
+    except KeyDamaged:
+        return False
+    return True

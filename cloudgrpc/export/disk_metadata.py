@@ -1,0 +1,158 @@
+"""Load the best state of the metadata that some disks still give, and note what may be missing from it.
+
+Unlike a restore, an export can use a state that never existed. So it reads on past a damaged part of the change log,
+and makes do with the log alone if no full backup is left.
+"""
+
+from __future__ import annotations
+
+from contextlib import ExitStack
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING
+
+from cloudgrpc.actions.database import spool
+from cloudgrpc.actions.database.key_repair import BackupKeyRepair
+from cloudgrpc.errors import BackupUnreadable, ExportFailed
+from cloudgrpc.export.source import Gap
+from cloudgrpc.meta.export.snapshot import loaded
+from cloudgrpc.terminal.language import tr
+
+if TYPE_CHECKING:
+    from collections.abc import AsyncIterator, Iterator
+    from typing import BinaryIO
+
+    from cloudgrpc.actions.database.backup_reader import BackupReader, Found, StoredBackup
+    from cloudgrpc.actions.database.sealed_files import SealedFile
+    from cloudgrpc.core.encryption.sealing import Keyring
+    from cloudgrpc.meta.export.snapshot import Snapshot
+
+
+@dataclass
+class DiskMetadata:
+    """`position` and `node_ids` come from the last file that was applied."""
+
+    snapshot: Snapshot
+    position: str
+    node_ids: list[str]
+    gaps: list[Gap] = field(default_factory=list)
+    # A disk has pieces that are damaged, or that no key opens.
+    has_suspects: bool = False
+    repaired_keys: int = 0
+
+
+class MetadataLoader:
+    """`file` is a temporary file. The snapshot stays open as long as `stack`."""
+
+    def __init__(self, reader: BackupReader, keyring: Keyring, file: BinaryIO, stack: ExitStack) -> None:
+        self._reader = reader
+        self._key_repair = BackupKeyRepair(reader, keyring)
+        self._file = file
+        self._open_snapshot = stack.enter_context(ExitStack())
+        # The newest backup that could be read, but that lacks rows.
+        self._inconsistent: StoredBackup | None = None
+
+    async def load(self) -> DiskMetadata:
+        """Raises: ExportFailed, LocalFile, OSError."""
+        first_search = await self._reader.find()
+        # A merge during the search looks like a gap.
+        found = await self._reader.find() if any(one.gap for one in first_search.backups) else first_search
+        found, backup, snapshot = await self._load_newest_intact(found)
+
+        start = backup or self._inconsistent
+        later = [segment for segment in await self._list_log(found) if not start or segment.end > start.position]
+        if backup and snapshot and not later:
+            snapshot.made_at = backup.moment
+            metadata = DiskMetadata(snapshot, backup.position, backup.manifest.node_ids)
+        elif salvaged := await self._salvage(start, later):
+            metadata = salvaged
+        else:
+            has_unreadable = bool(first_search.backups or first_search.unreadable or first_search.suspects)
+            raise ExportFailed(reason=no_backup_words(has_unreadable=has_unreadable))
+
+        known_ends = [*first_search.unreadable]
+        for newest in first_search.backups[:1]:
+            known_ends += [newest.position, *(segment.end for segment in newest.after_gap)]
+        if max(known_ends, default="") > metadata.position:
+            metadata.gaps.append(Gap(since_at=metadata.snapshot.made_at, until_at=None))
+        metadata.has_suspects = bool(first_search.suspects)
+        metadata.repaired_keys = self._key_repair.repaired_count
+        return metadata
+
+    async def _load_newest_intact(self, found: Found) -> tuple[Found, StoredBackup | None, Snapshot | None]:
+        """Return the last search, and the newest restore point that is readable and consistent, with its snapshot.
+
+        Each failure is followed by a new search. That finds a way around a damaged piece, and also finds the segment
+        into which a running gateway has just merged the ones that have vanished.
+        """
+        failed: list[list[str]] = []
+        while backup := next((way for way in _ways(found) if _file_names(way) not in failed), None):
+            failed.append(_file_names(backup))
+            try:
+                snapshot = await self._load(self._reader.read(backup))
+            except BackupUnreadable:
+                found = await self._reader.find()
+                continue
+            if snapshot.is_consistent():
+                return found, backup, snapshot
+            self._inconsistent = self._inconsistent or backup
+        return found, None, None
+
+    async def _list_log(self, found: Found) -> list[SealedFile]:
+        """Return the segments up to the end of the log, oldest first, whether or not they connect."""
+        if found.backups:
+            return [*found.backups[0].segments, *found.backups[0].after_gap]
+        return sorted((await self._reader.segments.find()).files, key=lambda segment: segment.end)
+
+    async def _salvage(self, start: StoredBackup | None, later: list[SealedFile]) -> DiskMetadata | None:
+        """Apply every readable segment of `later` to a restore point, or to nothing. Return None if nothing is left."""
+        if not (start or later):
+            return None
+        skipped: list[SealedFile] = []
+        segments = [*start.segments, *later] if start else later
+        try:
+            snapshot = await self._load(self._reader.salvaged(segments, start.base if start else None, skipped))
+        except BackupUnreadable:
+            # A newer release may have written it, which the admin must be told.
+            if len(skipped) < len(segments):
+                raise
+            return None
+        snapshot.adopt_orphans(tr("Recovered files"))
+
+        gaps = []
+        last = start.files[-1] if start else None
+        position = start.position if start else ""
+        if start and start is self._inconsistent:
+            gaps.append(Gap(since_at=None, until_at=start.moment))
+        for segment in later:
+            if segment in skipped:
+                continue
+            if segment.start > position:
+                gaps.append(Gap(last.manifest.made_at if last else None, segment.manifest.made_at))
+            last = segment
+            position = segment.end
+        if last is None:
+            return None
+        snapshot.made_at = last.manifest.made_at
+        return DiskMetadata(snapshot, position, last.manifest.node_ids, gaps)
+
+    async def _load(self, pieces: AsyncIterator[bytes]) -> Snapshot:
+        """Load a backup in place of the last one. Raises: BackupUnreadable."""
+        self._open_snapshot.close()
+        await spool.receive(self._file, self._key_repair.repaired(pieces))
+        return self._open_snapshot.enter_context(loaded(self._file))
+
+
+def no_backup_words(*, has_unreadable: bool) -> str:
+    if has_unreadable:
+        return tr(
+            "no backup on these disks opens with these keys; use this drive's newest code or kit, or add another disk"
+        )
+    return tr("these disks have no backup of the metadata; add the drive's other disks with --from")
+
+
+def _ways(found: Found) -> Iterator[StoredBackup]:
+    return (way for point in found.backups for way in point.ways)
+
+
+def _file_names(backup: StoredBackup) -> list[str]:
+    return [file.name for file in backup.files]

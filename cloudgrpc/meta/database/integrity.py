@@ -1,0 +1,27 @@
+"""Check the live database for damage that an ordinary query wouldn't notice."""
+
+from __future__ import annotations
+
+from cloudgrpc.errors import DatabaseDamaged
+from cloudgrpc.meta.database.backup import name_of
+from cloudgrpc.meta.db import is_postgres, lift_timeouts
+from cloudgrpc.meta.models import DATABASE
+from cloudgrpc.meta.tables import TABLES
+
+
+def check() -> None:
+    """Read the whole database. Call this in a read transaction. Raises: DatabaseDamaged."""
+    if is_postgres():
+        _read_every_row()
+        return
+    # After a lost write, each page is valid but an index lacks rows. `quick_check` doesn't compare them.
+    (fault,) = DATABASE.execute_sql("PRAGMA integrity_check(1)").fetchone()
+    if fault != "ok":
+        raise DatabaseDamaged(reason=fault.splitlines()[-1])
+
+
+def _read_every_row() -> None:
+    """PostgreSQL has no built-in check, but it verifies each page that it reads."""
+    lift_timeouts()
+    for table in TABLES:
+        DATABASE.execute_sql(f"SELECT count(whole_row::text) FROM {name_of(table)} AS whole_row")  # noqa: S608 - our own tables

@@ -1,0 +1,58 @@
+"""Check the wrapped keys in the database, and replace the damaged ones."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+from cloudgrpc.core import event_kinds as kinds
+from cloudgrpc.core.database.key_check import ACCOUNT, VERSION, KeyCheck, StoredKey
+from cloudgrpc.meta.accounts.models import Account
+from cloudgrpc.meta.db import lift_timeouts, rows
+from cloudgrpc.meta.encryption import sealing
+from cloudgrpc.meta.events import events
+from cloudgrpc.meta.files.models import Version
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+PAGE = 10_000
+
+
+def check(*, with_files: bool) -> KeyCheck:
+    """Unwrap the key of every account, and with `with_files` that of every version."""
+    lift_timeouts()
+
+    def keys() -> Iterator[StoredKey]:
+        yield from _keys(ACCOUNT, Account.account_id, Account.account_id, Account.wrapped_key)
+        if with_files:
+            yield from _keys(VERSION, Version.version_id, Version.owner_id, Version.wrapped_key)
+
+    return KeyCheck(sealing.keyring(), keys())
+
+
+def replace(replacements: dict[StoredKey, str]) -> None:
+    """Replace the keys that are still as they were found. The key of an account that was erased since stays deleted."""
+    count = 0
+    for key, wrapped in replacements.items():
+        query: Any
+        if key.table == ACCOUNT:
+            query = Account.update(wrapped_key=wrapped)
+            query = query.where(Account.account_id == key.row_id, Account.wrapped_key == key.wrapped)
+        else:
+            query = Version.update(wrapped_key=wrapped)
+            query = query.where(Version.version_id == key.row_id, Version.wrapped_key == key.wrapped)
+        count += query.execute()
+    note_repaired(count)
+
+
+def note_repaired(count: int) -> None:
+    if count:
+        events.record(kinds.KeysRepaired(count=count), by="")
+
+
+def _keys(table: str, row_id: Any, owner_id: Any, wrapped: Any) -> Iterator[StoredKey]:
+    query = row_id.model.select(row_id, owner_id.alias("owner"), wrapped).order_by(row_id).limit(PAGE)
+    after = ""
+    while page := rows(query.where(row_id > after)):
+        yield from (StoredKey(table, *row) for row in page if row[-1])
+        after = page[-1][0]

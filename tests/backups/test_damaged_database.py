@@ -1,0 +1,201 @@
+"""Test that damage in the live database raises an alert, and never costs the good backup on the nodes."""
+
+from __future__ import annotations
+
+import json
+import sqlite3
+import subprocess
+from contextlib import closing, suppress
+
+import grpc
+import pytest
+
+from backups.test_change_log import pass_hours, recover, recovered_names, stored
+from backups.test_node_backups import back_up
+from cloudgrpc.core.database.node_backups import BACKUPS
+from cloudgrpc.errors import Exit
+from cloudgrpc.pb import cloud_storage_pb2 as pb
+from support.clients.admin_cli import admin, admin_json, warning_codes
+from support.exports import export, tree
+from support.program import ROOT
+from support.settings import CALM
+
+pytestmark = pytest.mark.slow
+
+SETTINGS = CALM | {"cluster_heartbeat_s": 0.5}
+RELEASE_0_6_0 = "0e1ede37"
+ALICE = "alice@example.org"
+NAMES = ["a", "b", "c"]
+
+
+def start_drive(cluster):
+    alice = cluster.enroll(ALICE)
+    admin(cluster, "backups", "--now")
+    return alice
+
+
+def read_pages(cluster, condition):
+    """Return the root pages of some tables or indexes by their offsets. The gateway must be stopped."""
+    path = cluster.data / "metadata.sqlite3"
+    with closing(sqlite3.connect(path)) as database:
+        ((size,),) = database.execute("PRAGMA page_size")
+        numbers = [number for (number,) in database.execute(f"SELECT rootpage FROM sqlite_master WHERE {condition}")]
+    content = path.read_bytes()
+    return {(number - 1) * size: content[(number - 1) * size : number * size] for number in numbers}
+
+
+def write_pages(cluster, pages):
+    with (cluster.data / "metadata.sqlite3").open("r+b") as file:
+        for offset, page in pages.items():
+            file.seek(offset)
+            file.write(page)
+
+
+def restart(cluster):
+    cluster.start_gateway()
+    cluster.wait(lambda: admin_json(cluster, "backups")["backups"], what="the node")
+
+
+def store_files_and_lose_a_write(cluster):
+    """Store files, and then put the folder indexes back to their earlier pages. No query notices that."""
+    start_drive(cluster)
+    cluster.stop_gateway()
+    stale_pages = read_pages(cluster, "type = 'index' AND tbl_name = 'entry' AND sql LIKE '%parent_id%'")
+    restart(cluster)
+    alice = cluster.login(ALICE)
+    for name in NAMES:
+        alice.upload(name, name.encode())
+    cluster.stop_gateway()
+    write_pages(cluster, stale_pages)
+    restart(cluster)
+
+
+def flip_bit(cluster, table, position=20):
+    """Change one bit of a wrapped key, as faulty memory would before a write."""
+    ((key,),) = cluster.rows(f"SELECT MIN(wrapped_key) FROM {table} WHERE wrapped_key <> ''")
+    flipped = key[:position] + chr(ord(key[position]) ^ 1) + key[position + 1 :]
+    cluster.change(f"UPDATE {table} SET wrapped_key = '{flipped}' WHERE wrapped_key = '{key}'")
+
+
+def test_torn_page_stops_full_backups_and_raises_a_warning_until_recovery(make_cluster, tmp_path):
+    cluster = make_cluster(nodes=1, **SETTINGS)
+    store_files_and_lose_a_write(cluster)
+    good_backups = stored(cluster, BACKUPS).keys()
+
+    assert "damaged" in admin(cluster, "backups", "--now", exit_code=Exit.UNAVAILABLE)
+    assert "damaged" in export(cluster, tmp_path / "out", exit_code=Exit.UNAVAILABLE)
+    assert stored(cluster, BACKUPS).keys() == good_backups
+    cluster.run_round("database damage")
+    cluster.kill_gateway()
+    cluster.start_gateway()
+    cluster.run_round("database damage")
+    assert "database_damaged" in warning_codes(cluster)
+
+    assert recovered_names(cluster) == NAMES
+    cluster.run_round("database damage")
+    assert "database_damaged" not in warning_codes(cluster)
+
+
+def test_first_error_from_a_damaged_page_sends_an_alert(make_cluster, httpserver):
+    httpserver.expect_request("/alerts").respond_with_data("")
+    alerts = {"alerts_webhook_url": httpserver.url_for("/alerts"), "alerts_delay_s": 0.5}
+    cluster = make_cluster(nodes=1, **alerts)
+    alice = cluster.enroll(ALICE)
+    cluster.stop_gateway()
+    pages = read_pages(cluster, "tbl_name = 'album' AND type = 'table'")
+    write_pages(cluster, {offset: bytes(len(page)) for offset, page in pages.items()})
+    cluster.start_gateway()
+
+    with pytest.raises(grpc.RpcError) as failure:
+        cluster.sharing.CreateAlbum(pb.CreateAlbumRequest(session_token=alice.token, name="Kribi"))
+    assert failure.value.code() == grpc.StatusCode.UNAVAILABLE
+    cluster.wait(lambda: any(b"database is damaged" in request.data for request, _ in httpserver.log), what="an alert")
+
+
+def test_recovery_and_export_skip_a_backup_that_0_6_0_made_from_a_torn_page(make_cluster, tmp_path):
+    cluster = make_cluster(nodes=1, start=False, **SETTINGS)
+    cluster.checkout = tmp_path / "release"
+    cluster.checkout.mkdir()
+    sources = subprocess.check_output(["git", "archive", RELEASE_0_6_0, "cloudgrpc", "config.toml"], cwd=ROOT)
+    subprocess.run(["tar", "-xC", cluster.checkout], input=sources, check=True)
+    store_files_and_lose_a_write(cluster.start())
+    back_up(cluster)
+
+    cluster.checkout = ROOT
+    assert recovered_names(cluster) == NAMES
+    result = export(cluster, tmp_path / "out", "--from", cluster.node_folder("node1"))
+    assert (sorted(tree(tmp_path / "out" / ALICE)), result["complete"]) == (NAMES, True)
+
+
+def test_previous_backup_stays_until_a_newer_one_has_passed_its_test(make_cluster):
+    cluster = make_cluster(nodes=1, movable=True, **SETTINGS)
+    start_drive(cluster)
+    back_up(cluster)
+    cluster.pass_time(11 * 60)
+    cluster.pass_heartbeat()
+    cluster.run_round("backups")
+    tested = max(stored(cluster, BACKUPS))
+    assert len(cluster.rows("SELECT 1 FROM event WHERE kind = 'backup.tried'")) == 2
+
+    for _ in range(3):
+        back_up(cluster)
+    assert tested in stored(cluster, BACKUPS)
+    cluster.run_round("backups", "backup copies")
+    assert tested not in stored(cluster, BACKUPS)
+
+
+@pytest.mark.parametrize(("table", "position"), [("account", 20), ("account", 3), ("version", 20)])
+def test_recovery_and_export_take_a_damaged_key_from_an_earlier_restore_point(make_cluster, tmp_path, table, position):
+    cluster = make_cluster(nodes=1, **SETTINGS)
+    alice = start_drive(cluster)
+    file_id = alice.upload("photo", b"photo").file_id
+    cluster.run_round("change log")
+    flip_bit(cluster, table, position)
+    cluster.run_round("change log")
+    cluster.kill_gateway()
+
+    result = export(cluster, tmp_path / "out", "--from", cluster.node_folder("node1"))
+    assert tree(tmp_path / "out" / ALICE) == {"photo": b"photo"}
+    assert "earlier restore point" in result["warnings"][0]
+    recover(cluster)
+    cluster.wait(cluster.online)
+    assert cluster.login(ALICE).download(file_id) == b"photo"
+    assert cluster.rows("SELECT 1 FROM event WHERE kind = 'keys.repaired'")
+
+
+@pytest.mark.parametrize("engine", ["sqlite", "postgres"])
+def test_doctor_finds_a_damaged_key_and_the_gateway_repairs_it(make_cluster, request, tmp_path, engine):
+    database = request.getfixturevalue("postgres_database") if engine == "postgres" else None
+    cluster = make_cluster(nodes=1, database=database, movable=True, **SETTINGS)
+    alice = start_drive(cluster)
+    file_id = alice.upload("photo", b"photo").file_id
+    cluster.run_round("change log")
+
+    def problems(*words):
+        report = json.loads(cluster.run("doctor", "--data-dir", str(cluster.data), "--json", *map(str, words)).stdout)
+        return " ".join(check["words"] for check in report["checks"] if check["standing"] == "wrong")
+
+    flip_bit(cluster, "account")
+    admin(cluster, "backup", tmp_path / "backup")
+    assert "1 encryption key is damaged" in problems()
+    assert "1 encryption key is damaged" in problems("--try-restore", tmp_path / "backup")
+    pass_hours(cluster, 1.1)
+    assert cluster.login(ALICE).download(file_id) == b"photo"
+
+    # Only the restore test looks at every file's key. Its failure leads to a repair and a new backup.
+    flip_bit(cluster, "version")
+    cluster.run_round("change log")
+    with suppress(AssertionError):
+        pass_hours(cluster, 25)
+    assert cluster.rows("SELECT 1 FROM event WHERE kind = 'backup.failed'")
+    cluster.run_round("backups")
+    assert cluster.login(ALICE).download(file_id) == b"photo"
+    assert "backup.failed" not in warning_codes(cluster)
+
+
+def test_key_without_a_good_copy_raises_a_warning(make_cluster):
+    cluster = make_cluster(nodes=1, **SETTINGS)
+    cluster.enroll(ALICE).upload("photo", b"photo")
+    flip_bit(cluster, "account")
+    assert "encryption key is damaged" in admin(cluster, "backups", "--now", exit_code=Exit.NOT_NOW)
+    assert "keys_damaged" in warning_codes(cluster)
