@@ -38,6 +38,14 @@ def test_a_history_with_lost_servers_keeps_the_invariants_on_postgres(tmp_path: 
     assert runner.taken["lose_server"]
 
 
+@pytest.mark.slow
+def test_a_history_with_damaged_backup_pieces_keeps_the_invariants_on_postgres(tmp_path: Path, postgres) -> None:
+    runner = Runner(tmp_path, ROOT, postgres)
+    runner.run(first_seed=sorted(runner.topics).index("worn_disks"), step_count=1)
+    assert runner.taken["scrub_damaged_pieces"]
+    assert runner.taken["lose_server_with_damaged_pieces"]
+
+
 @pytest.mark.release
 def test_a_history_of_deliveries_to_two_gateways_keeps_the_invariants(tmp_path: Path, postgres) -> None:
     runner = Runner(tmp_path, ROOT, postgres)

@@ -1,0 +1,85 @@
+"""Steps that damage pieces of the backups and the change log on the boxes. Each piece keeps a good copy.
+
+A scrub repairs the damage, and a recovery that comes first loses nothing.
+"""
+
+from __future__ import annotations
+
+import random
+from contextlib import suppress
+from typing import TYPE_CHECKING
+
+from drive_model.drive import BOXES
+from drive_model.history import step
+from drive_model.steps import backups
+
+if TYPE_CHECKING:
+    from drive_model.drive import Drive
+    from drive_model.history import History
+
+# The IDs of the pieces of full backups and of log segments begin like this.
+PREFIXES = ("fffffffffffe", "fffffffffffb")
+
+
+@step(0, focused=3)
+def scrub_damaged_pieces(history: History) -> None:
+    drive = history.drive
+    history.need(len(drive.awake) == len(BOXES))
+    box = history.pick(BOXES)
+    history.say(f"bits flip in the backups and the change log on {box}, which is then scrubbed")
+    damaged_ids = _flip_bits(history, [box])
+    drive.operate("StartScrub", node_id=box)
+
+    def is_repaired() -> bool:
+        copies = _read_pieces(drive)
+        # A piece that another box has deleted meanwhile was merged or has expired.
+        needed = [copies[piece_id] for piece_id in damaged_ids if copies.get(piece_id, {}).keys() | {box} == set(BOXES)]
+        return all(map(_is_intact_everywhere, needed))
+
+    drive.eventually(is_repaired, f"{box} has a good copy of each damaged piece")
+    history.check()
+
+
+@step(0, focused=2)
+def lose_server_with_damaged_pieces(history: History) -> None:
+    history.need(len(history.drive.awake) == len(BOXES))
+    history.say("bits flip in the backups and the change log on all boxes")
+    _flip_bits(history, list(BOXES))
+    backups.lose_server.take(history)
+
+
+def _flip_bits(history: History, boxes: list[str]) -> list[str]:
+    """Damage one piece of every backup and segment, on one of these boxes. Return the IDs of those pieces."""
+    drive = history.drive
+    drive.await_backup_and_log()
+    history.invariants.note_outage(f"damage {history.serial()}")
+    # The number of pieces depends on timing, so it must not change the history's later choices.
+    rng = random.Random(history.dice.random())
+    intact = {piece_id: copies for piece_id, copies in _read_pieces(drive).items() if _is_intact_everywhere(copies)}
+    # The last four digits are the piece's position in its file.
+    one_per_file = {piece_id[:-4]: piece_id for piece_id in rng.sample(sorted(intact), len(intact))}
+    for piece_id in one_per_file.values():
+        box = rng.choice(boxes)
+        content = intact[piece_id][box]
+        offset = rng.randrange(len(content))
+        # The box is running, and may have deleted the file since it was read.
+        with suppress(FileNotFoundError), (drive.cluster.node_folder(box) / "ff" / piece_id).open("r+b") as file:
+            file.seek(offset)
+            file.write(bytes([content[offset] ^ 1 << rng.randrange(8)]))
+    return list(one_per_file.values())
+
+
+def _read_pieces(drive: Drive) -> dict[str, dict[str, bytes]]:
+    """Return the content of each piece on each box that has it."""
+    copies: dict[str, dict[str, bytes]] = {}
+    for box in BOXES:
+        for chunk_id, path in drive.cluster.chunk_files_and_pieces(box).items():
+            if chunk_id.startswith(PREFIXES):
+                with suppress(FileNotFoundError):
+                    content = path.read_bytes()
+                    copies.setdefault(chunk_id, {})[box] = content
+    return copies
+
+
+def _is_intact_everywhere(copies: dict[str, bytes]) -> bool:
+    return len(copies) == len(BOXES) and len(set(copies.values())) == 1
