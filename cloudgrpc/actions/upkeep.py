@@ -20,7 +20,7 @@ from cloudgrpc.errors import CloudError
 from cloudgrpc.system import clock
 
 if TYPE_CHECKING:
-    from collections.abc import Awaitable, Callable, Mapping
+    from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
 
     from cloudgrpc.actions.activity import Activity
     from cloudgrpc.actions.leases import Leases
@@ -81,6 +81,8 @@ class Upkeep:
         self._round_s = round_s
         self._paused = paused
         self._locks = {name: asyncio.Lock() for name in self._tasks}
+        # A task's event is set while it waits for its next round.
+        self._idle = {name: asyncio.Event() for name in self._tasks}
         self._resting: set[Task] = set()
         # This holds the error's code for each task whose last step has failed.
         self._failures: dict[str, str] = {}
@@ -100,16 +102,36 @@ class Upkeep:
         async with self._locks[name]:
             await self._run_unless_paused(self._tasks[name])
 
+    @property
+    def busy_tasks(self) -> list[str]:
+        return [name for name, idle in self._idle.items() if not idle.is_set()]
+
+    async def wait_for_busy_tasks(self) -> None:
+        """Wait until each task that is working now has run out of work."""
+        await asyncio.gather(*(self._idle[name].wait() for name in self.busy_tasks))
+
+    @contextlib.asynccontextmanager
+    async def suspended(self) -> AsyncIterator[None]:
+        """Wait for the running steps to finish, and start no others until the block ends."""
+        async with contextlib.AsyncExitStack() as locks:
+            for lock in self._locks.values():
+                await locks.enter_async_context(lock)
+            yield
+
     async def _repeat(self, name: str, task: Task) -> None:
         interval_s = task.interval_s or self._round_s
+        idle = self._idle[name]
         if task.begins_with_pause:
+            idle.set()
             await asyncio.sleep(interval_s)
         while True:
+            idle.clear()
             task.wanted.clear()
             wakes_before = self._activity.wakes
             if await self._run_and_log_failure(name, task):
                 continue
 
+            idle.set()
             rest_until_s = clock.monotonic() + min(REST_ROUNDS * self._round_s, MAX_REST_S)
             await _wait_for(task.wanted, interval_s)
             # A long step may have outlasted a whole period of activity.

@@ -111,7 +111,7 @@ class Drive:
             self._postgres.drop(self.cluster.database)
             self.cluster.database = self._postgres.fresh_database()
             # This gives the new database the moved clock.
-            self.cluster.advance(0)
+            self.cluster.jump(0)
         self.cluster.start_gateway(self._launcher)
         self.advance()
 

@@ -15,7 +15,6 @@ from support.clients.cookie_client import Browser
 from support.clients.file_transfers import someone
 from support.installed import installed
 from support.media_files import video
-from support.moved_clock import MovedClock
 from support.program import PATIENCE_S, free_port
 from support.settings import CALM
 
@@ -62,14 +61,6 @@ def read_bytes(cluster, node_ids=NODES):
     return sum(psutil.Process(cluster.node(node_id).pid).io_counters().read_chars for node_id in node_ids)
 
 
-def pass_time(cluster, seconds):
-    """Move the clock, and wait until the gateway has done the jobs that became due."""
-    cluster.advance(seconds)
-    moment = MovedClock(cluster.logs).wall()
-    busy = f"SELECT 1 FROM job WHERE due_at <= {moment} OR lease_id IS NOT NULL"
-    cluster.wait(lambda: not cluster.rows(busy), what="the due jobs")
-
-
 def test_a_video_with_a_lost_chunk_costs_less_than_five_times_its_size_in_a_day_and_is_reported(cluster, film):
     user = someone(cluster)
     file_id, _, chunk_file = upload(user, film)
@@ -77,12 +68,12 @@ def test_a_video_with_a_lost_chunk_costs_less_than_five_times_its_size_in_a_day_
     read_before = read_bytes(cluster)
     user.link(file_id)
     for seconds in [0] + [60] * 10 + [HOUR_S] * 24:
-        pass_time(cluster, seconds)
+        cluster.advance(seconds)
     assert len(film) // 2 < read_bytes(cluster) - read_before < 5 * len(film)
 
     # The warning ends after a day, so the clock stops as soon as the job is given up.
     for _ in range(48):
-        pass_time(cluster, HOUR_S)
+        cluster.advance(HOUR_S)
         if cluster.rows("SELECT 1 FROM job WHERE given_up_at IS NOT NULL"):
             break
     status = admin(cluster, "--status", exit_code=Exit.LOST)
@@ -95,11 +86,11 @@ def test_a_video_whose_node_is_away_for_a_week_costs_nothing_and_then_gets_its_c
     others = [node_id for node_id in NODES if node_id != away_id]
     cluster.kill(away_id)
     cluster.change(f"UPDATE node SET is_online = FALSE WHERE node_id = '{away_id}'")
-    pass_time(cluster, 60)
+    cluster.advance(60)
     read_before = read_bytes(cluster, others)
     user.link(file_id)
     for _ in range(14):
-        pass_time(cluster, DAY_S // 2)
+        cluster.advance(DAY_S // 2)
     assert read_bytes(cluster, others) - read_before < len(film) // 4
 
     cluster.start_node(away_id)
@@ -130,5 +121,5 @@ def test_a_claimed_digest_of_a_file_with_a_lost_chunk_costs_less_than_five_times
     read_before = read_bytes(cluster)
     for _ in range(24):
         cluster.run_round("checksums")
-        pass_time(cluster, HOUR_S - 60)
+        cluster.advance(HOUR_S - 60)
     assert len(film) // 2 < read_bytes(cluster) - read_before < 5 * len(film)

@@ -10,7 +10,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from support.clients.admin_cli import admin_json
+from support.clients.admin_cli import admin, admin_json
 from support.moved_clock import MovedClock
 from support.settings import CALM
 
@@ -41,6 +41,15 @@ def test_the_trash_of_a_running_cluster_expires_when_its_clock_passes_a_month(ma
     cluster.run_round("old trash", "purged trash")
     assert not cluster.rows(trash)
     assert admin_json(cluster, "clock")["confirmed"]
+
+
+def test_advance_returns_after_the_work_that_became_due(make_cluster):
+    cluster = make_cluster(nodes=1, movable=True, **CALM)
+    cluster.enroll("alice@example.org")
+    admin(cluster, "site", "announce", "--en", "Closed on Sunday", "--yes")
+    cluster.advance(CALM["upkeep_round_s"])
+    assert cluster.rows("SELECT subject FROM job") == []
+    assert "Closed on Sunday" in cluster.gateway.said
 
 
 def test_property_tests_draw_the_same_examples_whichever_modules_are_loaded(is_soak, tmp_path, monkeypatch):

@@ -154,7 +154,7 @@ def test_a_standing_queue_refuses_files_but_not_sign_in_or_payment_and_clients_w
             for _ in range(LONG_QUEUE // 4):
                 folder = pb.CreateFolderRequest(session_token=alice.token, folder_name=str(len(changes)))
                 changes.append(cluster.files.CreateFolder.future(folder))
-            cluster.advance(MAX_WAIT_S)
+            cluster.jump(MAX_WAIT_S)
             return condition()
 
         cluster.wait(is_met)

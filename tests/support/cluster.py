@@ -17,7 +17,7 @@ import shutil
 import sqlite3
 import tempfile
 import threading
-from contextlib import ExitStack, closing, contextmanager, suppress
+from contextlib import AbstractContextManager, ExitStack, closing, contextmanager, nullcontext, suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, TypeVar, cast
 
@@ -249,7 +249,15 @@ class Cluster:
     # Time
 
     def advance(self, seconds: float) -> None:
-        """Let time pass for all processes and the database. Rounds and timeouts that it covers follow at once."""
+        """Let time pass for all processes and the database, and wait until the gateway's maintenance is idle again.
+
+        No maintenance step runs across the move. If one can't finish, because of a frozen node for example, use `jump`.
+        """
+        with self._maintenance_suspended():
+            self.jump(seconds)
+
+    def jump(self, seconds: float) -> None:
+        """Move the clock while work is in progress, so that its timeouts expire. Don't wait for anything."""
         self._move(lambda clock: clock.advance(seconds))
 
     def pass_time(self, seconds: float) -> None:
@@ -264,6 +272,13 @@ class Cluster:
     @property
     def has_wrong_clock(self) -> bool:
         return self._clock is not None and self._clock.is_wrong
+
+    def _maintenance_suspended(self) -> AbstractContextManager[None]:
+        gateway = self.programs.get("gateway")
+        if gateway is None or not gateway.is_running or launcher.ROUNDS_SOCKET not in gateway.controls:
+            return nullcontext()
+        self._wait_for_maintenance()
+        return rounds.moving_clock(self._rounds_socket)
 
     def _move(self, change: Callable[[MovedClock], None]) -> None:
         assert self._clock, "the cluster was made without movable=True"
@@ -283,8 +298,11 @@ class Cluster:
         servers/gateway/tasks.py.
         """
         for name in names:
-            self.wait(lambda: rounds.is_listening(self._rounds_socket), what="the gateway's maintenance")
+            self._wait_for_maintenance()
             rounds.run_round(self._rounds_socket, name)
+
+    def _wait_for_maintenance(self) -> None:
+        self.wait(lambda: rounds.is_listening(self._rounds_socket), what="the gateway's maintenance")
 
     # Waiting
 

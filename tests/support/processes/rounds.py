@@ -1,26 +1,35 @@
-"""Let a test run one round of a gateway's maintenance task and wait for its end, instead of polling for its effect.
+"""Control a gateway's maintenance from a test, so that the test neither polls for its effects nor races with it.
 
-The gateway listens on a Unix socket. A request is a line with the task's name. The answer is "done" after a round that
-succeeded, and otherwise says what failed.
+The gateway listens on a Unix socket, and each connection carries one request:
+
+    TASK NAME   Run the task once. The response is "done", or a description of the failure.
+    (move)      Suspend maintenance, and respond with "done". The test then moves the clock and sends an empty line.
+                The gateway resumes, and responds with "done" again once the work that became due has finished.
 """
 
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import socket
 import traceback
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.actions.upkeep import Upkeep
 
 if TYPE_CHECKING:
-    from collections.abc import Awaitable
+    from collections.abc import Iterator
     from pathlib import Path
 
 CLOCK_CHECK = "clock check"
+MOVE = "(move)"
+DONE = "done\n"
 
 # This limit only ends a test that hangs.
 ROUND_TIMEOUT_S = 120
+
+# It takes a few iterations of the event loop for an expired timer to start the task that waits for it.
+ITERATIONS_TO_WAKE = 10
 
 
 def is_listening(path: Path) -> bool:
@@ -30,13 +39,34 @@ def is_listening(path: Path) -> bool:
 
 def run_round(path: Path, name: str) -> None:
     """Ask the gateway at this socket for a round. Raise AssertionError if the round fails."""
+    with _request(path, name) as connection:
+        _expect_done(connection, f"the round of {name}")
+
+
+@contextlib.contextmanager
+def moving_clock(path: Path) -> Iterator[None]:
+    """Suspend the maintenance of the gateway at this socket during the block. Then wait for the work that is due."""
+    with _request(path, MOVE) as connection:
+        _expect_done(connection, "suspending maintenance")
+        yield
+        connection.sendall(b"\n")
+        _expect_done(connection, "the maintenance that became due")
+
+
+@contextlib.contextmanager
+def _request(path: Path, line: str) -> Iterator[socket.socket]:
     with socket.socket(socket.AF_UNIX) as connection:
         connection.settimeout(ROUND_TIMEOUT_S)
         connection.connect(str(path))
-        connection.sendall(f"{name}\n".encode())
-        with connection.makefile(encoding="utf-8") as answer:
-            outcome = answer.read()
-    assert outcome == "done", f"the round of {name} failed:\n{outcome or 'the gateway ended'}"
+        connection.sendall(f"{line}\n".encode())
+        yield connection
+
+
+def _expect_done(connection: socket.socket, action: str) -> None:
+    with connection.makefile(encoding="utf-8") as response:
+        first_line = response.readline()
+        if first_line != DONE:
+            raise AssertionError(f"{action} failed:\n{first_line + response.read() or 'the gateway exited'}")
 
 
 def install(path: Path) -> None:
@@ -44,13 +74,19 @@ def install(path: Path) -> None:
     run_maintenance = Upkeep.run
 
     async def run_and_listen(upkeep: Upkeep) -> None:
-        async def answer(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-            name = (await reader.readline()).decode().strip()
-            if name:
-                writer.write(await _outcome(upkeep.run_round(name)))
+        async def respond(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+            request = (await reader.readline()).decode().strip()
+            try:
+                if request == MOVE:
+                    await _follow_move(upkeep, reader, writer)
+                elif request:
+                    await upkeep.run_round(request)
+                    writer.write(DONE.encode())
+            except Exception:  # noqa: BLE001 - the test reports it
+                writer.write(traceback.format_exc().encode())
             writer.close()
 
-        server = await asyncio.start_unix_server(answer, path)
+        server = await asyncio.start_unix_server(respond, path)
         try:
             await run_maintenance(upkeep)
         finally:
@@ -59,9 +95,26 @@ def install(path: Path) -> None:
     Upkeep.run = run_and_listen
 
 
-async def _outcome(one_round: Awaitable[None]) -> bytes:
-    try:
-        await one_round
-    except Exception:  # noqa: BLE001 - the test reports it
-        return traceback.format_exc().encode()
-    return b"done"
+async def _follow_move(upkeep: Upkeep, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+    loop: Any = asyncio.get_running_loop()
+    # A step that ran across the move would see its timeouts and leases expire. Jobs that are already due finish
+    # first, so that their results carry the earlier time.
+    await _wait_until_idle(upkeep)
+    async with upkeep.suspended():
+        writer.write(DONE.encode())
+        await reader.readline()
+        loop.moved()
+    await _wait_until_idle(upkeep)
+    writer.write(DONE.encode())
+
+
+async def _wait_until_idle(upkeep: Upkeep) -> None:
+    # The tasks of the first pass may wake resting ones, which the second pass waits for.
+    for _ in range(2):
+        for _ in range(ITERATIONS_TO_WAKE):
+            await asyncio.sleep(0)
+        try:
+            async with asyncio.timeout(ROUND_TIMEOUT_S / 2):
+                await upkeep.wait_for_busy_tasks()
+        except TimeoutError:
+            raise AssertionError(f"these tasks are still busy: {', '.join(upkeep.busy_tasks)}") from None
