@@ -18,7 +18,7 @@ import pytest
 from hypothesis.internal.conjecture import providers
 
 from cloudgrpc.system import clock as program_clock
-from support import tiers
+from support import migrated_database, tiers
 from support.clients.file_transfers import someone
 from support.cluster import Cluster
 from support.moved_clock import MovedClock
@@ -40,10 +40,7 @@ if TYPE_CHECKING:
 pytest_plugins = ["support.metadata.fixtures"]
 
 CLUSTERS = pytest.StashKey[list[Cluster]]()
-# These are the clusters that live as long as the run, by the name of their fixture.
-SESSION_CLUSTERS = pytest.StashKey[dict[str, SharedCluster]]()
-# These are the clusters that the tests of one module share.
-MODULE_CLUSTERS = pytest.StashKey[dict[Cluster, SharedCluster]]()
+SHARED_CLUSTERS = pytest.StashKey[dict[Cluster, SharedCluster]]()
 CONFIG_HOME = pytest.StashKey[Path]()
 REAPER = pytest.StashKey[Reaper]()
 
@@ -73,7 +70,6 @@ def pytest_configure(config: pytest.Config) -> None:
     for name in os.environ.keys() - clean_environment().keys():
         del os.environ[name]
     os.environ["LANGUAGE"] = clean_environment()["LANGUAGE"]
-    config.stash[SESSION_CLUSTERS] = {}
     config.stash[REAPER] = Reaper()
     # Also keep the developer's own files apart, such as the list of gateways that use TLS.
     config.stash[CONFIG_HOME] = config.stash[REAPER].new_folder("cloudgrpc-test-config-")
@@ -273,45 +269,44 @@ def cluster(make_cluster: Callable[..., Cluster]) -> Cluster:
     return make_cluster()
 
 
-@contextmanager
-def session_cluster(request: pytest.FixtureRequest, database: Database | None) -> Iterator[Cluster]:
-    name = str(request.fixturename)
-    folder = request.getfixturevalue("tmp_path_factory").mktemp(name)
-    cluster = Cluster(folder, nodes=2, capacity_gb=200, database=database, web_port=free_port(), **CALM, **CACHED)
-    with closing(cluster):
-        request.config.stash[SESSION_CLUSTERS][name] = SharedCluster(cluster.start(), is_shared_by_modules=True)
-        yield cluster
+def start_calm_cluster(make_shared_cluster: Callable[..., Cluster], database: Database | None) -> Cluster:
+    return make_shared_cluster(nodes=2, capacity_gb=200, database=database, web_port=free_port(), **CALM, **CACHED)
 
 
-@pytest.fixture(scope="session")
-def calm(request: pytest.FixtureRequest) -> Iterator[Cluster]:
-    """A cluster of two nodes on SQLite, which many tests share.
+@pytest.fixture(scope="module")
+def calm(make_shared_cluster: Callable[..., Cluster]) -> Cluster:
+    """A cluster of two nodes on SQLite with maintenance off, shared by the tests of one file.
 
-    Tests must not change it, and its maintenance is off.
+    No cluster outlives its file, so a file's result can't depend on the jobs or data that other files leave behind.
     """
-    with session_cluster(request, database=None) as cluster:
-        yield cluster
+    return start_calm_cluster(make_shared_cluster, database=None)
 
 
-@pytest.fixture(scope="session")
-def calm_on_postgres(request: pytest.FixtureRequest, postgres: Postgres) -> Iterator[Cluster]:
-    database = postgres.fresh_database()
-    with session_cluster(request, database) as cluster:
+@pytest.fixture(scope="module")
+def calm_on_postgres(
+    make_shared_cluster: Callable[..., Cluster], postgres: Postgres, migrated_postgres: Database
+) -> Iterator[Cluster]:
+    database = postgres.fresh_database(template=migrated_postgres)
+    with closing(start_calm_cluster(make_shared_cluster, database)) as cluster:
         yield cluster
     postgres.drop(database)
 
 
+@pytest.fixture(scope="session")
+def migrated_postgres(postgres: Postgres) -> Database:
+    """A template database with the current schema, so that gateways don't have to run the migrations."""
+    database = postgres.fresh_database()
+    migrated_database.migrate_postgres(database)
+    return database
+
+
 def shared_clusters_of(request: pytest.FixtureRequest) -> list[SharedCluster]:
-    """Return the shared clusters that a test has asked for so far."""
-    shared = [
-        cluster for name, cluster in request.config.stash[SESSION_CLUSTERS].items() if name in request.fixturenames
-    ]
-    if "make_shared_cluster" in request.fixturenames:
-        module = request.node.getparent(pytest.Module)
-        known = module.stash.setdefault(MODULE_CLUSTERS, {})
-        for cluster in module.stash[CLUSTERS]:
-            shared.append(known.setdefault(cluster, SharedCluster(cluster, is_shared_by_modules=False)))
-    return shared
+    """Return the clusters that the tests of this file have started so far, if this test uses any of them."""
+    if "make_shared_cluster" not in request.fixturenames:
+        return []
+    module = request.node.getparent(pytest.Module)
+    known = module.stash.setdefault(SHARED_CLUSTERS, {})
+    return [known.setdefault(cluster, SharedCluster(cluster)) for cluster in module.stash.get(CLUSTERS, [])]
 
 
 @pytest.fixture(autouse=True)
@@ -322,13 +317,6 @@ def leaves_nothing_behind(request: pytest.FixtureRequest) -> Iterator[None]:
     yield
     left = [remainder for cluster in shared_clusters_of(request) for remainder in cluster.end_test()]
     assert not left, f"the test left this behind on a shared cluster: {', '.join(left)}"
-
-
-@pytest.fixture(scope="module", autouse=True)
-def module_leaves_no_jobs(pytestconfig: pytest.Config) -> Iterator[None]:
-    yield
-    for cluster in pytestconfig.stash[SESSION_CLUSTERS].values():
-        cluster.end_module()
 
 
 @pytest.fixture
@@ -350,7 +338,8 @@ def production(make_production: Callable[..., Cluster]) -> Cluster:
 
 
 @pytest.fixture(params=["calm", "calm_on_postgres"], ids=["sqlite", "postgres"])
-def calm_on_either(request: pytest.FixtureRequest) -> Cluster:
+def calm_on_either(request: pytest.FixtureRequest, make_shared_cluster: object) -> Cluster:
+    # `make_shared_cluster` is named here so that `leaves_nothing_behind` knows from the start that the test shares one.
     cluster: Cluster = request.getfixturevalue(request.param)
     return cluster
 

@@ -12,28 +12,25 @@ from support.settings import CALM
 from support.shared_clusters import SharedCluster
 
 
-def test_a_mode_a_wrong_clock_and_a_stopped_process_are_reported(make_cluster):
+def test_shared_cluster_reports_a_wrong_clock_and_read_only_mode(make_cluster):
     cluster = make_cluster(nodes=1, movable=True, **CALM)
-    of_module = SharedCluster(cluster, is_shared_by_modules=False)
-    of_session = SharedCluster(cluster, is_shared_by_modules=True)
-    assert of_session.end_test() == []
+    shared = SharedCluster(cluster)
+    assert shared.end_test() == []
 
     backdating.execute(cluster, "UPDATE cluster SET restored_at = 1")
     cluster.set_wrong_clock(timedelta(days=1))
-    cluster.kill("node1")
-    assert of_module.end_test() == ["a wrong clock", "a read-only drive"]
-    assert "a stopped node1" in of_session.end_test()
+    assert shared.end_test() == ["a wrong clock", "a read-only drive"]
 
     # The next test is not to blame.
-    assert of_session.end_test() == []
+    assert shared.end_test() == []
 
 
 @pytest.mark.parametrize("engine", ["sqlite", "postgres"])
-def test_the_jobs_of_a_test_end_with_it_and_those_of_a_fixture_with_the_module(make_cluster, request, engine):
+def test_shared_cluster_deletes_jobs_of_a_test_and_keeps_those_of_fixtures(make_cluster, request, engine):
     database = request.getfixturevalue("postgres_database") if engine == "postgres" else None
     cluster = make_cluster(nodes=1, database=database, **CALM)
     cluster.enroll("alice@example.org")
-    shared = SharedCluster(cluster, is_shared_by_modules=True)
+    shared = SharedCluster(cluster)
 
     def announce(text):
         admin(cluster, "site", "announce", "--en", text, "--yes")
@@ -48,10 +45,6 @@ def test_the_jobs_of_a_test_end_with_it_and_those_of_a_fixture_with_the_module(m
     announce("by a test")
     shared.end_test()
     assert waiting_mails() == of_fixture
-
-    shared.end_module()
-    assert waiting_mails() == []
-    assert cluster.rows("SELECT 1 FROM notice") == []
 
 
 def test_a_forked_process_reports_its_exit_code_or_the_signal_that_ended_it(make_cluster):

@@ -1,4 +1,4 @@
-"""Migrate an empty SQLite database once, so that each test cluster can begin with a copy.
+"""Migrate an empty database once, so that each test cluster can begin with a copy.
 
 The migrations are two thirds of a new gateway's start. They run in a process of their own, because the models of one
 process are bound to one database, which a test may be using.
@@ -7,21 +7,26 @@ process are bound to one database, which a test may be using.
 from __future__ import annotations
 
 import functools
+import json
 import subprocess
 import sys
 import tempfile
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 from cloudgrpc.meta.db import SQLITE_FILE
 from support.program import ROOT
 
+if TYPE_CHECKING:
+    from support.servers.postgres import Database
+
 MIGRATE = """
-import sys
+import json, sys
 from pathlib import Path
 from cloudgrpc import config
 from cloudgrpc.meta import db, schema
 
-database = db.open_database(config.Database(), Path(sys.argv[1]))
+database = db.open_database(config.Database(**json.loads(sys.argv[2])), Path(sys.argv[1]))
 database.call(schema.migrate)
 database.close()
 """
@@ -35,8 +40,18 @@ def place_in(data_folder: Path) -> None:
         file.write_bytes(_migrated_file())
 
 
+def migrate_postgres(database: Database) -> None:
+    """Give an empty PostgreSQL database today's schema. It belongs to no cluster yet."""
+    with tempfile.TemporaryDirectory() as folder:
+        _migrate(folder, {"host": database.host, "port": database.port, "name": database.name, "user": database.user})
+
+
 @functools.cache
 def _migrated_file() -> bytes:
     with tempfile.TemporaryDirectory() as folder:
-        subprocess.run([sys.executable, "-c", MIGRATE, folder], cwd=ROOT, check=True)
+        _migrate(folder, {})
         return (Path(folder) / SQLITE_FILE).read_bytes()
+
+
+def _migrate(data_folder: str, settings: dict[str, object]) -> None:
+    subprocess.run([sys.executable, "-c", MIGRATE, data_folder, json.dumps(settings)], cwd=ROOT, check=True)

@@ -15,27 +15,17 @@ from cloudgrpc.core.jobs import MAIL
 if TYPE_CHECKING:
     from support.cluster import Cluster
 
-# In a cluster as it was started, each of these queries finds no row.
-MODES = {
-    "a read-only drive": "SELECT 1 FROM cluster WHERE restored_at IS NOT NULL OR is_stopped",
-}
-# The tests of one module may agree on such changes, but the tests of other modules do not know of them.
-CHANGES = {
-    # The table also keeps the texts of all terms that somebody has accepted. Those change nothing for other accounts.
-    "a setting of the site": "SELECT 1 FROM site_setting WHERE name NOT LIKE 'terms %'",
-    "an offline or draining node": "SELECT 1 FROM node WHERE NOT is_online OR draining_at IS NOT NULL",
-}
+READ_ONLY = "SELECT 1 FROM cluster WHERE restored_at IS NOT NULL OR is_stopped"
 
 # A job's key is its kind and its subject.
 JobKey = tuple[str, str]
 
 
 class SharedCluster:
-    """A cluster that several tests use, one after another."""
+    """A cluster that the tests of one file use, one after another."""
 
-    def __init__(self, cluster: Cluster, *, is_shared_by_modules: bool) -> None:
+    def __init__(self, cluster: Cluster) -> None:
         self._cluster = cluster
-        self._is_shared_by_modules = is_shared_by_modules
         self._jobs_of_fixtures: set[JobKey] = set()
         self._reported: list[str] = []
 
@@ -52,21 +42,14 @@ class SharedCluster:
         self._reported = found
         return new
 
-    def end_module(self) -> None:
-        self._delete(self._jobs_of_fixtures)
-        self._jobs_of_fixtures = set()
-
     def _remainders(self) -> list[str]:
         cluster = self._cluster
         running = [program for program in cluster.programs.values() if program.is_running]
         found = [f"a frozen {program.name}" for program in running if _is_frozen(program.pid)]
         if cluster.has_wrong_clock:
             found.append("a wrong clock")
-        if self._is_shared_by_modules:
-            found += [f"a stopped {name}" for name, program in cluster.programs.items() if program not in running]
-        if self._has_database():
-            queries = {**MODES, **CHANGES} if self._is_shared_by_modules else MODES
-            found += [what for what, query in queries.items() if cluster.rows(query)]
+        if self._has_database() and cluster.rows(READ_ONLY):
+            found.append("a read-only drive")
         return found
 
     def _has_database(self) -> bool:
