@@ -30,7 +30,7 @@ PROGRAMS = (
     "google-chrome",
     "/Applications/Google Chrome.app/Contents/MacOS/Google Chrome",
 )
-PATIENCE_MS = 3000 * PATIENCE_S  # one step may be a whole upload on a slow line
+PATIENCE_MS = 1500 * PATIENCE_S  # one step may be a whole upload on a slow line
 # Chromium takes only the last such list, so this one repeats what matters of Playwright's.
 UNWANTED_FEATURES = (
     *("WebUIOmniboxPopup", "WebUIOmniboxAimPopup", "SpareRendererForSitePerProcess"),  # a CPU second for each window
@@ -46,6 +46,17 @@ SCREENS: dict[str, dict[str, Any]] = {
 }
 NO_FOLDER_HANDLES = "delete window.showDirectoryPicker"  # as in Safari: a folder is chosen by a file input
 SOURCES = ROOT / "cloudgrpc" / "web" / "src"
+# A toast disappears after eight seconds, which a busy machine can spend between two steps of a test. This script holds
+# that timer, so a toast stays until the next one replaces it, or until the test calls `Tab.expire_toast`.
+HOLD_TOASTS = """{
+    const TOAST_MS = 8000;
+    const start = window.setTimeout;
+    window.setTimeout = (callback, delay, ...rest) => {
+        if (delay !== TOAST_MS) return start(callback, delay, ...rest);
+        window.expireToast = callback;
+        return 0;
+    };
+}"""
 TAG = re.compile(r"</?\w+>")
 
 
@@ -87,6 +98,7 @@ class Tab:
         self.address = options["base_url"]
         self.context = browser.new_context(locale=language, reduced_motion="reduce", **{**SCREENS[screen], **options})
         self.context.set_default_timeout(PATIENCE_MS)
+        self.context.add_init_script(HOLD_TOASTS)
         self.faults: list[str] = []
         self.context.on("weberror", lambda failure: self.faults.append(str(failure.error.stack)))
         self.context.on("console", lambda said: self.faults.extend(re.findall(".*Security Policy.*", said.text)))
@@ -155,6 +167,13 @@ class Tab:
     def press(self, sentence: str, role: Any = "button", **facts: object) -> None:
         """Press the topmost element of this name."""
         self.touch(self.page.get_by_role(role, name=self.say(sentence, **facts), exact=True).last)
+
+    def expire_toast(self) -> None:
+        """Wait for a toast, and let its time run out, because it may cover what the test wants to press next."""
+        toast = self.page.locator(".toast")
+        toast.wait_for()
+        self.page.evaluate("expireToast()")
+        toast.wait_for(state="detached")
 
     def keys(self, *keys: str) -> None:
         for key in keys:
