@@ -47,7 +47,7 @@ MB = 1 << 20
 
 @pytest.fixture(scope="module")
 def drive(make_shared_cluster: Callable[..., Cluster]) -> Cluster:
-    settings: dict[str, Any] = {**UNHURRIED, "cluster_offline_after_s": PATIENCE_S}
+    settings: dict[str, Any] = {**UNHURRIED}
     cluster = make_shared_cluster(nodes=3, **settings)
     alice = cluster.enroll("alice@example.org", "Alice Miller")
     alice.upload("holiday.jpg", os.urandom(5 * MB))

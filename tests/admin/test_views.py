@@ -14,7 +14,6 @@ import pytest
 
 from cloudgrpc.errors import Exit
 from support.clients.admin_cli import admin, admin_json, admin_words, exit_code_of
-from support.program import PATIENCE_S
 from support.settings import PATIENT, UNHURRIED
 
 if TYPE_CHECKING:
@@ -32,7 +31,7 @@ MB = 1 << 20
 @pytest.fixture(scope="module")
 def drive(make_shared_cluster: Callable[..., Cluster]) -> Cluster:
     """Start a cluster with two users and some files."""
-    settings: dict[str, Any] = {**UNHURRIED, "cluster_offline_after_s": PATIENCE_S}
+    settings: dict[str, Any] = {**UNHURRIED}
     cluster = make_shared_cluster(nodes=2, **settings)
     alice = cluster.enroll("alice@example.org", "Alice Miller")
     cluster.enroll("bob@example.org", "Bob Baker")

@@ -27,7 +27,7 @@ from support.tls_cluster import TlsCluster
 
 pytestmark = pytest.mark.slow
 
-SETTINGS = {**UNHURRIED, **LOGGED, "cluster_offline_after_s": 10, "upkeep_inventory_s": 1, "upkeep_round_s": 0.5}
+SETTINGS = {**UNHURRIED, **LOGGED, "upkeep_inventory_s": 1, "upkeep_round_s": 0.5}
 SETTINGS["web_public_url"] = "https://drive.example.org"
 NODES = ["node1", "node2"]
 LATE_BACKUPS = FAULTS / "late_backup_launcher.py"

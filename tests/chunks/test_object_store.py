@@ -24,7 +24,6 @@ def test_the_only_copy_outlasts_an_outage_and_the_machine(make_cluster: Callable
         cluster_secret="the-secret-that-both-machines-have-in-common",
         cluster_replication_factor=1,
         cluster_write_quorum=1,
-        cluster_offline_after_s=3,
         cluster_node_timeout_s=20,
     )
     url, data = s3.new_url(), os.urandom(5 << 20)

@@ -36,7 +36,7 @@ def holders(cluster: Cluster, alice: User, *names: str) -> list[list[str]]:
 
 def test_copies_go_to_both_zones_and_to_no_node_that_fell_silent(make_cluster: Callable[..., Cluster]) -> None:
     # Long enough that a short stop of the machine makes no other node unhealthy.
-    cluster = make_cluster(nodes=0, admin_key=KEY, **{**PATIENT, "cluster_offline_after_s": 6})
+    cluster = make_cluster(nodes=0, admin_key=KEY)
     for node_id, zone in ZONES.items():
         cluster.start_node(node_id, ready=False, node_zone=zone)
     for node_id in ZONES:

@@ -31,7 +31,6 @@ pytestmark = pytest.mark.slow
 
 NODES = 2
 CHILDREN = NODES + 2  # nodes, gateway and sandbox
-PATIENT_S = 3 * PATIENCE_S  # long, because several programs start at once
 
 
 class Demo:
@@ -120,12 +119,12 @@ class Demo:
 
     def stop(self) -> None:
         self.process.send_signal(signal.SIGINT)
-        assert self.process.wait(PATIENT_S) == Exit.OK
+        assert self.process.wait(PATIENCE_S) == Exit.OK
 
     def close(self) -> None:
         if self._process is not None and self._process.poll() is None:
             self._process.send_signal(signal.SIGINT)
-            self._process.wait(PATIENT_S)
+            self._process.wait(PATIENCE_S)
         for child in self.left_over():
             child.kill()
 
@@ -223,7 +222,7 @@ def test_a_port_in_use_is_named_with_its_flag_and_nothing_is_started(tmp_path: P
     port = demo.port if taken == "gateway" else demo.node_port + 1
     with closing(socket.create_server((HOST, port))):
         demo.start(ready=False)
-        assert demo.process.wait(PATIENT_S) == Exit.NOT_NOW
+        assert demo.process.wait(PATIENCE_S) == Exit.NOT_NOW
     assert str(port) in demo.err.read_text()
     assert flag in demo.err.read_text()
     assert "Traceback" not in demo.err.read_text()
@@ -335,4 +334,4 @@ def wait(predicate: Callable[[], object], what: str, demo: Demo) -> None:
         children = [child.as_dict(["pid", "status", "cmdline"]) for child in there]
         return f"{children}\n{demo.screen}\n{demo.err.read_text()}"
 
-    wait_until(predicate, what, PATIENT_S, describe)
+    wait_until(predicate, what, PATIENCE_S, describe)

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from support.program import PATIENCE_S, free_port
+from support.program import free_port
 
 
 def unavoidable_changes() -> dict[str, object]:
@@ -23,9 +23,8 @@ def unavoidable_changes() -> dict[str, object]:
 
 QUICK: dict[str, object] = {
     # These intervals are short, so that a test on the real clock does not wait for minutes or hours.
+    # `offline_after_s` and `node_timeout_s` keep their defaults, because a busy machine can stall a node for seconds.
     "cluster_heartbeat_s": 0.3,
-    "cluster_offline_after_s": 1.5,
-    "cluster_node_timeout_s": 2,
     "upkeep_round_s": 0.6,
     "upkeep_repair_delay_s": 1,
     "upkeep_repair_mib_s": 10_000,
@@ -66,11 +65,10 @@ CACHED: dict[str, Any] = {"cache_size_mb": 256, "cache_disk_reserve_mb": 16}
 # The gateway keeps backups and the change log on its nodes, as in production.
 LOGGED: dict[str, Any] = {"upkeep_backup_s": 3600}
 
-# A node that does not respond for three seconds, as on a busy machine, must not count as offline.
-PATIENT: dict[str, Any] = {"cluster_offline_after_s": 5, "cluster_node_timeout_s": 10}
+PATIENT: dict[str, Any] = {}
 
 # These suit clusters that live long, and whose tests seldom wait for maintenance.
-UNHURRIED: dict[str, Any] = {**PATIENT, "cluster_heartbeat_s": 0.8, "upkeep_round_s": 1, "upkeep_inventory_s": 5}
+UNHURRIED: dict[str, Any] = {"cluster_heartbeat_s": 0.8, "upkeep_round_s": 1, "upkeep_inventory_s": 5}
 
 # These suit tests that need no maintenance, or that run its rounds themselves. With the intervals of QUICK, an idle
 # gateway uses a tenth of a CPU core.
@@ -81,5 +79,5 @@ CALM: dict[str, Any] = {
     "cluster_heartbeat_s": 5,
     "cluster_offline_after_s": 3600,
     # A busy machine may not run a node for seconds.
-    "cluster_node_timeout_s": PATIENCE_S,
+    "cluster_node_timeout_s": 20,
 }

@@ -11,7 +11,8 @@ if TYPE_CHECKING:
 
 T = TypeVar("T")
 
-PATIENCE_S = 20.0  # for what takes a second on an idle machine
+# Long enough for a busy machine to notice a silent node, which takes 15 seconds, and to act on it.
+PATIENCE_S = 60.0
 
 
 def wait_until(

@@ -33,7 +33,7 @@ LAUNCHER = FAULTS / "crash_launcher.py"
 NEW = random.Random(1).randbytes((8 << 20) + 1)  # three chunks
 OLD = random.Random(2).randbytes((4 << 20) + 1)
 # No node dies here. But a node may wait up to 2.4 s before it reconnects to a gateway that was down for long.
-QUICK: dict[str, Any] = {**PATIENT, "upkeep_inventory_s": 0.3, "cluster_offline_after_s": 15}
+QUICK: dict[str, Any] = {**PATIENT, "upkeep_inventory_s": 0.3}
 
 COMMITTED = "after commit 1"  # committed, but the client got no reply
 MOMENTS = ["before begin 1", "after begin 1", "before put 1", "after put_one 1", "after put 1", "after receive 1"]

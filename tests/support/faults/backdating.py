@@ -20,7 +20,6 @@ if TYPE_CHECKING:
 YEAR_US = 365 * 86_400 * 1_000_000
 # Tables and columns with the start of the grace period.
 AGING = [("chunk", "unreferenced_at"), ("stray", "first_seen_at")]
-PATIENT_S = 40.0  # timeout for what takes several rounds of maintenance
 
 
 def execute(cluster: Cluster, *statements: str) -> None:
@@ -60,7 +59,7 @@ def wait_collected(cluster: Cluster, predicate: Callable[[], object], what: str)
             end_graces(cluster)
         return predicate()
 
-    cluster.wait(collected, PATIENT_S, what)
+    cluster.wait(collected, what=what)
 
 
 def end_graces(cluster: Cluster) -> None:
