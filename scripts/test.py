@@ -19,12 +19,13 @@ import tempfile
 import textwrap
 import time
 import xml.etree.ElementTree as ET
-from collections import Counter
+from collections import Counter, defaultdict
 from concurrent.futures import ThreadPoolExecutor, as_completed
 from contextlib import closing
 from dataclasses import dataclass
 from itertools import pairwise
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 import environment
 import topics
@@ -34,6 +35,9 @@ sys.path.insert(0, str(ROOT / "tests"))
 
 from support.reaper import Reaper
 from support.tiers import TIERS
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
 
 BIN = environment.VENV / "bin"
 EXECUTABLE_TESTS = ROOT / "tests" / "executable"
@@ -53,6 +57,7 @@ WORKERS = min(2 * (os.cpu_count() or 1), 4)
 SIDE_BY_SIDE = ["-n", str(WORKERS), "--dist", "loadfile", "--no-loadscope-reorder"]
 
 SLOWEST_TESTS = 20
+SLOWEST_FILES = 10
 LINES_OF_A_MODULE = 600  # longer modules are reported, because they may have two jobs
 
 
@@ -132,8 +137,6 @@ def run_check(name: str, command: list[str]) -> tuple[bool, str]:
 
 def needs_executable(word: str) -> bool:
     """Return whether this argument of pytest selects tests of the executable."""
-    if word in {"--rest", "--release"}:
-        return True
     path = (ROOT / word.partition("::")[0]).resolve()
     return EXECUTABLE_TESTS.is_relative_to(path) or path.is_relative_to(EXECUTABLE_TESTS)
 
@@ -154,7 +157,8 @@ def run_pytest(words: list[str], folder: Path) -> Counter[str]:
     exit_code = _wait(subprocess.Popen(command, cwd=ROOT, env=environment.tool_environment()))
     cases = read_report(report)
     if cases:
-        print(times_of_topics(cases), flush=True)
+        print(times_of_files(cases))
+        print(times_of_topics(cases, topics.CI_BUDGETS_S if "--rest" in words else {}), flush=True)
     results = Counter(case.outcome for case in cases)
     # A bad exit code without a failed test is a failure, too: pytest found no test, got a wrong argument, or crashed.
     if exit_code and not results["failed"]:
@@ -179,9 +183,13 @@ def _wait(process: subprocess.Popen[bytes]) -> int:
 class Case:
     """The result of one test. Its time includes the fixtures that it was the first to need."""
 
-    topic: str
+    module: str  # such as "payments.shop.test_plans"
     outcome: str
     seconds: float
+
+    @property
+    def topic(self) -> str:
+        return self.module.partition(".")[0]
 
 
 def read_report(report: Path) -> list[Case]:
@@ -190,12 +198,11 @@ def read_report(report: Path) -> list[Case]:
         return []
     # The file was written by pytest, so it is safe to parse.
     elements = ET.parse(report).iter("testcase")  # noqa: S314
-    return [Case(_topic(element), _outcome(element), float(element.get("time", 0))) for element in elements]
+    return [Case(_module(element), _outcome(element), float(element.get("time", 0))) for element in elements]
 
 
-def _topic(case: ET.Element) -> str:
-    module = case.get("classname", "").removeprefix("tests.")
-    return module.partition(".")[0]
+def _module(case: ET.Element) -> str:
+    return case.get("classname", "").removeprefix("tests.")
 
 
 def _outcome(case: ET.Element) -> str:
@@ -205,13 +212,31 @@ def _outcome(case: ET.Element) -> str:
     return "skipped" if "skipped" in found else "passed"
 
 
-def times_of_topics(cases: list[Case]) -> str:
+def times_of_files(cases: list[Case]) -> str:
+    """Return a table of the slowest test files."""
+    seconds = _total_seconds((case.module, case.seconds) for case in cases)
+    rows = [f"{module:56} {total:8.1f}" for module, total in list(seconds.items())[:SLOWEST_FILES]]
+    return "\n".join([f"{'file':56} {'seconds':>8}", *rows])
+
+
+def times_of_topics(cases: list[Case], budgets_s: dict[str, int]) -> str:
     """Return a table of the topics, the slowest first. Workers run side by side, so the sum exceeds the run's time."""
     counts = Counter(case.topic for case in cases)
-    seconds = {topic: sum(case.seconds for case in cases if case.topic == topic) for topic in counts}
-    slowest_first = sorted(counts, key=lambda topic: seconds[topic], reverse=True)
-    rows = [f"{topic:16} {counts[topic]:6} {seconds[topic]:8.1f}" for topic in slowest_first]
-    return "\n".join([f"{'topic':16} {'tests':>6} {'seconds':>8}", *rows])
+    rows = [f"{'topic':16} {'tests':>6} {'seconds':>8}" + (f" {'budget':>7}" if budgets_s else "")]
+    for topic, total in _total_seconds((case.topic, case.seconds) for case in cases).items():
+        row = f"{topic:16} {counts[topic]:6} {total:8.1f}"
+        if topic in budgets_s:
+            row += f" {budgets_s[topic]:7}" + ("  over budget" if total > budgets_s[topic] else "")
+        rows.append(row)
+    return "\n".join(rows)
+
+
+def _total_seconds(times: Iterable[tuple[str, float]]) -> dict[str, float]:
+    """Add up the seconds for each name, and sort the slowest first."""
+    totals: defaultdict[str, float] = defaultdict(float)
+    for name, seconds in times:
+        totals[name] += seconds
+    return dict(sorted(totals.items(), key=lambda item: item[1], reverse=True))
 
 
 def verdict(results: Counter[str]) -> str:
@@ -240,6 +265,8 @@ def build_parser() -> argparse.ArgumentParser:
     )
     parser.set_defaults(tiers=[])
     changed = "the checks, and all tests of the topics that the working tree has touched since the last commit"
+    part = "with --release, run only this part; each takes less than an hour"
+    parser.add_argument("--part", choices=topics.RELEASE_PARTS, help=part)
     parser.add_argument("--changed", action="store_true", help=changed)
     for name, tier in TIERS.items():
         flag = f"--{name}"
@@ -248,7 +275,10 @@ def build_parser() -> argparse.ArgumentParser:
 
 
 def main(words: list[str]) -> int:
-    options, pytest_words = build_parser().parse_known_args(words)
+    parser = build_parser()
+    options, pytest_words = parser.parse_known_args(words)
+    if options.part and (options.tiers != ["--release"] or options.changed or pytest_words):
+        parser.error("--part needs --release, and no other arguments")
     environment.ensure("dev")
     started = time.perf_counter()
     with closing(Reaper(environment.PYTHON)) as reaper, tempfile.TemporaryDirectory() as folder:
@@ -258,6 +288,8 @@ def main(words: list[str]) -> int:
         elif pytest_words:
             # Selected tests run one at a time, so that their output stays in order.
             results = run_tests([*options.tiers, *with_paths(pytest_words)], Path(folder))
+        elif options.tiers == ["--release"]:
+            results = run_release([options.part] if options.part else list(topics.RELEASE_PARTS), Path(folder))
         else:
             results = run_tiers(options.tiers, Path(folder))
     minutes, seconds = divmod(round(time.perf_counter() - started), 60)
@@ -274,7 +306,18 @@ def run_tiers(flags: list[str], folder: Path) -> Counter[str]:
     # `--rest` follows the default run, which has done the checks.
     if flags != ["--rest"]:
         results += run_checks()
+    if "--release" in flags:
+        results += build_executable()
     return results + run_tests([*flags, *SIDE_BY_SIDE], folder)
+
+
+def run_release(parts: list[str], folder: Path) -> Counter[str]:
+    """Run these parts of the release tests, one after another. CI has already run the checks."""
+    results: Counter[str] = Counter()
+    for part in parts:
+        print(f"Release tests: {part}", flush=True)
+        results += run_tests(["--release", *SIDE_BY_SIDE, *with_paths(topics.topics_of_release_part(part))], folder)
+    return results
 
 
 def run_changed(words: list[str], folder: Path) -> Counter[str]:

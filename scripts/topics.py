@@ -19,6 +19,9 @@ if TYPE_CHECKING:
 FURTHER_TOPICS = {
     ".github": ["repository"],
     "about": ["cli"],
+    "bench": ["benchmarks"],
+    "bench.py": ["benchmarks"],
+    "build.py": ["executable"],
     "build.spec": ["executable"],
     "campay": ["payments"],
     "cli.py": ["cli"],
@@ -38,10 +41,31 @@ FURTHER_TOPICS = {
     "web": ["page"],
 }
 
+# The release tests run in parts, each of which should take less than an hour. One part has all unlisted topics, so a
+# new topic can't be left out.
+OTHER_TOPICS_PART = "cluster"
+RELEASE_PARTS = {
+    OTHER_TOPICS_PART: [],
+    "clients": ["page", "windows"],
+    "setup": ["setup"],
+    "executable": ["executable"],
+    "benchmarks": ["benchmarks"],
+}
+
+# How long each topic may take in `scripts/test.py --rest` on two idle cores, summed over the four workers.
+CI_BUDGETS_S: dict[str, int] = {}
+
 
 def all_topics() -> list[str]:
     tests = ROOT / "tests"
     return sorted({path.relative_to(tests).parts[0] for path in tests.glob("*/**/test_*.py")})
+
+
+def topics_of_release_part(part: str) -> list[str]:
+    if part != OTHER_TOPICS_PART:
+        return RELEASE_PARTS[part]
+    named = {topic for listed in RELEASE_PARTS.values() for topic in listed}
+    return [topic for topic in all_topics() if topic not in named]
 
 
 def topics_of(path: str) -> set[str]:

@@ -123,7 +123,7 @@ def with_levels(items: list[pytest.Item]) -> Iterator[tuple[pytest.Item, tiers.L
         is_sample = "sample" in marks and "soak" not in marks and test not in sampled
         if is_sample:
             sampled.add(test)
-        yield item, tiers.level_of(marks, needs_postgres=needs_postgres(item), is_sample=is_sample)
+        yield item, tiers.level_of(test, marks, needs_postgres=needs_postgres(item), is_sample=is_sample)
 
 
 def needs_postgres(item: pytest.Item) -> bool:

@@ -43,8 +43,7 @@ def test_wine(): ...
 """
 DEFAULT = {"quick[sqlite]", "story"}
 FULL = DEFAULT | {"plain", "lengthy", "quick[postgres]", "sample[1]"}
-CI = FULL | {"slow", "sample[2]", "executable"}
-RELEASE = CI | {"wine"}
+RELEASE = {"slow", "sample[2]", "executable", "wine"}
 
 
 def collect(folder, words):
@@ -68,10 +67,10 @@ def collect(folder, words):
         (["--quick"], {"quick[sqlite]"}),
         ([], DEFAULT),
         (["--full"], FULL),
-        (["--rest"], CI - DEFAULT),
+        (["--rest"], FULL - DEFAULT),
         (["--release"], RELEASE),
-        (["--soak"], RELEASE - {"executable"} | {"sample[0]"}),
-        (["test_marked.py"], RELEASE),
+        (["--soak"], FULL | RELEASE - {"executable"} | {"sample[0]"}),
+        (["test_marked.py"], FULL | RELEASE),
         (["-k", "test_slow"], {"slow"}),
     ],
     ids=["quick", "default", "full", "rest", "release", "soak", "path", "name"],
@@ -79,6 +78,12 @@ def collect(folder, words):
 def test_a_tier_chooses_tests_by_their_marks(tmp_path: Path, words: list[str], expected: set[str]) -> None:
     (tmp_path / "test_marked.py").write_text(MARKED)
     assert set(collect(tmp_path, words)) == expected
+
+
+def test_ci_runs_the_slow_tests_of_critical_topics(tmp_path):
+    (tmp_path / "tests" / "payments").mkdir(parents=True)
+    (tmp_path / "tests" / "payments" / "test_marked.py").write_text(MARKED)
+    assert set(collect(tmp_path, ["--rest"])) == FULL - DEFAULT | {"slow", "sample[2]"}
 
 
 def test_the_files_with_the_longest_tests_start_first_and_stay_whole(tmp_path):

@@ -7,10 +7,12 @@ import sys
 import pytest
 
 from support.program import ROOT
+from support.tiers import CRITICAL_PATHS
 
 pytestmark = pytest.mark.quick
 
 WITHOUT_STORY = {
+    "benchmarks": "each benchmark starts its own clusters",
     "drive_model": "the model is itself a long story with the production defaults",
     "executable": "building the executable takes minutes",
     "repository": "its tests read files, and need no cluster",
@@ -44,6 +46,9 @@ def test_every_topic_has_a_story_with_the_production_defaults():
         ("cloudgrpc/web/src/app/routes.tsx", ["page"]),
         ("tests/files/test_files.py", ["files"]),
         ("tests/payments/transfers/test_claims_meta.py", ["payments"]),
+        ("scripts/bench/crowd.py", ["benchmarks", "repository"]),
+        ("cloudgrpc/setup/disks.py", ["setup"]),
+        ("build.spec", ["executable"]),
         ("docs/limits.md", ["repository"]),
         ("cloudgrpc/meta/db.py", []),
         ("tests/support/cluster.py", []),
@@ -51,6 +56,21 @@ def test_every_topic_has_a_story_with_the_production_defaults():
 )
 def test_a_path_belongs_to_the_topics_that_test_it(path, expected):
     assert in_scripts(ROOT, f"topics.touched_topics([{path!r}])") == expected
+
+
+def test_release_parts_cover_every_topic_once():
+    every_part = "[topic for part in topics.RELEASE_PARTS for topic in topics.topics_of_release_part(part)]"
+    assert sorted(in_scripts(ROOT, every_part)) == in_scripts(ROOT, "topics.all_topics()")
+
+
+def test_ci_script_offers_every_release_part():
+    usage = subprocess.run([ROOT / ".ci" / "run", "--release", "nothing"], capture_output=True, text=True, check=False)
+    assert usage.returncode == 2
+    assert usage.stderr.rpartition(":")[2].split() == in_scripts(ROOT, "topics.RELEASE_PARTS")
+
+
+def test_critical_paths_exist():
+    assert [path for path in CRITICAL_PATHS if not (ROOT / path).exists()] == []
 
 
 def test_topic_is_found_when_all_its_tests_are_in_subfolders(tmp_path):

@@ -1,6 +1,7 @@
-"""Decide which tests a run includes, from their marks. `scripts/test.py` and `conftest.py` share these tiers.
+"""Decide which tests a run includes, from their marks and paths. `scripts/test.py` and `conftest.py` share these tiers.
 
-Each test belongs to exactly one level, the first run that includes it. A tier is a set of levels.
+Each test belongs to exactly one level, and a tier is a set of levels. Nothing here depends on chance or on the change
+under test, so CI always runs the same tests.
 """
 
 from __future__ import annotations
@@ -12,7 +13,7 @@ from enum import Enum, auto
 class Level(Enum):
     QUICK = auto()
     STORY = auto()
-    FULL = auto()
+    CI = auto()
     SLOW = auto()
     EXECUTABLE = auto()
     RELEASE = auto()
@@ -25,8 +26,38 @@ class Tier:
     description: str
 
 
+# A fault in these areas can cost users their files, their privacy or their money, so CI runs their slow tests too.
+CRITICAL_PATHS = (
+    # The model test
+    "tests/drive_model/",
+    # Access control
+    "tests/access/",
+    "tests/api/test_console_calls.py",
+    "tests/api/test_session_cookie.py",
+    "tests/sharing/test_grantees.py",
+    # Payments
+    "tests/payments/",
+    "tests/page/payments/test_buying.py",
+    # Deletion
+    "tests/trash/",
+    "tests/accounts/test_accounts.py",
+    "tests/accounts/test_account_moves.py",
+    "tests/page/files/test_freeing.py",
+    "tests/page/phone_backup/test_safe_to_delete.py",
+    "tests/replication/test_garbage_collection.py",
+    "tests/uploads/test_durability.py",
+    # Backups
+    "tests/backups/",
+    "tests/export/test_from_disks.py",
+    "tests/export/test_from_log.py",
+    "tests/trust/test_recovery_code.py",
+    # Migrations
+    "tests/database/",
+    "tests/upgrades/",
+)
+
 DEFAULT = {Level.QUICK, Level.STORY}
-FULL = {*DEFAULT, Level.FULL}
+FULL = {*DEFAULT, Level.CI}
 LONG = {Level.RELEASE, Level.SOAK}
 # Tests that a developer selects by a path or a word run even if they are slow.
 SELECTED_BY_WORD = {*FULL, Level.SLOW, Level.RELEASE}
@@ -34,19 +65,14 @@ SELECTED_BY_PATH = {*SELECTED_BY_WORD, Level.EXECUTABLE}
 
 TIERS = {
     "quick": Tier({Level.QUICK}, "the checks, and the tests that need no cluster and no PostgreSQL"),
-    "full": Tier(FULL, "the checks, every topic on both databases, a story in the browser, and a crash of each kind"),
-    "rest": Tier(
-        {Level.FULL, Level.SLOW, Level.EXECUTABLE},
-        "what CI runs after the default: the rest of --full, the slow tests, and those of the executable",
-    ),
-    "release": Tier(
-        SELECTED_BY_PATH, "before a release: all of the above, the long rehearsals, Wine, Firefox and WebKit"
-    ),
+    "full": Tier(FULL, "all the checks and tests that CI runs"),
+    "rest": Tier(FULL - DEFAULT, "what CI runs after the default run"),
+    "release": Tier(SELECTED_BY_PATH - FULL, "the tests that CI leaves out, which must pass before a release"),
     "soak": Tier({*SELECTED_BY_WORD, Level.SOAK}, "the slow tests and the long runs too"),
 }
 
 
-def level_of(marks: set[str], *, needs_postgres: bool, is_sample: bool) -> Level:
+def level_of(test_id: str, marks: set[str], *, needs_postgres: bool, is_sample: bool) -> Level:
     """Return a test's level. `is_sample`: whether it is the first case of a test with the mark `sample`."""
     if "soak" in marks:
         return Level.SOAK
@@ -57,10 +83,10 @@ def level_of(marks: set[str], *, needs_postgres: bool, is_sample: bool) -> Level
     if "story" in marks:
         return Level.STORY
     if "slow" in marks:
-        return Level.FULL if is_sample else Level.SLOW
+        return Level.CI if is_sample or test_id.startswith(CRITICAL_PATHS) else Level.SLOW
     if "quick" in marks and "lengthy" not in marks and not needs_postgres:
         return Level.QUICK
-    return Level.FULL
+    return Level.CI
 
 
 def may_have_default_tests(source: str) -> bool:
