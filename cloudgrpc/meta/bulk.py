@@ -37,8 +37,17 @@ def keeping_stamps() -> Iterator[None]:
 
 def copy_in(cursor: Any, into: str, rows: Iterable[Sequence[Any]]) -> None:
     """Insert into PostgreSQL. `into` is the table with its columns, such as "account (account_id, email)"."""
-    cursor.copy_expert(f"COPY {into} FROM STDIN", io.StringIO("".join(map(_line, rows))))
+    columns = [_encode_column(values) for values in zip(*rows, strict=True)]
+    lines = [*map("\t".join, zip(*columns, strict=True)), ""]
+    cursor.copy_expert(f"COPY {into} FROM STDIN", io.StringIO("\n".join(lines)))
 
 
-def _line(row: Sequence[Any]) -> str:
-    return "\t".join(NULL if value is None else str(value).translate(ESCAPED) for value in row) + "\n"
+def _encode_column(values: Sequence[Any]) -> list[str]:
+    """Return values in COPY's text format. Escaping is slow and rarely needed, so check the whole column first."""
+    texts = list(map(str, values))
+    joined = "".join(texts)
+    if any(chr(code) in joined for code in ESCAPED):
+        texts = [text.translate(ESCAPED) for text in texts]
+    if None in values:
+        texts = [NULL if value is None else text for value, text in zip(values, texts, strict=True)]
+    return texts

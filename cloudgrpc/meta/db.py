@@ -91,9 +91,16 @@ OLDEST_SQLITE = (3, 35, 5)
 DURABLE = {"synchronous": "full", "fullfsync": 1}
 PRAGMAS = {**DURABLE, "journal_mode": "wal", "foreign_keys": 1, "cache_size": -64_000}
 
+# The value that `PRAGMA temp_store` returns for MEMORY.
+TEMP_STORE_MEMORY = 2
+
 
 class _TooManyRows(Exception):
     """A function that runs in the event loop would block it for too long."""
+
+
+class _NeedsTempFiles(Exception):
+    """A write is too large for SQLite's temporary storage in memory."""
 
 
 class Call:
@@ -385,6 +392,15 @@ def leave_loop_if(has_many_rows: Callable[[], bool]) -> None:
         raise _TooManyRows
 
 
+def require_temp_files() -> None:
+    """Make SQLite's writer keep sorts, temporary tables and savepoint journals in files instead of memory.
+
+    That can only be chosen before a transaction begins, so the current call is rolled back and run again on its own.
+    """
+    if not is_postgres() and DATABASE.execute_sql("PRAGMA temp_store").fetchone()[0] == TEMP_STORE_MEMORY:
+        raise _NeedsTempFiles
+
+
 def lift_timeouts() -> None:
     """Let the current transaction take any time, and scan. Keepalives still end it if this machine vanishes."""
     if transaction := _postgres_transaction():
@@ -454,7 +470,9 @@ def _open_sqlite(path: Path) -> Database:
     return Database(engine, writers, readers, notifier)
 
 
-def _commit_together(engine: peewee.SqliteDatabase, notifier: EventNotifier, calls: list[Call]) -> None:
+def _commit_together(
+    engine: peewee.SqliteDatabase, notifier: EventNotifier, calls: list[Call], temp_store: str = "MEMORY"
+) -> None:
     """Run a batch of writes in one transaction (group commit), so that they share one flush to the disk.
 
     No caller gets its result before the commit has succeeded. The notifier then wakes the listeners for events.
@@ -463,8 +481,8 @@ def _commit_together(engine: peewee.SqliteDatabase, notifier: EventNotifier, cal
     event_notifier.forget()
     try:
         if engine.connect(reuse_if_open=True):
-            # Otherwise each savepoint would write its pages to a file.
-            DATABASE.execute_sql("PRAGMA temp_store = MEMORY")
+            # MEMORY by default, because otherwise each savepoint would write its pages to a file.
+            DATABASE.execute_sql(f"PRAGMA temp_store = {temp_store}")
         with engine.atomic():
             for call in calls:
                 try:
@@ -483,8 +501,24 @@ def _commit_together(engine: peewee.SqliteDatabase, notifier: EventNotifier, cal
         engine.close()
     else:
         notifier.committed()
+    _deliver_answers(engine, notifier, answers)
+
+
+def _deliver_answers(
+    engine: peewee.SqliteDatabase, notifier: EventNotifier, answers: list[tuple[Call, Any, BaseException | None]]
+) -> None:
+    """Give the callers their results, and then run each call that has asked for temporary files on its own."""
+    large_calls = []
     for call, result, failure in answers:
-        _set_result(call, result, failure)
+        if isinstance(failure, _NeedsTempFiles):
+            large_calls.append(call)
+        else:
+            _set_result(call, result, failure)
+    for call in large_calls:
+        # A new connection for this call, and another after it, so that no setting or temporary file remains.
+        engine.close()
+        _commit_together(engine, notifier, [call], temp_store="FILE")
+        engine.close()
 
 
 def _apply_entry_changes(opened: sqlite3.Connection) -> None:

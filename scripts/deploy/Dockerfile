@@ -20,6 +20,8 @@ RUN groupadd --gid 10001 cloudgrpc \
 COPY --from=build /opt/cloudgrpc /opt/cloudgrpc
 COPY scripts/deploy/entrypoint.sh /opt/
 ENV PATH=/opt/cloudgrpc/bin:$PATH PYTHONUNBUFFERED=1 CLOUDGRPC_HTTP_PORT=9090
+# A restore sorts large tables in temporary files, and /tmp is in memory.
+ENV SQLITE_TMPDIR=/data
 USER 10001:10001
 # The program writes only here and in /tmp.
 WORKDIR /data

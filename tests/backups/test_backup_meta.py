@@ -242,6 +242,7 @@ def test_the_work_of_other_gateways_waits_for_the_end_of_a_restore(
         while not meta.rows(waiting):
             assert not numbered.done()
         assert meta.read(restore_mode.state).restored_at is None, "who only looks does not wait"
+        assert meta.rows("SELECT 1 FROM node, account") == [], "the status and the health check don't wait"
         file.may_end.set()
         assert restored.result(20).rows["account"] == 2
         given, last = numbered.result(20)

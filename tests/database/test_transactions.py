@@ -101,6 +101,17 @@ def test_callers_queued_behind_a_slow_one_are_committed_together(sqlite: Meta) -
     assert len(sqlite.run(names)) == 50
 
 
+def test_write_that_requires_temp_files_takes_effect_once_among_concurrent_writes(sqlite: Meta) -> None:
+    def large_write() -> str:
+        note("large")
+        meta_db.require_temp_files()
+        return "done"
+
+    works: list[Callable[[], object]] = [functools.partial(note, "a"), large_write, functools.partial(note, "b")]
+    assert sqlite.race(works) == ["a", "done", "b"]
+    assert sqlite.run(names) == ["a", "b", "large"]
+
+
 def test_a_statement_that_fails_undoes_its_callers_earlier_ones(database: Meta) -> None:
     def twice() -> None:
         note("first")

@@ -22,7 +22,7 @@ from cloudgrpc.meta import bulk, connection, schema
 from cloudgrpc.meta.models import DATABASE
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Collection, Iterator
 
     from cloudgrpc import config
     from cloudgrpc.meta.database.sqlite_source import Heading, Row, Source
@@ -180,6 +180,19 @@ def converting_errors() -> Iterator[None]:
         raise DatabaseUnfit(database=f"PostgreSQL {DATABASE.obj.database}", reason=_first_line(error)) from error
 
 
+def drop_indexes_and_foreign_keys(tables: list[str], keep_references_to: Collection[str] = ()) -> list[str]:
+    """Prepare tables for a bulk load, and return the statements that create their indexes and foreign keys again."""
+    statements = []
+    for name, statement in _ask(INDEXES, tables):
+        _do(f"DROP INDEX {name}")
+        statements.append(statement)
+    for table, name, definition in _ask(FOREIGN_KEYS, tables):
+        if not any(f" REFERENCES {kept}(" in definition for kept in keep_references_to):
+            _do(f"ALTER TABLE {table} DROP CONSTRAINT {name}")
+            statements.append(f"ALTER TABLE {table} ADD CONSTRAINT {name} {definition}")
+    return statements
+
+
 def _check_encoding(database: str) -> None:
     ((encoding,),) = _ask("SHOW server_encoding")
     if encoding != "UTF8":
@@ -212,13 +225,7 @@ def _prepare(source: Source, database: str) -> None:
         f"CREATE TABLE {schema.COPYING} (kind TEXT NOT NULL, words TEXT NOT NULL, rowid BIGINT NOT NULL DEFAULT 0,"
         " rows BIGINT NOT NULL DEFAULT 0)"
     )
-    later = []
-    for name, statement in _ask(INDEXES, tables):
-        _do(f"DROP INDEX {name}")
-        later.append(statement)
-    for table, name, definition in _ask(FOREIGN_KEYS, tables):
-        _do(f"ALTER TABLE {table} DROP CONSTRAINT {name}")
-        later.append(f"ALTER TABLE {table} ADD CONSTRAINT {name} {definition}")
+    later = drop_indexes_and_foreign_keys(tables)
     # Migrations may insert rows, which would collide with the copied ones.
     _do(f"TRUNCATE {', '.join(tables)}")
     plan = [(SOURCE, source.state, 0), *((TABLE, table, 0) for table in tables)]

@@ -7,16 +7,15 @@ from typing import TYPE_CHECKING, Any
 
 import peewee
 from peewee import SQL, fn
-from psycopg2.extras import execute_values
 
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.database.backup_format import SEAL_BYTES, Header, TableRows, read
 from cloudgrpc.core.payments.payment_states import State
 from cloudgrpc.errors import BackupUnreadable, GatewayNotEmpty
-from cloudgrpc.meta import bulk, schema, schema_steps
+from cloudgrpc.meta import schema, schema_steps
 from cloudgrpc.meta.accounts.models import AccessKey, AdminKey, ConsoleSignOut, Invitation, Passkey, SiteSetting
-from cloudgrpc.meta.database import change_log, restore_mode, retired
+from cloudgrpc.meta.database import bulk_loading, change_log, restore_mode, retired
 from cloudgrpc.meta.database.backup import KEPT, MOVED, WITH_KEYS, columns_of, name_of
 from cloudgrpc.meta.db import is_postgres, lift_timeouts, now, rows
 from cloudgrpc.meta.encryption import sealing
@@ -87,11 +86,13 @@ def restore(file: BinaryIO, operator: str, *, with_keys: bool = False, is_move: 
     for table in (Event, Cluster, Node, Certificate):
         table.delete().execute()
     try:
-        with bulk.keeping_stamps():
-            header, counts = _insert_all(file, is_move=is_move)
+        with bulk_loading.loading() as loader:
+            header, counts = _insert_all(loader, file, is_move=is_move)
     except UNFIT as error:
         reason = str(error).strip().splitlines()[0]
         raise BackupUnreadable(reason=f"its rows are inconsistent: {reason}") from error
+    if header is None or counts[name_of(Cluster)] != 1:
+        raise BackupUnreadable(reason="it does not say which cluster it belongs to")
     if not with_keys:
         AccessKey.delete().execute()
         Passkey.delete().execute()
@@ -127,7 +128,7 @@ def _lock_tables() -> None:
         DATABASE.execute_sql(f"LOCK TABLE {names} IN SHARE ROW EXCLUSIVE MODE")
 
 
-def _insert_all(file: BinaryIO, *, is_move: bool) -> tuple[Header, dict[str, int]]:
+def _insert_all(loader: bulk_loading.Loader, file: BinaryIO, *, is_move: bool) -> tuple[Header | None, dict[str, int]]:
     """Insert all rows of a backup, and return its header and the number of rows of each table.
 
     The tables in MOVED, such as sessions, exist only in the last backup before a move, and only a move restores them.
@@ -143,10 +144,8 @@ def _insert_all(file: BinaryIO, *, is_move: bool) -> tuple[Header, dict[str, int
         # backup, and its MOVED tables are skipped. In any other backup, `_put` refuses them.
         elif is_move or not (part.heading.table in map(name_of, MOVED) and restore_mode.is_stopped()):
             for converted in retired.convert(part):
-                _put(converted, WITH_KEYS + MOVED if is_move else WITH_KEYS)
+                _put(loader, converted, WITH_KEYS + MOVED if is_move else WITH_KEYS)
             counts[part.heading.table] = counts.get(part.heading.table, 0) + len(part.rows)
-    if header is None or counts[name_of(Cluster)] != 1:
-        raise BackupUnreadable(reason="it does not say which cluster it belongs to")
     return header, counts
 
 
@@ -179,7 +178,7 @@ def check_schema(header: Header) -> None:
         )
 
 
-def _put(part: TableRows, tables: list[type[Table]]) -> None:
+def _put(loader: bulk_loading.Loader, part: TableRows, tables: list[type[Table]]) -> None:
     """Insert a part of a backup, if it belongs to one of `tables` and names only known columns, each once.
 
     The names come from the file and become part of the SQL, so they must be checked. Raises: BackupUnreadable.
@@ -189,22 +188,7 @@ def _put(part: TableRows, tables: list[type[Table]]) -> None:
     columns = part.heading.columns
     if table is None or not columns or not set(columns) <= set(columns_of(table)) or len({*columns}) < len(columns):
         raise BackupUnreadable(reason=f"its table {part.heading.table[:40]!r} is unknown to this version")
-    into = f"{name_of(table)} ({', '.join(columns)})"
-    with peewee.__exception_wrapper__:  # type: ignore[attr-defined] # bypasses peewee, which is several times slower for many rows
-        _insert(into, part.rows, keeps_existing=table in KEEPS_EXISTING)
-
-
-def _insert(into: str, lines: list[list[Any]], *, keeps_existing: bool) -> None:
-    """Insert rows. `into` is a table with its columns. `keeps_existing` skips rows that exist already."""
-    cursor = DATABASE.obj.cursor()
-    on_conflict = " ON CONFLICT DO NOTHING" if keeps_existing else ""
-    if not is_postgres():
-        placeholders = ", ".join("?" * len(lines[0]))
-        cursor.executemany(f"INSERT INTO {into} VALUES ({placeholders}){on_conflict}", lines)  # noqa: S608 - our own tables
-    elif keeps_existing:
-        execute_values(cursor, f"INSERT INTO {into} VALUES %s{on_conflict}", lines)  # noqa: S608 - our own tables
-    else:
-        bulk.copy_in(cursor, into, lines)
+    loader.insert(table, columns, part.rows, keeps_existing=table in KEEPS_EXISTING)
 
 
 def _begin_anew(header: Header) -> str:

@@ -1,0 +1,174 @@
+"""Load the rows of a backup in bulk: insert them first, and build the indexes of the large tables afterwards.
+
+IDs are random, so each row that goes into a live index touches another page. Building an index from sorted keys is
+several times faster. Both engines can roll back schema changes, so a failure or a crash brings the indexes back.
+"""
+
+# ruff: noqa: S608 - the caller has checked all names against the models
+
+from __future__ import annotations
+
+from contextlib import contextmanager
+from itertools import chain
+from typing import TYPE_CHECKING, Any, Protocol
+
+import peewee
+from psycopg2.extras import execute_values
+
+from cloudgrpc.meta import bulk
+from cloudgrpc.meta.accounts.models import Account
+from cloudgrpc.meta.database import copy_target
+from cloudgrpc.meta.database.backup import name_of
+from cloudgrpc.meta.database.change_triggers import key_of
+from cloudgrpc.meta.db import PRAGMAS, is_postgres, require_temp_files
+from cloudgrpc.meta.files.models import Entry, Extent, Version
+from cloudgrpc.meta.models import DATABASE, Table
+from cloudgrpc.meta.nodes.models import Node
+from cloudgrpc.meta.photos.models import Media
+from cloudgrpc.meta.replication.models import Chunk, Copy
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    Rows = list[list[Any]]
+
+# The tables that grow with the number of files.
+LARGE_TABLES: tuple[type[Table], ...] = (Entry, Version, Chunk, Extent, Copy, Media)
+
+# These have several rows for each file. The others keep their order, because folders must come before their contents,
+# and a folder's files are later read together.
+SORTED_TABLES: frozenset[type[Table]] = frozenset({Chunk, Extent, Copy})
+
+# SQLite sorts in runs of the cache's size, and small runs are faster. A small cache also pushes out changed pages,
+# which would otherwise leave no room for the pages that later queries read.
+SORTING_CACHE_KIB = 4_000
+
+# One INSERT with many rows is faster than one for each row. This stays far below SQLite's limit of 32,766 parameters.
+ROWS_PER_INSERT = 100
+
+# A table's secondary indexes, and its insert triggers for change tokens and totals. A backup already includes the
+# change tokens, and a restore counts the totals again.
+SQLITE_POSTPONED = """
+    SELECT type, name, sql FROM sqlite_master WHERE tbl_name = ? AND sql IS NOT NULL
+    AND (type = 'index' OR name IN ('note_' || tbl_name || '_insert', 'total_' || tbl_name || '_insert'))
+    ORDER BY rowid"""
+
+
+class Loader(Protocol):
+    def insert(self, table: type[Table], columns: list[str], rows: Rows, *, keeps_existing: bool) -> None:
+        """Insert rows after those that they refer to. `keeps_existing` skips rows that are already in a small table."""
+
+    def finish(self) -> None:
+        """Insert any buffered rows, and put back what was dropped for the load."""
+
+
+@contextmanager
+def loading() -> Iterator[Loader]:
+    """Yield a loader for the current transaction, which must be rolled back if this raises an exception.
+
+    The large tables can only be queried after the block. Their constraints may be checked as late as its end.
+    Raises: peewee.IntegrityError, peewee.DataError.
+    """
+    require_temp_files()
+    # The loaders bypass peewee, which is several times slower for many rows.
+    with peewee.__exception_wrapper__, bulk.keeping_stamps():  # type: ignore[attr-defined]
+        loader = _PostgresLoader() if is_postgres() else _SqliteLoader()
+        yield loader
+        loader.finish()
+
+
+class _SqliteLoader:
+    """Sorts the rows of the largest tables by primary key in a temporary table, so that inserts only append.
+
+    SQLite can't drop a primary key, or turn off foreign keys inside a transaction. Sorting makes both cheap.
+    """
+
+    def __init__(self) -> None:
+        # The table and the columns of the rows in `temp.unsorted`.
+        self._buffered: tuple[type[Table], list[str]] | None = None
+        # Some builds would overwrite each dropped page with zeros, although the file is about to be deleted.
+        DATABASE.execute_sql("PRAGMA temp.secure_delete = OFF")
+        self._postponed: list[str] = []
+        for table in LARGE_TABLES:
+            for kind, name, statement in DATABASE.execute_sql(SQLITE_POSTPONED, (name_of(table),)).fetchall():
+                DATABASE.execute_sql(f'DROP {kind} "{name}"')
+                self._postponed.append(statement)
+
+    def insert(self, table: type[Table], columns: list[str], rows: Rows, *, keeps_existing: bool) -> None:
+        if self._buffered != (table, columns):
+            self._flush()
+        if table not in SORTED_TABLES:
+            self._insert_values(_target(table, columns), rows, keeps_existing=keeps_existing)
+            return
+        if self._buffered is None:
+            DATABASE.execute_sql(f"CREATE TEMP TABLE unsorted ({', '.join(columns)})")
+            self._buffered = (table, columns)
+        self._insert_values("temp.unsorted", rows, keeps_existing=False)
+
+    def finish(self) -> None:
+        self._flush()
+        self._run_sorts(self._postponed)
+
+    def _flush(self) -> None:
+        if self._buffered is None:
+            return
+        table, columns = self._buffered
+        key = [field.column_name for field in key_of(table)]
+        if not set(key) <= set(columns):
+            raise peewee.IntegrityError(f"{name_of(table)} has no primary key")
+        self._run_sorts(
+            [f"INSERT INTO {_target(table, columns)} SELECT * FROM temp.unsorted ORDER BY {', '.join(key)}"]
+        )
+        DATABASE.execute_sql("DROP TABLE temp.unsorted")
+        self._buffered = None
+
+    @staticmethod
+    def _run_sorts(statements: list[str]) -> None:
+        DATABASE.execute_sql(f"PRAGMA cache_size = -{SORTING_CACHE_KIB}")
+        for statement in statements:
+            DATABASE.execute_sql(statement)
+        DATABASE.execute_sql(f"PRAGMA cache_size = {PRAGMAS['cache_size']}")
+
+    @staticmethod
+    def _insert_values(target: str, rows: Rows, *, keeps_existing: bool) -> None:
+        cursor = DATABASE.obj.cursor()
+        one_row = f"({', '.join('?' * len(rows[0]))})"
+        on_conflict = " ON CONFLICT DO NOTHING" if keeps_existing else ""
+        in_full_groups = len(rows) - len(rows) % ROWS_PER_INSERT
+        groups = (
+            list(chain.from_iterable(rows[start : start + ROWS_PER_INSERT]))
+            for start in range(0, in_full_groups, ROWS_PER_INSERT)
+        )
+        if in_full_groups:
+            cursor.executemany(
+                f"INSERT INTO {target} VALUES {', '.join([one_row] * ROWS_PER_INSERT)}{on_conflict}", groups
+            )
+        cursor.executemany(f"INSERT INTO {target} VALUES {one_row}{on_conflict}", rows[in_full_groups:])
+
+
+class _PostgresLoader:
+    """Uses COPY, and checks each foreign key of the large tables with one join instead of a lookup for each row.
+
+    Other sessions can't read the large tables until the transaction ends.
+    """
+
+    def __init__(self) -> None:
+        # Dropping a foreign key also locks the table that it refers to, and the status needs accounts and nodes.
+        self._postponed = copy_target.drop_indexes_and_foreign_keys(
+            [name_of(table) for table in LARGE_TABLES], keep_references_to=[name_of(Account), name_of(Node)]
+        )
+
+    def insert(self, table: type[Table], columns: list[str], rows: Rows, *, keeps_existing: bool) -> None:
+        cursor = DATABASE.obj.cursor()
+        if keeps_existing:
+            execute_values(cursor, f"INSERT INTO {_target(table, columns)} VALUES %s ON CONFLICT DO NOTHING", rows)
+        else:
+            bulk.copy_in(cursor, _target(table, columns), rows)
+
+    def finish(self) -> None:
+        for statement in self._postponed:
+            DATABASE.execute_sql(statement)
+
+
+def _target(table: type[Table], columns: list[str]) -> str:
+    return f"{name_of(table)} ({', '.join(columns)})"
