@@ -34,6 +34,10 @@ PARTS = ("near", "peers", "zip", "far")
 CROWD_PARTS = ("evening", "units", "home")
 SCALE_PARTS = ("gateways", "upkeep", "views")
 LOG_PARTS = ("saves", "day", "recovery")
+RESTORE_PARTS = ("sqlite", "postgres")
+RELEASE_0_5_0 = "ab349c22"
+RELEASE_0_6_0 = "0e1ede37"
+DEFAULT_BASELINES = {"crowd": RELEASE_0_5_0, "dav": RELEASE_0_5_0, "restore": RELEASE_0_6_0}
 MAX_ACCOUNTS = 5000
 MAX_SECONDS = 600
 
@@ -65,21 +69,24 @@ def build_parser() -> argparse.ArgumentParser:
     parser.add_argument("--rounds", type=positive, help="of which the median counts (3; for dav 1)")
     parser.add_argument("--disk", type=Path, default=default_disk(), help="where the nodes' chunks lie (%(default)s)")
     parser.add_argument("--peers", type=Path, help="a folder with weed, minio and curl 8, if they are not in PATH")
-    all_parts = PARTS + CROWD_PARTS + SCALE_PARTS + LOG_PARTS
-    parser.add_argument("--parts", nargs="+", choices=all_parts, help="of the main table, crowd, scale or log (all)")
-    parser.add_argument("--rows", type=positive, help="generated files of --only scale, calls, export, log (100000)")
+    all_parts = PARTS + CROWD_PARTS + SCALE_PARTS + LOG_PARTS + RESTORE_PARTS
+    parser.add_argument(
+        "--parts", nargs="+", choices=all_parts, help="of the main table, crowd, scale, log or restore (all)"
+    )
+    parser.add_argument(
+        "--rows", type=positive, help="generated files of --only scale, calls, export, log (100000), restore (200000)"
+    )
     parser.add_argument(
         "--baseline",
         metavar="COMMIT",
-        default="ab349c22",
-        help="also measure crowd or dav with this commit (%(default)s, which is 0.5.0)",
+        help="also measure with this commit (for crowd and dav, that of 0.5.0; for restore, that of 0.6.0)",
     )
     parser.add_argument(
         "--no-baseline",
         dest="baseline",
         action="store_const",
         const="",
-        help="measure crowd or dav with this checkout only",
+        help="measure crowd, dav or restore with this checkout only",
     )
     parser.add_argument(
         "--gateways",
@@ -93,6 +100,7 @@ def build_parser() -> argparse.ArgumentParser:
         type=positive,
         help=f"of the crowd's evening (30), the idle drive (300) or the idle box (600), at most {MAX_SECONDS}",
     )
+    parser.add_argument("--backup", type=Path, help="for restore: keep the generated backup in this file, or reuse it")
     parser.add_argument("--json", action="store_true", help="print the figures as JSON")
     return parser
 
@@ -103,12 +111,18 @@ def arguments(words: list[str]) -> argparse.Namespace:
     options = parser.parse_args(words)
     if (options.accounts or 0) > MAX_ACCOUNTS or (options.seconds or 0) > MAX_SECONDS:
         parser.error(f"--accounts may be at most {MAX_ACCOUNTS}, and --seconds at most {MAX_SECONDS}")
-    crowd_options = ("accounts", "gateways") if options.only == "dav" else ("accounts", "baseline", "gateways")
+    crowd_options = ["accounts", "gateways"]
+    if options.only not in DEFAULT_BASELINES:
+        crowd_options.append("baseline")
     if options.only != "crowd" and any(getattr(options, name) != parser.get_default(name) for name in crowd_options):
         parser.error(
-            "--accounts, --baseline, --no-baseline and --gateways need --only crowd; dav also takes a baseline"
+            "--accounts, --baseline, --no-baseline and --gateways need --only crowd;"
+            " dav and restore also take a baseline"
         )
-    parts = {"crowd": CROWD_PARTS, "scale": SCALE_PARTS, "log": LOG_PARTS}.get(options.only, PARTS)
+    if options.baseline is None:
+        options.baseline = DEFAULT_BASELINES.get(options.only, "")
+    parts_by_benchmark = {"crowd": CROWD_PARTS, "scale": SCALE_PARTS, "log": LOG_PARTS, "restore": RESTORE_PARTS}
+    parts = parts_by_benchmark.get(options.only, PARTS)
     options.parts = options.parts or parts
     if not set(options.parts) <= set(parts):
         parser.error(f"--parts: choose from {', '.join(parts)}")
@@ -173,9 +187,11 @@ def measure_scale(options: argparse.Namespace) -> int:
 
 
 def measure_files(options: argparse.Namespace) -> int:
-    from bench import change_log, export, statements
+    from bench import change_log, export, releases, restore, statements
 
-    benchmark = {"export": export, "log": change_log, "statements": statements}[options.only]
+    if options.baseline and not releases.has_commit(options.baseline):
+        return refuse(f"this clone has no commit {options.baseline}; fetch it, or add --no-baseline")
+    benchmark = {"export": export, "log": change_log, "restore": restore, "statements": statements}[options.only]
     with folder_in(options.disk) as disk:
         figures = benchmark.measure(disk, options)
     print(json.dumps({"figures": [asdict(one) for one in figures]}) if options.json else "\n".join(map(str, figures)))
@@ -298,6 +314,7 @@ BENCHMARKS: dict[str, Callable[[argparse.Namespace], int]] = {
     "statements": measure_files,
     "export": measure_files,
     "log": measure_files,
+    "restore": measure_files,
     "lines": measure_lines,
     "idle": measure_idle,
     "idle-box": measure_idle_box,

@@ -77,6 +77,7 @@ SIZES: dict[str, dict[str, Size]] = {
     },
     "export": {"files": Size(full=300, tiny=1), "rows": ROWS},
     "log": {"files": SMALL_FILES, "rows": ROWS, "hours": Size(full=24, tiny=1), "saves_an_hour": Size(full=10, tiny=1)},
+    "restore": {"rows": Size(full=200_000, tiny=200)},
     "photos": {
         "rounds": ROUNDS,
         "photos_per_round": Size(full=10, tiny=1),

@@ -1,0 +1,95 @@
+"""Compare the CPU time of a restore with that of an earlier release, on both engines.
+
+The baseline writes the backup, because it couldn't read a newer one. Each restore runs in a process of its own.
+"""
+
+from __future__ import annotations
+
+import json
+import shutil
+import subprocess
+import sys
+from contextlib import ExitStack
+from pathlib import Path
+from typing import TYPE_CHECKING, NamedTuple
+
+from bench import releases
+from bench.web import Figure
+from environment import ROOT, say
+
+# isort: split
+from bench.crowd_database import DeployedPostgres
+
+if TYPE_CHECKING:
+    import argparse
+    from collections.abc import Iterator
+
+    from support.servers.postgres import Database
+
+WORKER = Path(__file__).with_name("restore_worker.py")
+MB = 1_000_000
+# The aim for SQLite's CPU time, as a share of 0.6.0's at 200,000 files.
+SQLITE_AIM = 1 / 3
+
+
+class RestoreRun(NamedTuple):
+    cpu_s: float
+    peak_bytes: int
+    rows: dict[str, int]
+
+
+def measure(disk: Path, options: argparse.Namespace) -> list[Figure]:
+    checkouts = [ROOT]
+    if options.baseline:
+        releases.unpack(options.baseline, disk / "baseline")
+        checkouts.append(disk / "baseline")
+    backup = options.backup or disk / "backup"
+    if not backup.exists():
+        say(f"backing up {options.rows:,} generated files …")
+        _run_worker(checkouts[-1], "write", disk / "unfinished", disk, str(options.rows))
+        shutil.move(disk / "unfinished", backup)
+
+    figures = [Figure("backup: MB", backup.stat().st_size / MB)]
+    if "sqlite" in options.parts:
+        runs = [_restore(checkout, backup, disk, database=None) for checkout in checkouts]
+        figures += _compare("SQLite", runs, options.baseline, aim=SQLITE_AIM)
+    if "postgres" in options.parts:
+        runs = [_restore_on_new_postgres(checkout, backup, disk) for checkout in checkouts]
+        figures += _compare("PostgreSQL", runs, options.baseline, aim=None)
+    return figures
+
+
+def _compare(engine: str, runs: list[RestoreRun], baseline: str, aim: float | None) -> Iterator[Figure]:
+    ours = runs[0]
+    yield Figure(f"{engine}, {ours.rows['version']:,} files: CPU s", ours.cpu_s)
+    yield Figure("  peak memory of the restoring process: MB", ours.peak_bytes / MB)
+    if baseline:
+        before = runs[1]
+        if ours.rows != before.rows:
+            raise RuntimeError(f"this checkout restored {ours.rows} rows, but {baseline} restored {before.rows}")
+        yield Figure(f"  {baseline}: CPU s", before.cpu_s)
+        yield Figure(f"  {baseline}: peak memory: MB", before.peak_bytes / MB)
+        yield Figure(f"  CPU time as a share of {baseline}'s", ours.cpu_s / before.cpu_s, maximum=aim)
+
+
+def _restore_on_new_postgres(checkout: Path, backup: Path, disk: Path) -> RestoreRun:
+    """Start a server for one restore, so that vacuuming after an earlier one doesn't count."""
+    with ExitStack() as cleanup:
+        return _restore(checkout, backup, disk, DeployedPostgres.started(cleanup).fresh_database())
+
+
+def _restore(checkout: Path, backup: Path, disk: Path, database: Database | None) -> RestoreRun:
+    say(f"restoring on {'PostgreSQL' if database else 'SQLite'} with {checkout} …")
+    settings = {name: getattr(database, name) for name in ("host", "port", "name", "user")} if database else {}
+    return RestoreRun(**json.loads(_run_worker(checkout, "restore", backup, disk, json.dumps(settings))))
+
+
+def _run_worker(checkout: Path, action: str, backup: Path, disk: Path, argument: str) -> str:
+    folder = disk / "data"
+    folder.mkdir()
+    # Without -P, the modules beside the worker would hide others of the same name.
+    command = [sys.executable, "-P", str(WORKER), action, str(backup), str(folder), argument]
+    variables = {"PYTHONPATH": f"{checkout}:{checkout / 'tests'}", "SQLITE_TMPDIR": str(folder)}
+    printed = subprocess.check_output(command, env=variables, text=True)
+    shutil.rmtree(folder)
+    return printed
