@@ -98,6 +98,7 @@ async def tunnel_to(port: int, node_id: str = "node1", route: Callable[[int], in
         restore_mode=unused,
         upgrades=unused,
         kits=unused,
+        cluster_choice=unused,
     )  # type: ignore[abstract]
     add_NodeServiceServicer_to_server(service, server)
     gateway = rpc.address(HOST, route(server.add_insecure_port(f"{HOST}:0")))
