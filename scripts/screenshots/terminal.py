@@ -25,7 +25,7 @@ from support.clients.shell_user import Person
 from support.clients.terminal_screen import COLUMNS, Screen
 from support.cluster import Cluster
 from support.servers.campay_sandbox import SandboxServer
-from support.settings import CALM, PATIENT
+from support.settings import CALM
 from support.waiting import until
 
 if TYPE_CHECKING:
@@ -70,7 +70,7 @@ DASHBOARD_SIZE = (120, 34)
 # In the SVG file, this text stands before the remaining time of the repair.
 REPAIR_TIME = ",&#160;about&#160;"
 # The repair must be slow enough to appear in the picture.
-SLOW_REPAIR: dict[str, Any] = {**PATIENT, "upkeep_repair_mib_s": 4, "upkeep_grace_s": 3600}
+SLOW_REPAIR: dict[str, Any] = {"upkeep_repair_mib_s": 4, "upkeep_grace_s": 3600}
 
 
 class ColouredScreen(pyte.Screen):

@@ -10,7 +10,6 @@ from support.clients.admin_cli import admin, admin_key
 from support.clients.file_transfers import someone
 from support.clients.grpc_user import refused
 from support.servers.smtp import Certificate, MailServer
-from support.settings import PATIENT
 
 pytestmark = pytest.mark.slow
 
@@ -87,7 +86,7 @@ def test_a_removed_account_leaves_no_access_and_no_reserved_storage(calm_on_eith
 
 def test_people_get_their_mails_and_the_rows_of_a_removed_account_go(make_cluster, tmp_path):
     with MailServer(Certificate.make(tmp_path)) as server:
-        cluster = make_cluster(nodes=1, web_public_url="https://drive.example.org", **PATIENT, **server.variables())
+        cluster = make_cluster(nodes=1, web_public_url="https://drive.example.org", **server.variables())
         admin(cluster, "invite", "add", "invited@example.org", "--yes")
         admin(cluster, "user", "add", "old@example.org", "Somebody", "--yes")
         admin(cluster, "user", "rename", "old@example.org", "--email", "new@example.org", "--yes")

@@ -14,7 +14,7 @@ import pytest
 from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.grpc_user import CALL_S, User, refused
-from support.settings import CALM, PATIENT
+from support.settings import CALM
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -35,7 +35,7 @@ def cluster(make_shared_cluster: Callable[..., Cluster]) -> Cluster:
 @pytest.fixture
 def strict(make_cluster: Callable[..., Cluster]) -> Callable[..., Cluster]:
     """Start gateways without nodes. The test passes the limits as settings."""
-    return lambda **settings: make_cluster(**{"nodes": 0, **PATIENT, **settings})
+    return lambda **settings: make_cluster(**{"nodes": 0, **settings})
 
 
 def send(cluster: Cluster, email: str, **options: Any) -> None:
@@ -279,7 +279,7 @@ def test_a_closed_account_lets_nobody_at_its_files_until_it_is_taken_back(cluste
 
 
 def test_when_its_time_is_over_a_closed_account_goes_with_its_files(make_cluster: Callable[..., Cluster]) -> None:
-    cluster = make_cluster(nodes=2, upkeep_closed_account_s=0.5, **PATIENT)
+    cluster = make_cluster(nodes=2, upkeep_closed_account_s=0.5)
     alice = cluster.enroll("alice@example.org")
     (chunk_id,) = cluster.chunks_of(alice.upload("a.txt", b"content").file_id)
     close(cluster, alice)
@@ -299,7 +299,7 @@ def test_when_its_time_is_over_a_closed_account_goes_with_its_files(make_cluster
 
 
 def test_who_did_what_from_where_is_in_the_record_and_no_secret_is(make_cluster: Callable[..., Cluster]) -> None:
-    cluster = make_cluster(nodes=1, logging_level="debug", **PATIENT)
+    cluster = make_cluster(nodes=1, logging_level="debug")
     told = ((rpc.CLIENT_KEY, "a test"),)
     alice = cluster.enroll("alice@example.org")
     code = cluster.send_code(alice.email)

@@ -26,7 +26,6 @@ from support.clients.admin_cli import admin
 from support.clients.grpc_user import CALL_S, User, refused
 from support.program import HOST, PATIENCE_S, free_port
 from support.servers.smtp import PASSWORD, USER, Certificate, MailServer
-from support.settings import PATIENT
 from support.waiting import until, wait_until
 
 if TYPE_CHECKING:
@@ -442,7 +441,7 @@ def test_every_other_address_stands_in_one_header_as_it_is(local: str) -> None:
 
 
 def test_a_person_enrolls_by_the_code_in_the_mail(make_cluster: Callable[..., Cluster], server: MailServer) -> None:
-    mailing = make_cluster(nodes=1, limits_codes_per_day=2, **PATIENT, **server.variables())
+    mailing = make_cluster(nodes=1, limits_codes_per_day=2, **server.variables())
     assert not mailing.auth.SendOTP(pb.SendOTPRequest(email=ALICE), timeout=CALL_S).is_printed
     code = server.mail_to(ALICE).code
     proof = mailing.auth.VerifyOTP(pb.VerifyOTPRequest(email=ALICE, otp=code), timeout=CALL_S).verification_token

@@ -17,7 +17,6 @@ from support.clients.grpc_user import CALL_S, User, refused
 from support.program import free_port
 from support.servers.campay_sandbox import SandboxServer
 from support.servers.smtp import Certificate, MailServer
-from support.settings import PATIENT
 
 NOTIFICATIONS = "/apps/notifications/api/v2/notifications"
 EMAIL, OPERATOR, PHONE = "aicha@example.org", "operator@example.org", "237670000001"
@@ -29,7 +28,6 @@ def drive(make_cluster, tmp_path, httpserver):
     """A drive that sells and sends SMS, its mail server, and a customer who has signed in in French."""
     with MailServer(Certificate.make(tmp_path)) as server, SandboxServer(pace=0.1) as campay:
         settings = {
-            **PATIENT,
             **server.variables(),
             **campay.variables(),
             "web_port": free_port(),

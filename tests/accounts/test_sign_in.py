@@ -19,7 +19,7 @@ from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb.cloud_storage_pb2_grpc import AuthServiceStub
 from support.clients.grpc_user import CALL_S, refused
 from support.every_rpc import METHODS, Needs, names
-from support.settings import CALM, PATIENT
+from support.settings import CALM
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -310,7 +310,7 @@ def test_a_connection_proves_for_a_minute_its_token_for_longer(
 def test_behind_a_proxy_a_connection_proves_nothing(
     make_cluster: Callable[..., Cluster], connect: Callable[..., AuthServiceStub], email: str
 ) -> None:
-    proxied = make_cluster(nodes=1, gateway_behind_proxy=True, **PATIENT)
+    proxied = make_cluster(nodes=1, gateway_behind_proxy=True)
     auth = connect(proxied)
     proof = verify(proxied, email, proxied.send_code(email), auth)
     for attempt in (enroll, log_in):
@@ -362,7 +362,7 @@ def test_a_new_account_has_one_gigabyte(cluster: Cluster, email: str) -> None:
 def test_without_a_node_there_is_nothing_to_promise_and_the_last_gigabyte_is_promised_once(
     make_cluster: Callable[..., Cluster],
 ) -> None:
-    bare = make_cluster(nodes=0, **PATIENT)
+    bare = make_cluster(nodes=0)
     emails = [f"early{number}@example.org" for number in range(4)]
     proofs = {email: bare.prove(email) for email in emails}
     with refused("RESOURCE_EXHAUSTED", "pool_promised") as errors:

@@ -23,7 +23,7 @@ from support.clients.admin_cli import admin, admin_json, admin_key, admin_words
 from support.clients.grpc_user import refused
 from support.clients.shell_user import Terminal
 from support.cluster import Cluster
-from support.settings import PATIENT, UNHURRIED
+from support.settings import UNHURRIED
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -229,7 +229,7 @@ def test_who_leaves_a_wait_leaves_the_drain_going_on(site: Cluster, alice: User,
 
 
 def test_a_lost_node_is_removed_after_what_is_lost_was_shown_and_agreed_to_twice(tmp_path: Path) -> None:
-    one_copy: dict[str, Any] = {**PATIENT, "cluster_replication_factor": 1, "cluster_write_quorum": 1}
+    one_copy: dict[str, Any] = {"cluster_replication_factor": 1, "cluster_write_quorum": 1}
     with closing(Cluster(tmp_path / "small", nodes=2, **one_copy)) as cluster:
         cluster.start()
         alice = cluster.enroll("alice@example.org")

@@ -10,7 +10,7 @@ import struct
 import subprocess
 import sys
 import termios
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 import pytest
 from textual.widgets import Input
@@ -47,8 +47,7 @@ MB = 1 << 20
 
 @pytest.fixture(scope="module")
 def drive(make_shared_cluster: Callable[..., Cluster]) -> Cluster:
-    settings: dict[str, Any] = {**UNHURRIED}
-    cluster = make_shared_cluster(nodes=3, **settings)
+    cluster = make_shared_cluster(nodes=3, **UNHURRIED)
     alice = cluster.enroll("alice@example.org", "Alice Miller")
     alice.upload("holiday.jpg", os.urandom(5 * MB))
     cluster.enroll("bob@example.org", "Bob Baker")

@@ -12,7 +12,6 @@ from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.grpc_user import CALL_S, upload_messages
 from support.every_rpc import admin_key
-from support.settings import PATIENT
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -25,7 +24,7 @@ GB = 1 << 30
 
 @pytest.fixture(scope="module")
 def cluster(make_shared_cluster: Callable[..., Cluster]) -> Cluster:
-    return make_shared_cluster(nodes=2, capacity_gb=100, node_zone="hall", **PATIENT)
+    return make_shared_cluster(nodes=2, capacity_gb=100, node_zone="hall")
 
 
 @pytest.fixture

@@ -14,7 +14,7 @@ import pytest
 
 from cloudgrpc.errors import Exit
 from support.clients.admin_cli import admin, admin_json, admin_words, exit_code_of
-from support.settings import PATIENT, UNHURRIED
+from support.settings import UNHURRIED
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -31,8 +31,7 @@ MB = 1 << 20
 @pytest.fixture(scope="module")
 def drive(make_shared_cluster: Callable[..., Cluster]) -> Cluster:
     """Start a cluster with two users and some files."""
-    settings: dict[str, Any] = {**UNHURRIED}
-    cluster = make_shared_cluster(nodes=2, **settings)
+    cluster = make_shared_cluster(nodes=2, **UNHURRIED)
     alice = cluster.enroll("alice@example.org", "Alice Miller")
     cluster.enroll("bob@example.org", "Bob Baker")
     alice.upload("a.bin", os.urandom(5 * MB))
@@ -83,7 +82,7 @@ def test_status_says_it_in_words_that_fit_a_terminal(drive: Cluster) -> None:
 
 
 def test_missing_copies_and_lost_data_have_exit_codes_of_their_own(make_cluster: Callable[..., Cluster]) -> None:
-    cluster = make_cluster(nodes=2, **PATIENT)
+    cluster = make_cluster(nodes=2)
     cluster.enroll("alice@example.org").upload("a.bin", os.urandom(5 * MB))
 
     def leaves_with(code: int) -> Callable[[], bool]:

@@ -18,7 +18,6 @@ from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb import cloud_storage_pb2_grpc as stubs
 from support.clients.grpc_user import CALL_S
 from support.program import HOST
-from support.settings import PATIENT
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -32,7 +31,7 @@ BESIDES = {"grpc.health.v1.Health", "grpc.reflection.v1alpha.ServerReflection"}
 
 @pytest.fixture(scope="module")
 def cluster(make_shared_cluster: Callable[..., Cluster]) -> Cluster:
-    return make_shared_cluster(nodes=2, **PATIENT)
+    return make_shared_cluster(nodes=2)
 
 
 @pytest.fixture(scope="module")

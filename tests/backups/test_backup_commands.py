@@ -13,7 +13,7 @@ from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.grpc_user import CALL_S, refused
 from support.cluster import Cluster
 from support.every_rpc import RPCS, Needs, admin_key, call, names, ruled, settle
-from support.settings import CALM, PATIENT
+from support.settings import CALM
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -208,7 +208,7 @@ def is_refused(action: Callable[[], object]) -> bool:
 
 
 def test_a_lost_database_comes_back_on_the_other_engine(tmp_path: Path, postgres_database: Database) -> None:
-    cluster = Cluster(tmp_path, nodes=2, capacity_gb=20, **PATIENT)
+    cluster = Cluster(tmp_path, nodes=2, capacity_gb=20)
     try:
         cluster.start()
         alice = cluster.enroll("alice@example.org")

@@ -14,7 +14,6 @@ from support.clients.admin_cli import admin, admin_json
 from support.clients.grpc_user import refused
 from support.cluster import Cluster
 from support.program import FAULTS
-from support.settings import PATIENT
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -27,7 +26,6 @@ pytestmark = pytest.mark.slow
 SMALL = 50_000
 SECRET = "known to all processes of this cluster"
 SETTINGS: dict[str, Any] = {
-    **PATIENT,
     "cluster_secret": SECRET,
     "upkeep_grace_s": 3600,
     "upkeep_inventory_s": 0.5,

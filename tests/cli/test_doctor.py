@@ -23,7 +23,6 @@ from cloudgrpc.trust.identity import THE_GATEWAY
 from support.program import HOST, free_port
 from support.servers.campay_sandbox import SandboxServer
 from support.servers.smtp import Certificate, MailServer
-from support.settings import PATIENT
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -113,7 +112,7 @@ def test_wrong_settings_are_all_told_and_stop_no_other_check(ask: Doctor) -> Non
 def test_beside_a_cluster_that_runs_all_is_well_and_nothing_changes(
     make_cluster: Callable[..., Cluster], ask: Doctor, folder: Path
 ) -> None:
-    cluster = make_cluster(nodes=2, **PATIENT)
+    cluster = make_cluster(nodes=2)
     cluster.data.chmod(0o700)
     folder.symlink_to(cluster.data)
     looks: list[Told] = []

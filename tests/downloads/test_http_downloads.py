@@ -20,7 +20,7 @@ from cloudgrpc.servers.http_listener import HttpListener
 from support.clients.cookie_client import Browser
 from support.clients.file_transfers import CHUNK, MIB, content, digest, someone
 from support.program import HOST, PATIENCE_S, free_port
-from support.settings import CALM, PATIENT
+from support.settings import CALM
 
 if TYPE_CHECKING:
     import socket
@@ -31,7 +31,7 @@ if TYPE_CHECKING:
     from support.cluster import Cluster
 
 STALLED = 12  # more readers than the gateway's memory budget has chunks
-BUSY: dict[str, Any] = {**PATIENT, "cluster_node_timeout_s": 20}
+BUSY: dict[str, Any] = {"cluster_node_timeout_s": 20}
 
 
 @pytest.fixture

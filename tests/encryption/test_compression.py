@@ -26,7 +26,7 @@ from support.clients.cookie_client import Browser
 from support.clients.dav_client import Dav
 from support.clients.file_transfers import CHUNK, MIB, Unfinished, content, digest, prose, someone
 from support.clients.grpc_user import CALL_S, small_file
-from support.settings import CALM, PATIENT
+from support.settings import CALM
 from uploads.test_http_uploads import Upload
 
 if TYPE_CHECKING:
@@ -139,7 +139,7 @@ def test_an_abandoned_upload_leaves_chunks_of_their_stored_length(ada: User) -> 
 
 @pytest.mark.slow
 def test_compressed_chunks_are_scrubbed_repaired_checked_and_restored(make_cluster: Callable[..., Cluster]) -> None:
-    cluster = make_cluster(nodes=2, cluster_secret="known to all processes of this cluster", **PATIENT)
+    cluster = make_cluster(nodes=2, cluster_secret="known to all processes of this cluster")
     ada = cluster.enroll("ada@example.org")
     book = ada.upload("book", BOOK).file_id
     ada.upload("photo", content(MIB))
@@ -186,7 +186,7 @@ def test_the_setting_stops_compression_and_leaves_files_readable_and_their_savin
 def test_nothing_is_compressed_while_an_older_gateway_runs(
     make_cluster: Callable[..., Cluster], postgres_database: Database
 ) -> None:
-    cluster = make_cluster(nodes=2, database=postgres_database, **PATIENT)
+    cluster = make_cluster(nodes=2, database=postgres_database)
     ada = cluster.enroll("ada@example.org")
 
     def is_compressed() -> bool:

@@ -21,7 +21,6 @@ from support.clients.admin_cli import admin, admin_json
 from support.clients.grpc_user import CALL_S
 from support.faults.backdating import end_leases, wait_collected
 from support.program import PATIENCE_S
-from support.settings import PATIENT
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -55,7 +54,6 @@ def cluster(make_cluster: Callable[..., Cluster]) -> Cluster:
         encryption_background_mib_s=16,
         upkeep_inventory_s=0.5,
         upkeep_repair_delay_s=600,
-        **PATIENT,
     )
 
 

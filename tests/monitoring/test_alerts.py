@@ -24,7 +24,6 @@ from support.installed import installed
 from support.program import HOST, free_port
 from support.servers.smtp import Certificate, MailServer
 from support.servers.tcp_proxy import Line
-from support.settings import PATIENT
 
 pytestmark = pytest.mark.slow
 
@@ -42,7 +41,7 @@ def test_a_dead_node_is_told_once_also_across_a_restart_through_a_relay(make_clu
         relay.is_relay = True
         mail = relay.variables(user="", password="", sender="drive@example.org", security="none")
         alerts = {"alerts_emails": json.dumps([OPERATOR]), "alerts_delay_s": 0.5, "site_name": "Kribi Drive"}
-        cluster = make_cluster(nodes=0, database=database, encryption_at_rest=False, **mail, **alerts, **PATIENT)
+        cluster = make_cluster(nodes=0, database=database, encryption_at_rest=False, **mail, **alerts)
         cluster.start_nodes("node1")
 
         def about_node():
@@ -113,7 +112,7 @@ def test_a_filling_disk_is_told_early_and_a_full_one_once_without_a_write(make_c
     httpserver.expect_request("/topic").respond_with_data("")
     httpserver.expect_request("/alive").respond_with_data("")
     alerts = {"alerts_webhook_url": httpserver.url_for("/topic"), "alerts_ping_url": httpserver.url_for("/alive")}
-    cluster = make_cluster(nodes=0, start=False, alerts_delay_s=0.3, **alerts, **PATIENT)
+    cluster = make_cluster(nodes=0, start=False, alerts_delay_s=0.3, **alerts)
     cluster.start_gateway(ready=False).kill()
     on_small_disk = 'mount -t tmpfs -o size=200m tmpfs "$0"; exec "$@"'
     cluster.gateway.prefix = [installed("unshare"), "--mount", "sh", "-ec", on_small_disk, str(cluster.data)]
@@ -190,7 +189,7 @@ def test_the_status_stops_reporting_a_proxy_as_soon_as_it_runs(make_cluster, tmp
 
 def test_without_mail_only_the_operator_finds_a_dead_node_under_her_bell(make_cluster):
     alerts = {"alerts_emails": json.dumps([OPERATOR]), "alerts_delay_s": 0.3}
-    cluster = make_cluster(nodes=2, encryption_at_rest=False, cluster_accepted_copies=2, **alerts, **PATIENT)
+    cluster = make_cluster(nodes=2, encryption_at_rest=False, cluster_accepted_copies=2, **alerts)
     operator = cluster.enroll(OPERATOR)
     child = cluster.enroll("child@example.org")
     cluster.kill_gateway()

@@ -15,7 +15,6 @@ from support.clients.admin_cli import admin_json
 from support.clients.grpc_user import CALL_S, refused
 from support.installed import installed
 from support.program import free_port
-from support.settings import PATIENT
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -56,7 +55,7 @@ def test_a_gateway_on_a_full_disk_starts_tells_serves_downloads_and_recovers(mak
     httpserver.expect_request("/topic").respond_with_data("")
     alerts = {"alerts_webhook_url": httpserver.url_for("/topic"), "alerts_delay_s": 0.3}
     settings = {"cluster_accepted_copies": 1, "node_disk_reserve_mb": 0, "web_port": free_port()}
-    cluster = make_cluster(nodes=1, **settings, **alerts, **PATIENT)
+    cluster = make_cluster(nodes=1, **settings, **alerts)
     anna = cluster.enroll("anna@example.org")
     file_id = anna.upload("photo.bin", PHOTO).file_id
     link = anna.link(file_id).url

@@ -9,14 +9,13 @@ from cloudgrpc.meta.clock import uptime
 from cloudgrpc.meta.db import now
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin, admin_json
-from support.settings import PATIENT
 
 MOTHER = "mother@example.org"
 
 
 def test_the_bell_and_the_status_tell_a_stopped_node_from_a_dead_disk(make_cluster, tmp_path):
     alerts = {"alerts_emails": json.dumps([MOTHER]), "alerts_delay_s": 0.3}
-    cluster = make_cluster(nodes=1, cluster_accepted_copies=2, **alerts, **PATIENT)
+    cluster = make_cluster(nodes=1, cluster_accepted_copies=2, **alerts)
     disk = tmp_path / "disk2"
     (disk / "node_storage_local2").mkdir(parents=True, mode=0o700)
     (cluster.data / "node_storage_local2").symlink_to(disk / "node_storage_local2")
@@ -46,7 +45,7 @@ def test_the_bell_and_the_status_tell_a_stopped_node_from_a_dead_disk(make_clust
 
 
 def test_an_idle_node_notices_that_its_disk_opens_no_file(make_cluster):
-    cluster = make_cluster(nodes=1, **PATIENT)
+    cluster = make_cluster(nodes=1)
     (cluster.data / "node_storage_node1/identity.json").unlink()
     cluster.wait(
         lambda: "its disk cannot be read" in str(admin_json(cluster, "--status")["warnings"]), what="a warning"

@@ -37,7 +37,6 @@ from support.cluster import Cluster
 from support.every_rpc import admin_key
 from support.manual import PAGES
 from support.program import HOST, free_port
-from support.settings import PATIENT
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -64,7 +63,7 @@ class Site:
 
     def __init__(self, folder: Path) -> None:
         self.port = free_port()
-        self.cluster = Cluster(folder, nodes=0, capacity_gb=100, http_port=self.port, **PATIENT)
+        self.cluster = Cluster(folder, nodes=0, capacity_gb=100, http_port=self.port)
         self.node_ports = {name: free_port() for name in ("node1", "node2")}
 
     def start(self) -> Site:

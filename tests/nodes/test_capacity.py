@@ -16,7 +16,7 @@ from cloudgrpc.meta.nodes import nodes
 from cloudgrpc.meta.replication import scrubs
 from support.clients.admin_cli import admin, admin_json
 from support.metadata.meta_database import introduction
-from support.settings import CALM, PATIENT
+from support.settings import CALM
 from support.tls_cluster import TlsCluster
 
 if TYPE_CHECKING:
@@ -55,7 +55,7 @@ def test_a_huge_claim_is_bounded_by_the_disk_and_by_a_limit_that_outlives_restar
 
 @pytest.mark.slow
 def test_a_node_that_cannot_measure_its_disk_keeps_its_capacity(make_cluster: Callable[..., Cluster]) -> None:
-    cluster = make_cluster(nodes=1, capacity_gb=0.01, node_disk_grows=False, **PATIENT)
+    cluster = make_cluster(nodes=1, capacity_gb=0.01, node_disk_grows=False)
     (cluster.node_folder("node1") / "quarantine").rmdir()
     before, beats = cluster.rows("SELECT capacity_bytes FROM node"), set()
 

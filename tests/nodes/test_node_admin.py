@@ -17,7 +17,6 @@ from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.grpc_user import CALL_S
 from support.every_rpc import admin_key
-from support.settings import PATIENT
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -49,7 +48,6 @@ def cluster(make_shared_cluster: Callable[..., Cluster]) -> Cluster:
         upkeep_round_s=0.1,
         upkeep_repair_delay_s=3600,
         upkeep_rebalance_percent=PERCENT,
-        **PATIENT,
     )
 
 

@@ -22,7 +22,6 @@ from support.clients.admin_cli import admin, admin_json, admin_key
 from support.clients.grpc_user import CALL_S, refused
 from support.faults.backdating import wait_collected, wait_offline
 from support.faults.lying_nodes import distrusted, keeping_nothing
-from support.settings import PATIENT
 
 if TYPE_CHECKING:
     import random
@@ -38,7 +37,6 @@ SMALL = 50_000
 SOAK_TURNS = 25
 PROVING: dict[str, Any] = {"cluster_proof_s": 0.01}  # a proof in each round
 SETTINGS: dict[str, Any] = {
-    **PATIENT,
     "upkeep_inventory_s": 0.5,
     "upkeep_rebalance_mib_s": 10_000,
     "upkeep_scrub_mib_s": 10_000,

@@ -13,7 +13,6 @@ from support.clients.admin_cli import admin_key
 from support.clients.grpc_user import CALL_S
 from support.faults.backdating import end_leases, execute, wait_offline
 from support.faults.failing_nodes import CHUNK, SMALL, copies_made_at, told
-from support.settings import PATIENT
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -29,7 +28,7 @@ REPAIR_DELAY_US = 1_000_000
 @pytest.fixture(scope="module")
 def repairing(make_shared_cluster: Callable[..., Cluster]) -> Cluster:
     """Start three nodes with two copies of each chunk. Lost copies are restored after a second."""
-    settings: dict[str, Any] = {**PATIENT, "upkeep_repair_delay_s": REPAIR_DELAY_US / 1_000_000}
+    settings: dict[str, Any] = {"upkeep_repair_delay_s": REPAIR_DELAY_US / 1_000_000}
     return make_shared_cluster(**settings)
 
 
@@ -83,7 +82,7 @@ def test_after_the_death_of_everything_at_once_the_files_are_there_and_no_node_i
 def test_with_one_node_there_is_one_copy_and_the_second_is_made_when_a_second_node_joins(
     make_cluster: Callable[..., Cluster],
 ) -> None:
-    cluster = make_cluster(nodes=1, **PATIENT)
+    cluster = make_cluster(nodes=1)
     alice, data = cluster.enroll("alice@example.com"), os.urandom(CHUNK + SMALL)
     file_id = alice.upload("early.bin", data).file_id
     chunks = cluster.chunks_of(file_id)

@@ -24,7 +24,6 @@ from cloudgrpc.system.meters import Meters
 from support.faults.backdating import execute
 from support.metadata.meta_database import GB, introduction
 from support.program import HOST, free_port
-from support.settings import PATIENT
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -155,7 +154,7 @@ class Secret:
 def test_a_node_that_sends_heartbeats_but_cannot_be_read_is_reported_and_repaired(
     make_cluster: Callable[..., Cluster],
 ) -> None:
-    cluster = make_cluster(nodes=3, upkeep_repair_delay_s=600, **PATIENT)
+    cluster = make_cluster(nodes=3, upkeep_repair_delay_s=600)
     user = cluster.enroll("anna@example.org")
     while not cluster.chunk_files("node1"):
         user.upload(os.urandom(4).hex(), os.urandom(1000))

@@ -29,7 +29,6 @@ from support.cluster import Cluster
 from support.program import HOST, PATIENCE_S, free_port
 from support.servers.chunk_stores import KNOWN, open_disk, random_chunk, serving, tunnel_to
 from support.servers.tcp_proxy import Line
-from support.settings import PATIENT
 from support.tls_cluster import TlsCluster, tls_channel
 
 if TYPE_CHECKING:
@@ -59,7 +58,7 @@ def wait_said(cluster: Cluster, node_id: str, words: str) -> None:
 @pytest.fixture(scope="module")
 def homes(tmp_path_factory: pytest.TempPathFactory) -> Iterator[TlsCluster]:
     """A cluster with certificates. The gateway can call node1, but neither home1 nor home2."""
-    with closing(TlsCluster(tmp_path_factory.mktemp("homes"), nodes=1, **PATIENT)) as cluster:
+    with closing(TlsCluster(tmp_path_factory.mktemp("homes"), nodes=1)) as cluster:
         cluster.start()
         for node_id in ("home1", "home2"):
             cluster.start_node(node_id, node_address=nowhere())
@@ -160,7 +159,7 @@ def test_a_revoked_node_opens_no_tunnel(homes: TlsCluster) -> None:
 
 
 def test_the_way_follows_a_port_forward_that_ends_and_returns(make_cluster: Callable[..., Cluster]) -> None:
-    cluster = make_cluster(nodes=0, **PATIENT)
+    cluster = make_cluster(nodes=0)
     public_port = free_port()
     cluster.start_node("home", ready=False, node_address=f"{HOST}:{public_port}")
     wait_said(cluster, "home", THROUGH_TUNNELS)
@@ -179,7 +178,7 @@ def test_the_way_follows_a_port_forward_that_ends_and_returns(make_cluster: Call
 
 
 def test_another_node_at_the_announced_address_is_not_taken_for_it(make_cluster: Callable[..., Cluster]) -> None:
-    cluster = make_cluster(nodes=1, **PATIENT)
+    cluster = make_cluster(nodes=1)
     cluster.start_node("home", node_address=f"{HOST}:{cluster.node_port('node1')}")
     assert ways(cluster) == {"home": "tunnel", "node1": "inbound"}
     cluster.enroll("anna@example.org").upload("a.bin", b"on both")
@@ -188,7 +187,7 @@ def test_another_node_at_the_announced_address_is_not_taken_for_it(make_cluster:
 
 def test_a_gateway_that_the_node_does_not_name_gets_tunnels_too(postgres: Postgres, tmp_path: Path) -> None:
     database = postgres.fresh_database()
-    first, second = (Cluster(tmp_path / name, 0, 1, database, **PATIENT) for name in ("first", "second"))
+    first, second = (Cluster(tmp_path / name, 0, 1, database) for name in ("first", "second"))
     with closing(first), closing(second):
         first.start().start_node("home", node_address=nowhere())
         file_id = first.enroll("anna@example.org").upload("a.bin", b"kept at home").file_id

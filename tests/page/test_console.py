@@ -18,7 +18,7 @@ from support.clients.grpc_user import refused
 from support.cluster import Cluster
 from support.program import free_port
 from support.servers.campay_sandbox import SandboxServer
-from support.settings import CALM, PATIENT
+from support.settings import CALM
 from support.tls_cluster import TlsCluster
 
 pytestmark = pytest.mark.slow
@@ -40,7 +40,7 @@ def shop(tmp_path_factory):
 
 @pytest.fixture
 def pair(tmp_path):
-    cluster = TlsCluster(tmp_path, nodes=2, web_port=free_port(), upkeep_inventory_s=3600, **PATIENT)
+    cluster = TlsCluster(tmp_path, nodes=2, web_port=free_port(), upkeep_inventory_s=3600)
     try:
         yield cluster.start()
     finally:
@@ -438,7 +438,7 @@ def test_a_distrusted_node_is_shown_and_can_be_limited_and_trusted_again(make_cl
 
 def test_the_overview_of_a_family_shows_the_real_space_and_the_folder_of_a_dead_disk(make_cluster, console):
     family = {"site_sells": "false", "drive_shared_space": "true", "cluster_accepted_copies": 2}
-    cluster = make_cluster(nodes=2, web_port=free_port(), **family, **PATIENT)
+    cluster = make_cluster(nodes=2, web_port=free_port(), **family)
     cluster.silence("node2")
     folder = cluster.data / "node_storage_node2"
     folder.rename(cluster.folder / "unplugged")

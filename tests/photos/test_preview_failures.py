@@ -20,7 +20,7 @@ from support.clients.grpc_user import small_file
 from support.installed import installed
 from support.media_files import bare_video, heic, is_upright, jpeg, video
 from support.program import free_port
-from support.settings import CALM, PATIENT
+from support.settings import CALM
 
 pytestmark = pytest.mark.slow
 
@@ -154,7 +154,7 @@ def test_the_worker_has_none_of_the_gateways_settings_or_files_and_ends_with_it(
 
 
 def test_previews_of_a_plain_drive_are_encrypted_with_it(make_cluster):
-    cluster = make_cluster(nodes=2, web_port=free_port(), encryption_at_rest=False, **PATIENT)
+    cluster = make_cluster(nodes=2, web_port=free_port(), encryption_at_rest=False)
     user = someone(cluster)
     file_id = user.upload("a.jpg", jpeg()).file_id
     before = preview(user, file_id).content

@@ -18,7 +18,6 @@ from support.clients.grpc_user import CALL_S, refused
 from support.faults.backdating import execute
 from support.faults.failing_nodes import CHUNK, told
 from support.faults.wrong_clock import AHEAD, wait_rounds
-from support.settings import PATIENT
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -32,7 +31,7 @@ pytestmark = pytest.mark.slow
 def tiny(make_shared_cluster: Callable[..., Cluster]) -> Cluster:
     """Start two nodes with space for one chunk each."""
     return make_shared_cluster(
-        nodes=2, movable=True, capacity_gb=4.2 / 1024, drive_new_account_mb=20, drive_overcommit=100, **PATIENT
+        nodes=2, movable=True, capacity_gb=4.2 / 1024, drive_new_account_mb=20, drive_overcommit=100
     )
 
 
@@ -85,7 +84,7 @@ def test_a_cluster_with_fewer_copies_than_promised_says_so_until_it_has_them(tin
 def test_surplus_copies_stay_until_a_node_on_another_machine_confirms_the_time(
     make_cluster: Callable[..., Cluster],
 ) -> None:
-    cluster = make_cluster(nodes=2, movable=True, **PATIENT)
+    cluster = make_cluster(nodes=2, movable=True)
     carol = cluster.enroll("carol@example.org")
     (chunk_id,) = cluster.chunks_of(carol.upload("file", b"content").file_id)
     cluster.stop_gateway()
@@ -104,7 +103,7 @@ def test_surplus_copies_stay_until_a_node_on_another_machine_confirms_the_time(
 
 def test_extra_versions_yield_to_a_full_pool(make_cluster: Callable[..., Cluster]) -> None:
     settings = {"drive_new_account_mb": 100, "drive_overcommit": 100, "drive_keep_versions": 2}
-    cluster = make_cluster(nodes=2, capacity_gb=18 / 1024, **settings, **PATIENT)
+    cluster = make_cluster(nodes=2, capacity_gb=18 / 1024, **settings)
     ada, bob = cluster.enroll("ada@example.org"), cluster.enroll("bob@example.org")
     for size in (CHUNK, 1000):
         ada.upload("thesis", content(size))
@@ -120,7 +119,7 @@ def test_extra_versions_yield_to_a_full_pool(make_cluster: Callable[..., Cluster
 
 
 def test_extra_versions_stay_although_a_small_second_node_is_full(make_cluster: Callable[..., Cluster]) -> None:
-    cluster = make_cluster(nodes=1, drive_new_account_mb=100, drive_keep_versions=2, **PATIENT)
+    cluster = make_cluster(nodes=1, drive_new_account_mb=100, drive_keep_versions=2)
     cluster.start_node("box", capacity_gb=18 / 1024)
     ada = cluster.enroll("ada@example.org")
     ada.upload("thesis", content(CHUNK))

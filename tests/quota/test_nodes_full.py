@@ -10,7 +10,6 @@ import pytest
 from support.clients.grpc_user import refused
 from support.faults.backdating import wait_collected, wait_offline
 from support.faults.failing_nodes import CHUNK, NOTHING_MOVES, SMALL, cut, failures_of, told
-from support.settings import PATIENT
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -24,7 +23,6 @@ pytestmark = pytest.mark.slow
 def tiny(make_shared_cluster: Callable[..., Cluster]) -> Cluster:
     """Start two nodes of 20 MiB, which both must hold every chunk."""
     settings: dict[str, Any] = {
-        **PATIENT,
         **NOTHING_MOVES,
         "drive_new_account_mb": 64,
         "drive_overcommit": 100,
@@ -110,7 +108,7 @@ def test_nodes_that_find_out_only_now_that_their_disks_are_full_are_told_of_as_f
 ) -> None:
     """The next heartbeat comes after a minute, and the restarted gateway does not know what it sent before."""
     slow = {"cluster_heartbeat_s": 60, "cluster_offline_after_s": 120}
-    small = {**PATIENT, "capacity_gb": 6 / 1024, "drive_new_account_mb": 20, "drive_overcommit": 100}
+    small = {"capacity_gb": 6 / 1024, "drive_new_account_mb": 20, "drive_overcommit": 100}
     cluster = make_cluster(nodes=2, **{**small, **slow})
     alice = cluster.enroll("alice@example.com")
     alice.upload("fits.bin", os.urandom(CHUNK))

@@ -16,7 +16,6 @@ from cloudgrpc.chunks.lanes import LAGGED_S
 from cloudgrpc.network import rpc
 from support.faults.backdating import wait_offline
 from support.program import PATIENCE_S
-from support.settings import PATIENT
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -58,7 +57,7 @@ HARMS = [flip, damage_header, cut, empty, remove]
 
 @pytest.fixture(scope="module")
 def cluster(make_shared_cluster: Callable[..., Cluster]) -> Cluster:
-    return make_shared_cluster(**PATIENT)
+    return make_shared_cluster()
 
 
 @pytest.fixture(scope="module")

@@ -21,7 +21,6 @@ from cloudgrpc.pb import cloud_storage_pb2_grpc as stubs
 from support.clients.grpc_user import refused
 from support.faults.backdating import YEAR_US, end_graces, turn, wait_collected, wait_offline
 from support.program import HOST, Program, free_port
-from support.settings import PATIENT
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
@@ -39,7 +38,6 @@ ALMOST_US = GRACE_US - 900_000_000
 NODES = ("node1", "node2")
 SECRET = "known to all processes of this cluster"
 SETTINGS: dict[str, Any] = {
-    **PATIENT,
     "cluster_secret": SECRET,
     "upkeep_grace_s": GRACE_US / 1_000_000,
     "upkeep_inventory_s": 0.5,
@@ -191,7 +189,7 @@ def test_what_is_no_chunk_id_never_reaches_a_path(cluster: Cluster, alice: User,
 def test_an_id_is_taken_over_only_when_its_node_is_gone_and_what_that_held_is_then_made_again(
     make_cluster: Callable[..., Cluster],
 ) -> None:
-    cluster = make_cluster(nodes=2, cluster_secret=SECRET, **PATIENT)
+    cluster = make_cluster(nodes=2, cluster_secret=SECRET)
     alice, data = cluster.enroll("alice@example.com"), os.urandom(SMALL)
     file_id = alice.upload("file.txt", data).file_id
     (chunk_id,) = cluster.chunks_of(file_id)

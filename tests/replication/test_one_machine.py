@@ -12,7 +12,6 @@ from support.clients.admin_cli import admin, admin_words, warning_codes
 from support.clients.grpc_user import CALL_S
 from support.program import FAULTS, HOST, free_port
 from support.servers.remote_nodes import keep_code
-from support.settings import PATIENT
 
 if TYPE_CHECKING:
     from support.clients.grpc_user import User
@@ -43,7 +42,7 @@ def join_box(cluster: Cluster, capacity_gb: float) -> None:
 
 
 def test_one_accepted_disk_is_healthy_and_a_small_sleeping_box_adds_a_copy_and_stops_nothing(make_cluster):
-    cluster = make_cluster(nodes=1, cluster_accepted_copies=1, drive_overcommit=1, upkeep_backup_s=3600, **PATIENT)
+    cluster = make_cluster(nodes=1, cluster_accepted_copies=1, drive_overcommit=1, upkeep_backup_s=3600)
     anna = cluster.enroll("anna@example.org")
     (chunk_id,) = cluster.chunks_of(anna.upload("old.bin", PHOTO).file_id)
     cluster.wait(lambda: status(cluster)["chunks"]["whole"], what="the count")
@@ -67,7 +66,7 @@ def test_one_accepted_disk_is_healthy_and_a_small_sleeping_box_adds_a_copy_and_s
 
 
 def test_two_accepted_disks_store_on_when_one_dies_and_a_box_gets_old_files_and_the_backup(make_cluster):
-    cluster = make_cluster(nodes=2, cluster_accepted_copies=2, upkeep_backup_s=3600, **PATIENT)
+    cluster = make_cluster(nodes=2, cluster_accepted_copies=2, upkeep_backup_s=3600)
     anna = cluster.enroll("anna@example.org")
     old_id = anna.upload("old.bin", PHOTO).file_id
     (chunk_id,) = cluster.chunks_of(old_id)
@@ -93,7 +92,7 @@ def test_two_accepted_disks_store_on_when_one_dies_and_a_box_gets_old_files_and_
 
 
 def test_a_drive_that_has_outgrown_its_accepted_copies_requires_its_write_quorum_again(make_cluster):
-    cluster = make_cluster(nodes=3, cluster_accepted_copies=1, **PATIENT)
+    cluster = make_cluster(nodes=3, cluster_accepted_copies=1)
     assert status(cluster)["chunks"]["write_quorum"] == 1
     join_box(cluster, capacity_gb=2)
     cluster.wait(lambda: len(cluster.rows("SELECT 1 FROM node")) == 4, what="the box")

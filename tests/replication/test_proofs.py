@@ -13,7 +13,7 @@ from support.acknowledged_files import Truth, dice, good_copies
 from support.clients.admin_cli import admin, admin_json
 from support.clients.grpc_user import refused
 from support.faults.lying_nodes import distrusted, plant
-from support.settings import CALM, PATIENT
+from support.settings import CALM
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
 pytestmark = pytest.mark.slow
 
-PROVING: dict[str, Any] = {**PATIENT, "cluster_proof_s": 0.01, "upkeep_round_s": 0.05}
+PROVING: dict[str, Any] = {"cluster_proof_s": 0.01, "upkeep_round_s": 0.05}
 
 
 def filled(cluster: Cluster, files: int) -> Truth:
@@ -150,7 +150,7 @@ def test_proofs_keep_to_the_hours_and_the_rate_of_a_node_and_a_long_gap_is_repor
 def test_a_node_whose_own_list_lacks_a_tenth_loses_its_share_and_is_distrusted_the_second_time(
     make_cluster: Callable[..., Cluster],
 ) -> None:
-    cluster = make_cluster(nodes=2, cluster_proof_s=3600, **PATIENT)
+    cluster = make_cluster(nodes=2, cluster_proof_s=3600)
     truth = filled(cluster, 10)
     cluster.wait(lambda: not cluster.rows("SELECT 1 FROM node WHERE inventory_at IS NULL"), what="first inventories")
     cluster.change("UPDATE node SET proofs = 288 WHERE node_id = 'node1'")

@@ -7,8 +7,6 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from support.settings import PATIENT
-
 if TYPE_CHECKING:
     from collections.abc import Callable
     from pathlib import Path
@@ -32,7 +30,7 @@ def test_a_node_outside_its_hours_is_neither_repaired_to_nor_scrubbed(
 ) -> None:
     hour = time.localtime().tm_hour
     (launcher := tmp_path / "launcher.py").write_text(WAITING_GATEWAY)
-    cluster = make_cluster(start=False, upkeep_scrub_days=1e-5, **PATIENT)
+    cluster = make_cluster(start=False, upkeep_scrub_days=1e-5)
     cluster.start_gateway(launcher)
     cluster.start_node("node1")
     (chunk_id,) = cluster.chunks_of(cluster.enroll("anna@example.org").upload("note", b"text").file_id)

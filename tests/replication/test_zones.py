@@ -10,7 +10,6 @@ from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.acknowledged_files import Truth, dice
 from support.clients.grpc_user import CALL_S
 from support.program import FAULTS
-from support.settings import PATIENT
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -65,7 +64,7 @@ def test_copies_go_to_both_zones_and_to_no_node_that_fell_silent(make_cluster: C
 def test_chunks_with_both_copies_on_one_machine_are_reported_and_move_apart(
     make_cluster: Callable[..., Cluster],
 ) -> None:
-    cluster = make_cluster(nodes=0, admin_key=KEY, **PATIENT)
+    cluster = make_cluster(nodes=0, admin_key=KEY)
 
     def health() -> tuple[float, set[str]]:
         status = cluster.admin.GetSystemStatus(pb.SystemStatusRequest(admin_key=KEY), timeout=CALL_S)

@@ -65,8 +65,6 @@ CACHED: dict[str, Any] = {"cache_size_mb": 256, "cache_disk_reserve_mb": 16}
 # The gateway keeps backups and the change log on its nodes, as in production.
 LOGGED: dict[str, Any] = {"upkeep_backup_s": 3600}
 
-PATIENT: dict[str, Any] = {}
-
 # These suit clusters that live long, and whose tests seldom wait for maintenance.
 UNHURRIED: dict[str, Any] = {"cluster_heartbeat_s": 0.8, "upkeep_round_s": 1, "upkeep_inventory_s": 5}
 

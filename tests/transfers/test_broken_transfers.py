@@ -28,7 +28,6 @@ from support.clients.file_transfers import (
     wire_to,
 )
 from support.clients.grpc_user import CALL_S, User, refused, upload_messages
-from support.settings import PATIENT
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -48,7 +47,7 @@ TWO_CHUNKS = CHUNK + 1
 @pytest.fixture(scope="module")
 def patient(make_shared_cluster: Callable[..., Cluster]) -> Cluster:
     """Start a cluster that tolerates silent clients for as long as a call may take."""
-    settings = {**PATIENT, "upkeep_inventory_s": 0.3}
+    settings = {"upkeep_inventory_s": 0.3}
     return make_shared_cluster(nodes=2, capacity_gb=200, drive_silence_s=CALL_S, **settings)
 
 

@@ -23,7 +23,7 @@ from support.clients.shell_user import Person
 from support.faults.backdating import wait_offline
 from support.program import HOST, free_port
 from support.servers.tcp_proxy import Line
-from support.settings import PATIENT, UNHURRIED
+from support.settings import UNHURRIED
 
 if TYPE_CHECKING:
     import subprocess
@@ -236,7 +236,7 @@ def test_an_upload_goes_on_through_another_gateway(
     make_cluster: Callable[..., Cluster], postgres_database: Database, tmp_path: Path
 ) -> None:
     # The nodes send no heartbeats to the second gateway. It must not call them offline after the first one has died.
-    settings: dict[str, Any] = {**PATIENT, "cluster_offline_after_s": 300, "drive_silence_s": 300}
+    settings: dict[str, Any] = {"cluster_offline_after_s": 300, "drive_silence_s": 300}
     cluster = make_cluster(database=postgres_database, **settings)
     with Line(cluster.port) as line:
         alice = Traveller(cluster, cluster.enroll("alice@example.org"), tmp_path / "alice", line)

@@ -29,7 +29,6 @@ from support.clients.file_transfers import (
 )
 from support.clients.grpc_user import CALL_S, refused, small_file
 from support.clients.shell_user import Person
-from support.settings import PATIENT
 from uploads.test_http_uploads import Upload
 
 if TYPE_CHECKING:
@@ -109,7 +108,7 @@ def test_deleting_a_file_with_extra_versions_frees_what_it_used(ada: User, in_fo
 
 
 def test_the_oldest_extra_versions_yield_to_an_upload(make_cluster: Callable[..., Cluster]) -> None:
-    cluster = make_cluster(**PATIENT)
+    cluster = make_cluster()
     ada = someone(cluster)
     limit_quota(ada, 1000)
     for _ in range(3):

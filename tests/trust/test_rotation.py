@@ -21,7 +21,6 @@ from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb.cloud_storage_pb2_grpc import NodeServiceStub
 from support.clients.grpc_user import CALL_S
 from support.program import HOST
-from support.settings import PATIENT
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -46,7 +45,7 @@ def elsewhere(tmp_path: Path) -> Path:
 def cluster(make_cluster: Callable[..., Cluster], elsewhere: Path) -> Cluster:
     """Start a gateway and node1 with one data folder, and node2 with another one and a copy of the secret."""
     # Without maintenance, so that the gateway does not wrap the accounts' keys again during the test.
-    settings = {**PATIENT, "upkeep_round_s": 3600, "cluster_offline_after_s": 60}
+    settings = {"upkeep_round_s": 3600, "cluster_offline_after_s": 60}
     cluster = make_cluster(nodes=1, start=False, **settings)
     cluster.start()
     secrets(elsewhere, "add", "cluster", "--from", cluster.data / "secrets" / "cluster.key")

@@ -49,7 +49,7 @@ from cloudgrpc.trust.secrets import Secret
 from support.clients.admin_cli import admin, admin_key
 from support.clients.grpc_user import CALL_S
 from support.program import HOST, PATIENCE_S
-from support.settings import PATIENT, UNHURRIED
+from support.settings import UNHURRIED
 from support.tls_cluster import TlsCluster, tls_channel
 
 if TYPE_CHECKING:
@@ -471,7 +471,7 @@ def test_a_node_that_refuses_for_ever_as_if_for_its_age_is_not_asked_for_ever() 
 
 def test_certificates_are_renewed_while_people_and_nodes_lose_nothing(tmp_path: Path) -> None:
     """Certificates are valid for 12 s and renewed after 8 s. A process that stops for 3 s can still renew in time."""
-    tls = TlsCluster(tmp_path / "brief", nodes=2, days=12 / DAY_S, **PATIENT)
+    tls = TlsCluster(tmp_path / "brief", nodes=2, days=12 / DAY_S)
     try:
         tls.start()
         user = tls.enroll("bob@example.org")
@@ -541,7 +541,7 @@ class WithOwn(TlsCluster):
     def __init__(self, folder: Path) -> None:
         self.world = Authority.create(folder / "world")
         self.own, self.own_key = folder / "own.crt", folder / "own.key"
-        super().__init__(folder, nodes=1, tls_certificate_file=self.own, tls_key_file=self.own_key, **PATIENT)
+        super().__init__(folder, nodes=1, tls_certificate_file=self.own, tls_key_file=self.own_key)
         self.give(days=10)
 
     def give(self, days: float) -> bytes:

@@ -17,7 +17,6 @@ from support.clients.grpc_user import User, refused
 from support.cluster import Cluster
 from support.faults.backdating import end_leases, execute, wait_collected
 from support.program import FAULTS
-from support.settings import PATIENT
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -33,7 +32,7 @@ LAUNCHER = FAULTS / "crash_launcher.py"
 NEW = random.Random(1).randbytes((8 << 20) + 1)  # three chunks
 OLD = random.Random(2).randbytes((4 << 20) + 1)
 # No node dies here. But a node may wait up to 2.4 s before it reconnects to a gateway that was down for long.
-QUICK: dict[str, Any] = {**PATIENT, "upkeep_inventory_s": 0.3}
+QUICK: dict[str, Any] = {"upkeep_inventory_s": 0.3}
 
 COMMITTED = "after commit 1"  # committed, but the client got no reply
 MOMENTS = ["before begin 1", "after begin 1", "before put 1", "after put_one 1", "after put 1", "after receive 1"]

@@ -15,7 +15,6 @@ from cloudgrpc import cli
 from cloudgrpc.errors import Exit
 from cloudgrpc.integrations.campay.sandbox_ledger import Transaction
 from support.clients.shell_user import Person, Terminal
-from support.settings import PATIENT
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -34,7 +33,7 @@ KEY = "the-admin-key-of-this-test"
 @pytest.fixture(scope="module")
 def shop(campay: SandboxServer, make_shared_cluster: Callable[..., Cluster]) -> Cluster:
     """Start a gateway that sells storage through the sandbox."""
-    settings: dict[str, Any] = {**PATIENT, **campay.variables(), "drive_new_account_mb": 1}
+    settings: dict[str, Any] = {**campay.variables(), "drive_new_account_mb": 1}
     return make_shared_cluster(nodes=1, capacity_gb=100, **settings)
 
 

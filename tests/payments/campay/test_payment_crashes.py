@@ -14,7 +14,6 @@ import pytest
 from support.faults.backdating import end_leases, execute
 from support.program import FAULTS
 from support.servers.campay_sandbox import SandboxServer
-from support.settings import PATIENT
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -51,7 +50,7 @@ def campay() -> Iterator[SandboxServer]:
 def test_a_gateway_that_dies_loses_no_money_and_asks_nobody_twice(
     make_cluster: Callable[..., Cluster], campay: SandboxServer, monkeypatch: pytest.MonkeyPatch, moment: str
 ) -> None:
-    settings = {**PATIENT, **campay.variables(), "payments_look_s": 0.2}
+    settings = {**campay.variables(), "payments_look_s": 0.2}
     cluster = make_cluster(nodes=1, capacity_gb=100, start=False, **settings)
     monkeypatch.setenv("CRASH_ORDERS", "orders")
     orders = cluster.logs / "orders"
