@@ -16,3 +16,8 @@ def test_a_customer_on_a_phone_signs_up_uploads_and_takes_a_deletion_back(visit,
     tab.lists()
     tab.press("Undo")
     tab.lists("Lettre.txt")
+
+    # The offer to undo goes away by itself. This also fails if the tests no longer hold the toast's timer.
+    tab.menu("Lettre.txt", "Delete")
+    tab.lists()
+    tab.expire_toast()
