@@ -104,11 +104,13 @@ def recovery(folder: Path, files: int, later_files: int) -> Iterator[Figure]:
     settings = scale.UPKEEP | UNTHROTTLED
     with closing(Cluster(folder, 2, quick=False, as_deployed=True, capacity_gb=100_000, **settings)) as cluster:
         user = cluster.start().enroll("person@example.org")
+        # The generated keys don't unwrap. They would count as damaged in an account that has a key of its own.
+        archive = cluster.enroll("archive@example.org")
         cluster.wait(lambda: not cluster.rows("SELECT 1 FROM node WHERE inventory_at IS NULL"), what="inventories")
         cluster.stop_gateway()
         say(f"generating the rows of {files:,} files …")
         with closing(db.open_database(config.Database(), cluster.data)) as database:
-            database.call(generated.files, user.user_id, 0, files, 2)
+            database.call(generated.files, archive.user_id, 0, files, 2)
 
         say("backing up …")
         received = Received(cluster.node_folder("node1"))
