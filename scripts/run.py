@@ -6,11 +6,13 @@ For root, `setup` and `upgrade` first build a release.
 
 from __future__ import annotations
 
+import io
 import os
 import shutil
 import signal
 import subprocess
 import sys
+from contextlib import redirect_stdout
 
 import build
 import environment
@@ -25,8 +27,12 @@ def install(words: list[str]) -> None:
     if subprocess.run(["dpkg", "--status", *needs], capture_output=True, check=False).returncode:
         environment.say(f"installing {', '.join(needs)}")
         subprocess.run(["apt-get", "-qq", "update"], check=False)
-        subprocess.run(["apt-get", "-qq", "-o", "DPkg::Lock::Timeout=300", "install", *needs], check=False)
-    build.main(["--release", "--if-needed"])
+        command = ["apt-get", "-qq", "-o", "DPkg::Lock::Timeout=300", "install", *needs]
+        quiet = os.environ | {"DEBIAN_FRONTEND": "noninteractive"}
+        subprocess.run(command, env=quiet, stdout=subprocess.DEVNULL, check=False)
+    # The build's report is meant for developers. Its progress and its errors go to stderr.
+    with redirect_stdout(io.StringIO()):
+        build.main(["--release", "--if-needed"])
     program = build.folder() / "cloudgrpc"
     os.execv(program, [str(program), *words])
 

@@ -113,7 +113,7 @@ def look_at_home_page(config: Config) -> Iterator[Finding]:
     if not _is_at_home(config):
         return
     running = home_address.followed(config)
-    for concern in home_address.concerns(running):
+    for concern in (*home_address.concerns(running), *home_address.name_concerns(running)):
         yield wrong("page", say(concern), advice_of(concern))
     url = running.web.public_url
     if fault := fault_of_page(config, url):

@@ -1,4 +1,4 @@
-"""Notice a run of `setup` that failed or was interrupted."""
+"""Notice a run of `setup` that failed or was interrupted, and an /etc/fstab that would stop the next boot."""
 
 from __future__ import annotations
 
@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from cloudgrpc.doctor.findings import wrong
+from cloudgrpc.system.fstab_check import FSTAB, find_invalid_lines
 from cloudgrpc.terminal.language import tr
 
 if TYPE_CHECKING:
@@ -15,11 +16,28 @@ if TYPE_CHECKING:
     from cloudgrpc.config import Config
     from cloudgrpc.doctor.findings import Finding
 
+SETUP_FOLDER = Path("/etc/cloudgrpc")
+
 # The file of a command exists from its first change until it has started and checked the services.
-UNFINISHED = {"setup": Path("/etc/cloudgrpc/unfinished-drive"), "setup node": Path("/etc/cloudgrpc/unfinished-node")}
+UNFINISHED = {"setup": SETUP_FOLDER / "unfinished-drive", "setup node": SETUP_FOLDER / "unfinished-node"}
 
 
 def look(_config: Config) -> Iterator[Finding]:
+    yield from _unfinished_runs()
+    if SETUP_FOLDER.is_dir():
+        yield from judge_fstab(FSTAB)
+
+
+def judge_fstab(path: Path) -> Iterator[Finding]:
+    for line in find_invalid_lines(path):
+        yield wrong(
+            "setup",
+            tr("{fstab} has an invalid line, which can stop the next boot: {line}", fstab=path, line=line),
+            tr("Before you reboot, run sudo cloudgrpc setup. It repairs its own lines; correct any other by hand."),
+        )
+
+
+def _unfinished_runs() -> Iterator[Finding]:
     for command, record in UNFINISHED.items():
         if os.path.lexists(record):
             yield wrong(

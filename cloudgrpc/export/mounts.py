@@ -44,6 +44,20 @@ def remember(folder: Path) -> None:
             private_files.write(config_folder() / RECORD, json.dumps([*points, str(point)]).encode())
 
 
+def describe_disk(folder: Path) -> list[str]:
+    """Return a line that says which disk a folder is on, if the system tells."""
+    if not disks.MOUNTS.exists():
+        return []
+    if is_on_system_disk(folder):
+        return [tr("Warning: {folder} is on the system disk. To use another disk, mount it first.", folder=folder)]
+    mount = disks.mount_of(folder)
+    return [tr("The copy goes to the disk {device}, mounted at {folder}.", device=mount.source, folder=mount.point)]
+
+
+def is_on_system_disk(folder: Path) -> bool:
+    return disks.MOUNTS.exists() and disks.is_on_system_disk(disks.mount_of(folder))
+
+
 def is_for_windows(folder: Path) -> bool:
     return disks.MOUNTS.exists() and disks.mount_of(folder).kind in WINDOWS_TYPES
 

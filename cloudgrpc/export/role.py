@@ -90,10 +90,10 @@ def _export(source: Source, folder: Path, args: argparse.Namespace) -> Outcome |
         warnings = list(source.warnings)
         if moment < index.moment() and (plan.obsolete or plan.files_to_write):
             warnings.append(report.newer_copy(folder, index.moment()))
-        _say(args, [*warnings, *report.plan_lines(plan, folder, moment)])
+        _say(args, [*warnings, *report.plan_lines(plan, folder, moment), *mounts.describe_disk(folder)])
 
         outcome = None
-        if plan.fits and not args.dry_run and (args.yes or terminal.confirm_change(tr("Go on?"))):
+        if plan.fits and not args.dry_run and (args.yes or _confirm(folder)):
             target.prepare()
             source.announce(owners)
             with metered("Export", plan.task_bytes, plan.tasks) as meter:
@@ -110,6 +110,11 @@ def _export(source: Source, folder: Path, args: argparse.Namespace) -> Outcome |
     if not plan.fits:
         raise ExportFailed(reason=report.shortage(plan, folder))
     return outcome
+
+
+def _confirm(folder: Path) -> bool:
+    question = tr("Write the copy to the system disk?") if mounts.is_on_system_disk(folder) else tr("Go on?")
+    return terminal.confirm_change(question)
 
 
 def _load_snapshot(source: Source, stack: ExitStack) -> Snapshot:

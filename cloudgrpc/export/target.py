@@ -20,6 +20,7 @@ import threading
 from contextlib import contextmanager, suppress
 from typing import TYPE_CHECKING
 
+from cloudgrpc.actions.export import schedule
 from cloudgrpc.client.transfers.disk_names import DiskFolder
 from cloudgrpc.core.files.paths import NAME_BYTES, free_name
 from cloudgrpc.errors import FolderInUse
@@ -31,7 +32,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
     from pathlib import Path
 
-STATE = ".cloudgrpc-export"
+STATE = schedule.STATE_FOLDER
 INDEX = f"{STATE}/index.sqlite3"
 PARTIAL = f"{STATE}/partial"
 EARLIER = "earlier"

@@ -15,7 +15,8 @@ from urllib.parse import urlsplit
 from msgspec.structs import replace
 
 from cloudgrpc.config.settings import is_home_url
-from cloudgrpc.core.monitoring.concerns import AddressChanged
+from cloudgrpc.core.monitoring.concerns import AddressChanged, LocalNameChanged
+from cloudgrpc.network import avahi
 from cloudgrpc.network.own_addresses import is_own_address, own_address
 
 if TYPE_CHECKING:
@@ -87,6 +88,19 @@ def concerns(running: Config) -> list[Concern]:
         return []
     present = _present_address()
     return [AddressChanged(former=former, present=present)] if present else []
+
+
+def name_concerns(config: Config) -> list[LocalNameChanged]:
+    """Return a warning if Avahi announces another `.local` name than the settings have. This starts a program."""
+    urls = (config.web.public_url, *config.web.other_urls) if config.cluster.gateway_host else ()
+    names = [urlsplit(url).hostname or "" for url in urls if is_local_url(url)]
+    present = avahi.announced_name() if names else ""
+    # `setup` adds Avahi's name last.
+    return [LocalNameChanged(former=names[-1], present=present)] if present and present not in names else []
+
+
+def is_local_url(url: str) -> bool:
+    return url.startswith("http:") and (urlsplit(url).hostname or "").endswith(".local")
 
 
 def _present_address() -> str:

@@ -1,20 +1,24 @@
-"""Say at the end of `setup` where the drive is, what it cannot do or survive, and what to do next."""
+"""End `setup` with what has changed, and the one thing to do next."""
 
 from __future__ import annotations
 
 import json
 import sys
+from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
 from cloudgrpc.doctor.checks_public import fault_of_page
-from cloudgrpc.setup import address, gateways, local_name, local_nodes, machine, sheet
+from cloudgrpc.network import home_address
+from cloudgrpc.setup import address, gateways, local_nodes, machine, nightly_export, sheet
 from cloudgrpc.setup.address import Reach
 from cloudgrpc.setup.service_user import HOME, RECORDS
-from cloudgrpc.terminal import qr_code
-from cloudgrpc.terminal.language import tr
+from cloudgrpc.terminal import qr_code, render
+from cloudgrpc.terminal.language import listed, tr
 from cloudgrpc.trust import secrets_backup
 
 if TYPE_CHECKING:
+    from pathlib import Path
+
     from cloudgrpc.config import Config
 
 KIT = HOME / secrets_backup.KIT
@@ -22,54 +26,87 @@ KIT = HOME / secrets_backup.KIT
 ACCOUNT_DUE = RECORDS / "first-account"
 
 
-def show(config: Config) -> None:
-    """Print the addresses and the next steps."""
-    reach = address.reach_of(config)
-    url = config.web.public_url
-    print(tr("\nThe drive:     {url}", url=url))
-    print(
-        tr(
-            "Your console:  {url}/admin   with the key in {path}",
-            url=url,
-            path=HOME / config.data.folder / "secrets/admin.key",
-        )
-    )
-    if reach is Reach.PUBLIC:
-        _show_public(config)
-    elif reach is Reach.HOME:
-        _show_home()
-        local_name.show(config)
-    else:
-        _show_tunnel(config)
-    if config.campay.mode:
-        print(tr("Give Campay this webhook:  {url}/webhooks/campay", url=url))
-    if not config.mail.is_on:
-        _show_without_mail(config)
+@dataclass
+class SetupOutcome:
+    """What a run of `setup` has done."""
+
+    # The settings from before the run.
+    before: Config
+    is_first_run: bool
+    is_recovery: bool
+    has_new_export: bool
+    damaged_folders: list[Path]
+    # A sentence for each change.
+    results: list[str] = field(default_factory=list)
+
+
+def show(config: Config, outcome: SetupOutcome) -> None:
     # `machine.own` runs a command of this program as the services' user.
-    node_ids = {node["node_id"] for node in json.loads(machine.own("admin", "--nodes", "--json"))}
-    if not node_ids:
-        print(tr("\nThe drive cannot store files yet, because it has no node."))
-    if config.cluster.accepted_copies and node_ids <= local_nodes.installed().keys():
-        _show_risks(config, len(node_ids))
-    else:
-        _show_next_node(config, node_ids)
+    statuses = {node["node_id"]: node["status"] for node in json.loads(machine.own("admin", "--nodes", "--json"))}
+    print()
+    _show_address(config, outcome)
+    for line in outcome.results:
+        print(render.printable(line))
+    if config.campay.mode and (outcome.is_first_run or _has_changed(config, outcome, "campay", "web")):
+        print(tr("Give Campay this webhook:  {url}/webhooks/campay", url=config.web.public_url))
+    if outcome.is_recovery and not config.mail.is_on:
+        print(tr("To sign in again, get a link with:  {command}", command=_sign_in_command(config)))
+    if not statuses:
+        print(tr("The drive cannot store files yet, because it has no node."))
+    has_one_copy = bool(config.cluster.accepted_copies) and _count_working(statuses) == 1
+    if has_one_copy:
+        print(tr("Each file has only ONE copy, so it's lost if that disk fails."))
     sheet.remind(config)
+    nightly_export.remind()
+
+    if not config.cluster.accepted_copies and len(statuses) <= config.cluster.replication_factor:
+        _show_next_node(config, set(statuses))
     if ACCOUNT_DUE.exists():
         _show_first_account(config)
+    elif step := _next_step(config, outcome, has_one_copy=has_one_copy):
+        print(render.printable(step))
 
 
-def _show_public(config: Config) -> None:
+def _has_changed(config: Config, outcome: SetupOutcome, *sections: str) -> bool:
+    return any(getattr(config, name) != getattr(outcome.before, name) for name in sections)
+
+
+def _count_working(statuses: dict[str, str]) -> int:
+    """Count the nodes that can store files. The gateway needs some seconds to notice a change in a local one."""
+    local_ids = local_nodes.installed().keys()
+    remote_ids = [node_id for node_id, status in statuses.items() if node_id not in local_ids and status != "offline"]
+    return len(remote_ids) + len(local_nodes.working())
+
+
+def _show_address(config: Config, outcome: SetupOutcome) -> None:
+    """Say where the server is. What there is to know about an address is said only while it's new."""
+    url = config.web.public_url
+    reach = address.reach_of(config)
+    is_new = outcome.is_first_run or url != outcome.before.web.public_url
+    local_urls = [other for other in config.web.other_urls if home_address.is_local_url(other)]
+    print(tr("CloudGrpc is running at {address}", address=listed([url, *local_urls])))
+    if reach is Reach.HOME and is_new and not outcome.is_recovery:
+        print(tr("It opens only at home, without HTTPS. Reserve the address in your router."))
+    elif reach is Reach.TUNNEL:
+        _show_tunnel(config, is_new=is_new)
+    elif reach is Reach.PUBLIC:
+        _show_public(config, is_new=is_new)
+    if config.site.sells and (is_new or not outcome.before.site.sells):
+        key_file = HOME / config.data.folder / "secrets/admin.key"
+        print(tr("Your console:  {url}/admin   with the key in {path}", url=url, path=key_file))
+
+
+def _show_public(config: Config, *, is_new: bool) -> None:
     # `cluster_place` is the host and port for nodes. Each further gateway process takes the next port.
     ports = ", ".join(str(config.cluster_place[1] + offset) for offset in range(config.gateway.processes))
     print(tr("Open these TCP ports in the firewall:  80, 443, and {ports} for nodes", ports=ports))
-    if config.database.host:
-        # This many gateway processes suit the machine's cores and memory.
-        count = gateways.fitting()
-        if config.gateway.processes < count:
-            print(
-                tr("To use more of this server's cores:  cloudgrpc setup --set gateway.processes={count}", count=count)
-            )
-    if config.web.former_hosts:
+    # This many gateway processes suit the machine's cores and memory.
+    count = gateways.fitting()
+    if config.database.host and config.gateway.processes < count:
+        print(
+            tr("To use more of this server's cores:  sudo cloudgrpc setup --set gateway.processes={count}", count=count)
+        )
+    if config.web.former_hosts and is_new:
         _show_former_hosts(", ".join(config.web.former_hosts))
 
 
@@ -79,106 +116,73 @@ def _show_former_hosts(former: str) -> None:
             """
 The drive also answers at {former_address}. Keep that pointing here, because these are tied to it:
   - links, apps and shells from before the change, and the webhook until you change it at Campay
-  - nodes that are offline, and older ones, which this names:  cloudgrpc admin --status
+  - nodes that are offline, and older ones, which this names:  sudo cloudgrpc admin --status
   - kit files from before the change; your recovery code stays valid
 Passkeys from before the change no longer work. People sign in by a mailed code, and add new ones.
-When the name has lapsed:  cloudgrpc setup --set 'web.former_hosts=[]'""",
+When the name has lapsed:  sudo cloudgrpc setup --set 'web.former_hosts=[]'""",
             former_address=former,
         )
     )
 
 
-def _show_home() -> None:
-    print(
-        tr(
-            "\nThe drive and its links open only on your home network, by plain HTTP. Others on it can read along.\n"
-            "Without HTTPS, browsers allow no passkeys, and neither install the page nor keep it for use offline.\n"
-            "Reserve this machine's address in your router. If it changes anyway, run setup again."
-        )
-    )
-
-
-def _show_tunnel(config: Config) -> None:
-    target = f"http://localhost:{address.plain_port(config)}"
-    print(tr("Let your tunnel or VPN deliver to:  {target}", target=target))
-    if fault := fault_of_page(config):
+def _show_tunnel(config: Config, *, is_new: bool) -> None:
+    fault = fault_of_page(config)
+    if is_new or fault:
+        target = f"http://localhost:{address.plain_port(config)}"
+        print(tr("Let your tunnel or VPN deliver to:  {target}", target=target))
+    if fault:
         print(tr("It does not do that yet: {reason}", reason=fault))
 
 
-def _show_without_mail(config: Config) -> None:
-    print(
-        tr(
-            "\nThe drive sends no mail. To add a mail server, run setup again.\n"
-            "Until then, give each person a sign-in link from the console, or:  cloudgrpc admin sign-in-link ADDRESS"
+def _next_step(config: Config, outcome: SetupOutcome, *, has_one_copy: bool) -> str:
+    """Return the most urgent thing to do after this run, or "" if there is nothing."""
+    if outcome.damaged_folders:
+        return tr(
+            "Next: replace the damaged disk. Unmount {folder}, mount a new disk there, and run:  sudo cloudgrpc setup",
+            folder=outcome.damaged_folders[0],
         )
-    )
-    if not config.alerts.webhook_url:
-        print(
-            tr(
-                "You learn of a failed disk only when you look: under the bell of your page, or in the console.\n"
-                "For alerts on your phone:  cloudgrpc setup --webhook-url URL"
-            )
-        )
+    destination = nightly_export.installed()
+    if destination and outcome.has_new_export and not outcome.is_recovery:
+        return tr("Next: make the first copy now with:  {command}", command=nightly_export.command(destination))
+    if config.cluster.gateway_host not in {"", outcome.before.cluster.gateway_host, address.host_of(config)}:
+        return "\n".join([_way_for_boxes(config), tr("Next: invite a remote node:  sudo cloudgrpc certs invite NAME")])
+    if has_one_copy:
+        return tr("Next: mount another disk, and run:  sudo cloudgrpc setup")
+    if not outcome.is_first_run and config.web.public_url != outcome.before.web.public_url:
+        return tr("Next: sign in at the new address in your browsers and apps.")
+    return ""
 
 
-def _show_risks(config: Config, node_count: int) -> None:
-    """Say what a drive on one machine cannot survive, and how a box elsewhere mends that."""
-    has_copies = min(node_count, config.cluster.replication_factor) > 1
-    if has_copies and not sheet.is_key_saved(config):
-        print(tr("\nEach file is on more than one disk."))
-    elif has_copies:
-        print(tr("\nEach file is on more than one disk, so the drive survives the loss of one."))
-    else:
-        print(
-            tr("\nEach file has ONE copy. If its disk fails, it is lost. To add a disk, mount it and run setup again.")
-        )
-    print(
-        tr(
-            "A theft, a fire or a power surge takes all disks of this machine at once.\n"
-            "Against that, put a box with a disk at a relative's home. The drive then copies the files there."
-        )
-    )
-    _show_way_for_boxes(config)
-    print(tr("Get the line that sets a box up with:  cloudgrpc certs invite NAME"))
-
-
-def _show_way_for_boxes(config: Config) -> None:
-    host = config.cluster.gateway_host
-    if not host:
-        return
+def _way_for_boxes(config: Config) -> str:
     ports = f"{config.program_port}, {config.gateway.port}, {config.cluster_place[1]}"
-    print(tr("A box must reach the TCP ports {ports} of {host}.", ports=ports, host=host))
-    if address.is_home_host(host):
-        print(
-            tr(
-                "From another home, that needs your VPN, or your router must forward them under a lasting name.\n"
-                "Tell the drive that name or VPN address first:  cloudgrpc setup --address-for-boxes HOST"
-            )
-        )
+    return tr("A box must reach the TCP ports {ports} of {host}.", ports=ports, host=config.cluster.gateway_host)
 
 
 def _show_next_node(config: Config, taken: set[str]) -> None:
-    """Say how to add a node. If nodes are lacking, also create a join code for the next one."""
+    """Create a join code for the next node, and say how to use it."""
     node_id = next(name for number in range(1, len(taken) + 2) if (name := f"node{number}") not in taken)
-    copies = config.cluster.replication_factor
-    if len(taken) <= copies and not config.cluster.accepted_copies:
-        line = machine.own("certs", "invite", node_id, "--line").strip()
-        print(
-            tr(
-                "\nFiles are kept on nodes: {copies} for their copies, and one more for the day that one fails.",
-                copies=copies,
-            )
+    line = machine.own("certs", "invite", node_id, "--line").strip()
+    print(
+        tr(
+            "\nFiles are kept on nodes: {copies} for their copies, and one more for the day that one fails.",
+            copies=config.cluster.replication_factor,
         )
-        print(tr("Within 15 minutes, run this on a machine with a disk:"))
-        print(f"  {line}")
-    _show_way_for_boxes(config)
-    print(tr("For each further node, get such a line with:  cloudgrpc certs invite NAME"))
+    )
+    print(tr("Within 15 minutes, run this on a machine with a disk:"))
+    print(f"  {line}")
+    if config.cluster.gateway_host:
+        print(_way_for_boxes(config))
+    print(tr("For each further node, get such a line with:  sudo cloudgrpc certs invite NAME"))
+
+
+def _sign_in_command(config: Config) -> str:
+    return f"sudo cloudgrpc admin sign-in-link {config.alerts.emails[0]}"
 
 
 def _show_first_account(config: Config) -> None:
     """Create the operator's account once a node can hold it. Her sign-in link goes to a terminal, and into no log."""
     email = config.alerts.emails[0]
-    command = f"cloudgrpc admin sign-in-link {email}"
+    command = _sign_in_command(config)
     link = json.loads(machine.ask_own("admin", "sign-in-link", email, "--json") or "{}")
     if "url" not in link:
         print(tr("\nOnce the drive has a node, get your own account with:  {command}", command=command))
@@ -187,6 +191,6 @@ def _show_first_account(config: Config) -> None:
     if not sys.stdout.isatty():
         print(tr("\nYour account is {email}. To sign in, get a link with:  {command}", email=email, command=command))
         return
-    print(tr("\nYour account is {email}. Scan this with your phone, or open the link. It works once.", email=email))
+    print(tr("Next: scan this with your phone to sign in, or open the link. It works once."))
     print(qr_code.for_terminal(link["url"], has_colors=True))
     print(link["url"])

@@ -17,12 +17,12 @@ from cloudgrpc.config import GIB, MIB
 from cloudgrpc.core.accounts.shared_quotas import SHARE_OF_FREE, SYSTEM_SHARE_OF_FREE
 from cloudgrpc.setup import machine
 from cloudgrpc.setup.service_user import HOME
+from cloudgrpc.system.fstab_check import FSTAB
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
 MOUNTS = Path("/proc/self/mountinfo")
-FSTAB = Path("/etc/fstab")
 SYS = Path("/sys")
 ROOT = Path("/")
 
@@ -36,9 +36,6 @@ RESERVED = tuple(map(Path, ("/boot", "/efi", "/etc", "/opt", "/run", "/snap", "/
 
 # A node leaves 256 MB free, so less than this holds next to nothing.
 MIN_FREE_BYTES = 512 * MIB
-
-# The machine boots without the disk, and mounts it whenever it appears.
-FSTAB_OPTIONS = "defaults,nofail,x-systemd.device-timeout=0"
 
 
 @dataclass(frozen=True)
@@ -90,7 +87,7 @@ def parse_mounts(text: str) -> list[Mount]:
         _, _, number, _, point, options, *_ = before.split(" ")
         kind, source, shared_options = after.split(" ")[:3]
         is_writable = "ro" not in [*options.split(","), *shared_options.split(",")]
-        by_point[point] = Mount(Path(_unescaped(point)), kind, _unescaped(source), number, is_writable)
+        by_point[point] = Mount(Path(unescaped(point)), kind, unescaped(source), number, is_writable)
     return list(by_point.values())
 
 
@@ -113,6 +110,11 @@ def candidates() -> list[Mount]:
     local = [mount for mount in mounts() if mount.kind in USABLE_TYPES | FOREIGN_TYPES]
     others = [mount for mount in local if mount.point not in {ROOT, system.point} and mount.number != system.number]
     return [mount for mount in others if not any(map(mount.point.is_relative_to, RESERVED))]
+
+
+def is_on_system_disk(mount: Mount) -> bool:
+    """Return whether a file system shares a physical disk with the system, as /home often does."""
+    return not devices_of(mount).isdisjoint(devices_of(mount_of(ROOT)))
 
 
 def devices_of(mount: Mount, sys: Path = SYS) -> frozenset[str]:
@@ -168,45 +170,22 @@ def proposed(disks: Sequence[Disk], taken: Sequence[Disk] = ()) -> list[Disk]:
     return [disk for disk in disks if not disk.is_system or disk.capacity_bytes >= needed_bytes]
 
 
-def boot_points() -> set[Path]:
-    """Return the folders at which /etc/fstab mounts something."""
-    rows = [line.split() for line in machine.read(FSTAB).splitlines() if not line.lstrip().startswith("#")]
-    return {Path(_unescaped(row[1])) for row in rows if len(row) > 1 and row[1].startswith("/")}
+def boot_points(fstab: str) -> set[Path]:
+    """Return the folders at which this text of /etc/fstab mounts something."""
+    rows = [line.split() for line in fstab.splitlines() if not line.lstrip().startswith("#")]
+    return {Path(unescaped(row[1])) for row in rows if len(row) > 1 and row[1].startswith("/")}
 
 
 def missing_mount(folder: Path) -> Path | None:
     """Return the point above a folder at which /etc/fstab names a disk that is not mounted now."""
-    absent = boot_points() - {mount.point for mount in mounts()}
+    absent = boot_points(machine.read(FSTAB)) - {mount.point for mount in mounts()}
     return next((point for point in absent if folder.is_relative_to(point)), None)
 
 
 def returns_at_boot(mount: Mount) -> bool:
     """Return whether the machine mounts this file system again after a restart."""
     has_unit = (machine.UNITS / mount_unit(mount.point)).exists()
-    return mount.point == ROOT or mount.kind == "zfs" or has_unit or mount.point in boot_points()
-
-
-def fstab_line(mount: Mount) -> str:
-    """Return the line that mounts a plain disk or partition at boot. Return "" for others, which need more."""
-    is_plain = re.fullmatch(r"/dev/(sd|vd|xvd|nvme|mmcblk)\w+", mount.source)
-    uuid = machine.attempt("findmnt", "-no", "UUID", "--mountpoint", str(mount.point)).stdout.strip()
-    if not (is_plain and re.fullmatch(r"[\w-]+", uuid)):
-        return ""
-    if mount.kind in FOREIGN_TYPES:
-        # "fuseblk" names no driver. Such a disk has no modes either, so the mask keeps other users out.
-        return f"UUID={uuid} {mount.point} auto {FSTAB_OPTIONS},umask=077 0 0"
-    return f"UUID={uuid} {mount.point} {mount.kind} {FSTAB_OPTIONS} 0 2"
-
-
-def with_replaced_disk(fstab: str, new_line: str) -> str:
-    """Return the text of /etc/fstab with `new_line` instead of one that names another UUID for its mount point."""
-    new_source, new_point, *_ = new_line.split()
-    lines = []
-    for line in fstab.splitlines(keepends=True):
-        entry = re.match(r"\s*(UUID=\S+)\s+(\S+)", line.replace('"', ""))
-        is_replaced = entry and entry[1] != new_source and entry[2].rstrip("/") == new_point
-        lines.append(f"# {line.rstrip()}\n{new_line}\n" if is_replaced else line)
-    return "".join(lines)
+    return mount.point == ROOT or mount.kind == "zfs" or has_unit or mount.point in boot_points(machine.read(FSTAB))
 
 
 def mount_unit(point: Path) -> str:
@@ -215,6 +194,6 @@ def mount_unit(point: Path) -> str:
     return f"{escaped.decode().replace('/', '-')}.mount"
 
 
-def _unescaped(text: str) -> str:
+def unescaped(text: str) -> str:
     """Decode the octal escapes with which /proc and /etc/fstab write a space."""
     return re.sub(r"\\([0-7]{3})", lambda found: chr(int(found[1], 8)), text)

@@ -15,6 +15,7 @@ from cloudgrpc.setup import (
     address,
     conclusion,
     disk_program,
+    fstab,
     gateways,
     interview,
     local_name,
@@ -66,12 +67,23 @@ def set_up(args: argparse.Namespace) -> None:
     """
     if args.moved and not args.recover:
         raise UsageWrong(reason=tr("--moved needs --recover"))
+    if args.lost and not args.recover:
+        raise UsageWrong(reason=tr("--lost needs --recover"))
     kit = sheet.open_kit(args.recover) if args.recover else {}
-    settings, answers = _settings(args, kit)
+    # Caddy's site is the last file that the first run writes.
+    is_first_run = not (SITE.exists() or REMOVED_SITE.exists())
+    settings, answers = _settings(args, kit, is_first_run=is_first_run)
     new_nodes = answers.new_nodes
     config = settings.load()
+    outcome = conclusion.SetupOutcome(
+        before=settings.saved().load([]),
+        is_first_run=is_first_run or ACCOUNT_DUE.exists(),
+        is_recovery=bool(args.recover),
+        has_new_export=answers.export_destination not in {None, nightly_export.installed()},
+        damaged_folders=[one.disk.folder for one in new_nodes if one.is_damaged],
+    )
     site = _site(settings.load(), args.acme_url)
-    plan = _plan(settings, answers, is_recovery=bool(args.recover))
+    plan = _plan(settings, answers, is_first_run=is_first_run, is_recovery=bool(args.recover))
     proxy = machine.Plan()
     had_nginx = takeover.replace_nginx(proxy)
     proxy.file(SITE, site)
@@ -82,11 +94,9 @@ def set_up(args: argparse.Namespace) -> None:
             tr("add its import and options to {caddyfile}", caddyfile=CADDYFILE), partial(_write_caddyfile, config)
         )
     first = [] if gateways.has_run() else [tr("create what is missing of secrets and authority")]
-    later = [
-        *first,
-        *([tr("restore the newest backup from the nodes")] if args.recover else []),
-    ]
-    if not plan.confirm(args, [*later, *(words for words, _ in proxy.steps)]):
+    restore = [tr("restore the newest backup from the nodes")] if args.recover else []
+    plan.summary += [*restore, *proxy.summary]
+    if not plan.confirm(args, [*first, *restore, *(words for words, _ in proxy.steps)], is_brief=True):
         return
     machine.note_begun("setup")
     plan.apply()
@@ -98,8 +108,10 @@ def set_up(args: argparse.Namespace) -> None:
     gateways.start_in_turn(config, settings_file.PATH, DOTENV)
     if args.recover:
         local_nodes.start(config, new_nodes, only_earlier=True)
+        lost_ids = (args.lost or "").replace(",", " ").split()
+        missing = recovery.MissingNodes(lost_ids, local_nodes.working(), is_asking=not args.yes)
         # The restore must come before the page opens, because after the first customer the gateway is no longer empty.
-        recovery.restore_drive(args.moved, is_asking=not args.yes)
+        recovery.restore_drive(args.moved, missing)
     local_nodes.start(config, new_nodes)
     nightly_export.start(config)
     if args.sells or any(line.startswith("[site] sells") for line in settings.changes()):
@@ -108,60 +120,76 @@ def set_up(args: argparse.Namespace) -> None:
     _renew_kit(is_recovered=bool(args.recover) and not settings.changes())
     proxy.apply()
     machine.start("caddy.service", SITE, CADDYFILE, RESTART_FILE, again="reload-or-restart")
-    local_nodes.check_drive(config)
+    if local_nodes.check_drive(config):
+        outcome.results.append(tr("A test file was stored and read back."))
+    outcome.results += plan.results
     sheet.offer(config, is_asking=not args.yes)
     if address.reach_of(config) is Reach.PUBLIC:
-        _finish_public(config, had_nginx=had_nginx)
+        _finish_public(config, outcome, had_nginx=had_nginx)
     else:
-        _finish_plain(config)
+        _finish_plain(config, outcome)
 
 
-def _plan(settings: SettingsFile, answers: interview.Interview, *, is_recovery: bool) -> machine.Plan:
+def _plan(
+    settings: SettingsFile, answers: interview.Interview, *, is_first_run: bool, is_recovery: bool
+) -> machine.Plan:
     """Plan the packages, files and units of everything but the proxy."""
     config = settings.load()
     plan = machine.Plan()
+    fstab.plan_repair(plan)
     plan.packages(PACKAGES)
     time_service.add_step(plan, config)
     plan.program()
     if config.database.host == interview.LOCAL_SOCKET and not (RECORDS / "postgresql").exists():
         plan.packages({"pg_ctlcluster": "postgresql"})
         plan.add(tr("create the role and the database {user} in PostgreSQL", user=USER), _create_database)
+        plan.announce(tr("create a database in PostgreSQL"))
+    if is_first_run:
+        plan.announce(tr("serve it at {address}", address=config.web.public_url))
+    elif changes := settings.change_summary():
+        plan.summary += changes
+        plan.results.append(tr("The new settings are in use."))
     plan.file(settings_file.PATH, settings.text, is_private=True, details=settings.changes())
     plan.file(DOTENV, settings.dotenv, is_private=True)
     local_name.add_step(plan, settings)
     gateways.add_units(plan, config)
     local_nodes.add_steps(plan, answers.new_nodes)
     disk_program.add_steps(plan, answers.new_nodes)
-    nightly_export.add_steps(plan, answers.export_destination)
+    nightly_export.add_steps(plan, config, answers.export_destination, is_chosen=answers.has_chosen_export)
     if not (config.site.sells or is_recovery or gateways.has_run()):
         words = tr("create the account {email}", email=config.alerts.emails[0])
         plan.add(words, partial(machine.write, ACCOUNT_DUE, b""))
+        plan.announce(words)
     return plan
 
 
-def _finish_public(config: Config, *, had_nginx: bool) -> None:
+def _finish_public(config: Config, outcome: conclusion.SetupOutcome, *, had_nginx: bool) -> None:
     is_open = machine.wait_for(tr("Waiting for the certificate …"), lambda: not fault_of_page(config), CERTIFICATE_S)
     if is_open:
         machine.note_finished("setup")
-    conclusion.show(config)
+    conclusion.show(config, outcome)
     if not is_open:
         if had_nginx:
             takeover.return_to_nginx()
-        advice = tr("check that the name points here and that ports 80 and 443 are open, and read: journalctl -u caddy")
+        advice = tr(
+            "check that the name points here and that ports 80 and 443 are open, and read: sudo journalctl -u caddy"
+        )
         raise SetupFailed(reason=f"{fault_of_page(config)}; {advice}")
 
 
-def _finish_plain(config: Config) -> None:
+def _finish_plain(config: Config, outcome: conclusion.SetupOutcome) -> None:
     """Check the page on this machine, because the operator may arrange her tunnel or her names only afterwards."""
     url = f"http://127.0.0.1:{address.plain_port(config)}"
     if not machine.wait_for(tr("Waiting for the page …"), lambda: not fault_of_page(config, url), START_S):
-        advice = tr("read why with: journalctl -u caddy")
+        advice = tr("read why with: sudo journalctl -u caddy")
         raise SetupFailed(reason=f"{fault_of_page(config, url)}; {advice}")
     machine.note_finished("setup")
-    conclusion.show(config)
+    conclusion.show(config, outcome)
 
 
-def _settings(args: argparse.Namespace, kit: dict[str, bytes]) -> tuple[SettingsFile, interview.Interview]:
+def _settings(
+    args: argparse.Namespace, kit: dict[str, bytes], *, is_first_run: bool
+) -> tuple[SettingsFile, interview.Interview]:
     """Return the settings and the interview, from the installed files or the recovery kit, the flags, and the answers.
 
     Nothing is written yet. `put_missing` adds defaults without replacing what the operator has set, and `load([])`
@@ -183,7 +211,7 @@ def _settings(args: argparse.Namespace, kit: dict[str, bytes]) -> tuple[Settings
     is_asking = terminal.can_ask() and not args.yes and not (args.recover and text)
     before = settings.load([])
     questions = interview.Interview(args, settings, kit, is_asking=is_asking, is_new=not text)
-    questions.run()
+    questions.run(is_first_run=is_first_run)
     config = settings.load([])
     earlier = address.host_of(before)
     domain = address.host_of(config)

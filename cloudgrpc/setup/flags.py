@@ -131,6 +131,9 @@ what differs, and never replaces a secret.
     drive.add_argument(
         "--moved", metavar="BACKUP", help=tr("with --recover: take over from the backup of cloudgrpc move")
     )
+    drive.add_argument(
+        "--lost", metavar="NODE,…", help=tr("with --recover: continue without these nodes, which are lost for good")
+    )
     node = setup.add_argument_group(tr("a node"))
     node.add_argument(
         "--join", metavar="-|FILE", help=tr("the code of cloudgrpc certs invite: from standard input or FILE")

@@ -57,6 +57,7 @@ def add_units(plan: machine.Plan, config: Config) -> None:
     for service in services():
         if service not in wanted:
             plan.add(tr("stop {service}", service=service), partial(_remove, service))
+            plan.announce(tr("stop {service}", service=service))
 
 
 def start_in_turn(config: Config, *inputs: Path) -> None:
@@ -68,7 +69,7 @@ def start_in_turn(config: Config, *inputs: Path) -> None:
     """
     machine.start(FIRST, *inputs, machine.UNITS / FIRST)
     if not machine.wait_for(tr("Waiting for the gateway …"), recovery.status, START_S):
-        raise SetupFailed(reason=tr("the gateway does not answer; read why with: journalctl -u cloudgrpc-gateway"))
+        raise SetupFailed(reason=tr("the gateway does not answer; read why with: sudo journalctl -u cloudgrpc-gateway"))
     if further(config):
         _wait_in_service(config, 1)
     for number, service in enumerate(further(config), start=2):
@@ -92,7 +93,7 @@ def _wait_in_service(config: Config, number: int) -> None:
     if not machine.wait_for(
         tr("Waiting for gateway {number} …", number=number), lambda: number not in idle_gateways(config), NODES_S
     ):
-        print(tr("Gateway {number} gets no requests yet. See why with: cloudgrpc doctor", number=number))
+        print(tr("Gateway {number} gets no requests yet. See why with: sudo cloudgrpc doctor", number=number))
 
 
 def further(config: Config) -> list[str]:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 import secrets
-from contextlib import contextmanager
+from contextlib import contextmanager, nullcontext
 from functools import partial
 from typing import TYPE_CHECKING
 
@@ -18,9 +18,11 @@ from cloudgrpc.errors import CloudError, SetupFailed
 from cloudgrpc.integrations import alert_hooks
 from cloudgrpc.integrations.mail import compose_test, fault_of
 from cloudgrpc.meta.db import SQLITE_FILE
-from cloudgrpc.setup import address, disks, local_nodes, mail_ports, nightly_export, region, selling, terms
+from cloudgrpc.network import home_address
+from cloudgrpc.setup import address, disks, local_nodes, mail_ports, nightly_export, region, selling, terms, topics
 from cloudgrpc.setup.answers import NONE, Answers, ask
 from cloudgrpc.setup.service_user import HOME, USER
+from cloudgrpc.setup.topics import MAIL_FLAGS, Topic
 from cloudgrpc.terminal import render, yes_no
 from cloudgrpc.terminal.language import reader, say, tr
 
@@ -37,8 +39,6 @@ LOCAL = "local"
 LOCAL_SOCKET = "/run/postgresql"
 WEBHOOK_FORMATS = {"api.telegram.org": "telegram", "hooks.slack.com": "slack"}
 
-MAIL_FLAGS = ("mail_server", "mail_user", "mail_sender", "mail_password_file")
-
 
 class Interview:
     """Fills `settings` from flags and answers, and lists the disks that get a node in `new_nodes`.
@@ -52,53 +52,95 @@ class Interview:
         self._kit = kit
         self.new_nodes: list[local_nodes.NewNode] = []
         self.export_destination: nightly_export.Destination | None = None
+        # The admin has named the export's folder in this run, or a recovery has found it.
+        self.has_chosen_export = False
         self._answers = Answers(args, is_asking=is_asking)
         self._answer = self._answers.get
         self._flags = self._answers.flags
         self._settings = settings
         self._is_new = is_new
+        self._asked: set[Topic] = set()
         self._before = self._current()
 
-    def run(self) -> None:
-        """Go through all topics that concern this drive. Raises: SetupFailed, and the errors of wrong settings."""
-        self._go_through(self._selling, self._domain)
-        if self._current().site.sells:
-            self._go_through(self._name, self._operator, self._region, self._mail, self._mail_limit)
-            self._go_through(self._webhook, self._ping, self._campay, self._terms, self._database)
-            self._take_flags(self._disks)
+    def run(self, *, is_first_run: bool) -> None:
+        """Go through all topics that concern this drive. Raises: SetupFailed, and the errors of wrong settings.
+
+        A topic that isn't asked about still takes its flags, and checks its settings.
+        """
+        if self._answers.is_asking:
+            self._asked = self._topics_of_first_run() if is_first_run else self._topics_of_task()
+        self._go_through(Topic.SELLING, self._selling)
+        sells = self._current().site.sells
+        if sells and (is_first_run or not self._before.site.sells):
+            self._asked = set(Topic) - {Topic.DISKS, Topic.EXPORT}
+        self._go_through(Topic.ADDRESS, self._domain)
+        if sells:
+            self._run_with_shop()
         else:
             self._run_without_shop()
-        # A rented server rarely has a further disk, so a seller is asked only if one is mounted.
-        offers_export = not self._is_new and (not self._current().site.sells or disks.candidates())
-        (self._go_through if offers_export else self._take_flags)(self._nightly_export)
+        self._go_through(Topic.EXPORT, self._nightly_export)
+
+    def _topics_of_first_run(self) -> set[Topic]:
+        """Return only what the first photo needs."""
+        has_mail_flags = self._answers.has_any(*MAIL_FLAGS)
+        return {Topic.SELLING, Topic.ADDRESS, Topic.EMAIL, Topic.DISKS, *([Topic.MAIL] if has_mail_flags else [])}
+
+    def _topics_of_task(self) -> set[Topic]:
+        """Find out what a later run is for: from its flags, from what has happened to the machine, or by asking."""
+        named = topics.from_flags(self._flags)
+        if named is not None:
+            return named
+        if address.reach_of(self._before) is address.Reach.HOME and address.is_lost(address.host_of(self._before)):
+            return {Topic.ADDRESS}
+        # A new address of the machine is in the settings by now.
+        if self._settings.changes() or local_nodes.replaced() or home_address.name_concerns(self._before):
+            return set()
+        if self._before.site.sells:
+            # A rented server rarely has a further disk, so a seller is asked about an export only if one is mounted.
+            return set(Topic) - {Topic.DISKS, *([] if disks.candidates() else [Topic.EXPORT])}
+        if local_nodes.empty_disks(nightly_export.mount_point()):
+            self._asked = {Topic.DISKS}
+            self._go_through(Topic.DISKS, self._disks)
+        return set() if self.new_nodes else topics.from_menu()
+
+    def _run_with_shop(self) -> None:
+        self._go_through(Topic.NAME, self._name)
+        self._go_through(Topic.EMAIL, self._operator)
+        self._go_through(Topic.REGION, self._region)
+        self._go_through(Topic.MAIL, self._mail)
+        self._go_through(Topic.MAIL_LIMIT, self._mail_limit)
+        self._go_through(Topic.WEBHOOK, self._webhook)
+        self._go_through(Topic.PING, self._ping)
+        self._go_through(Topic.CAMPAY, self._campay)
+        self._go_through(Topic.TERMS, self._terms)
+        self._go_through(Topic.DATABASE, self._database)
+        self._go_through(Topic.DISKS, self._disks)
 
     def _run_without_shop(self) -> None:
-        """Ask only what the first photo needs. A later run also offers a name, mail and alerts."""
-        self._go_through(self._operator, self._disks)
-        offer = self._take_flags if self._is_new else self._go_through
-        offer(self._name)
+        self._go_through(Topic.EMAIL, self._operator)
+        if not self.new_nodes:
+            self._go_through(Topic.DISKS, self._disks)
+        self._go_through(Topic.NAME, self._name)
         if self._is_new and not self._answers.has_any("country", "time_zone"):
             region.take_system_zone(self._settings)
-        needs_mail = self._answers.has_any(*MAIL_FLAGS) or address.reach_of(self._current()) is address.Reach.PUBLIC
-        (self._go_through if needs_mail else offer)(self._mail)
-        offer(self._webhook)
-        self._take_flags(self._region, self._mail_limit, self._ping, self._terms, self._database)
+        if Topic.ADDRESS in self._asked and address.reach_of(self._current()) is address.Reach.PUBLIC:
+            self._asked.add(Topic.MAIL)
+        self._go_through(Topic.MAIL, self._mail)
+        self._go_through(Topic.WEBHOOK, self._webhook)
+        with self._answers.only_flags():
+            for step in (self._region, self._mail_limit, self._ping, self._terms, self._database):
+                step()
 
-    def _go_through(self, *topics: Callable[[], None]) -> None:
-        """At a terminal, repeat each topic until its answers work. Otherwise the first error ends the interview."""
-        for topic in topics:
+    def _go_through(self, topic: Topic, step: Callable[[], None]) -> None:
+        """If the topic is asked about, repeat its step until the answers work. Otherwise an error is raised."""
+        with nullcontext() if topic in self._asked else self._answers.only_flags():
             while True:
                 try:
-                    topic()
-                    break
+                    return step()
                 except CloudError as error:
                     if not self._answers.is_asking:
                         raise
                     print(render.printable(_refusal(error)), flush=True)
-
-    def _take_flags(self, *topics: Callable[[], None]) -> None:
-        with self._answers.only_flags():
-            self._go_through(*topics)
 
     def _selling(self) -> None:
         selling.ask(self._answers, self._settings, is_new=self._is_new)
@@ -114,14 +156,22 @@ class Interview:
         is_resumed = not self._flags["recover"] and local_nodes.are_unfinished(config)
         is_proposing = (self._is_new or is_resumed) and not config.site.sells
         if is_proposing or self._answers.is_asking or self._answers.has_any("disks"):
-            added = local_nodes.ask(self._answer, earlier, is_proposing=is_proposing)
+            default = local_nodes.Default.EMPTY_DISKS if self._answers.is_asking else local_nodes.Default.NONE
+            if is_proposing:
+                default = local_nodes.Default.PROPOSAL
+            added = local_nodes.ask(self._answer, earlier, nightly_export.mount_point(), default=default)
             local_nodes.fit_settings(self._settings, [*earlier, *added], is_new_drive=self._is_new)
             self.new_nodes = [*earlier, *added]
         else:
             self.new_nodes = earlier
 
     def _nightly_export(self) -> None:
+        if self._flags["recover"] and self._flags["export_to"] is None:
+            self._flags["export_to"] = nightly_export.find_earlier(self._settings.dotenv, self.new_nodes)
+        self.has_chosen_export = self._answers.is_asking or self._flags["export_to"] is not None
         self.export_destination = nightly_export.ask(self._answer, self.new_nodes)
+        if self.export_destination or self.has_chosen_export:
+            self._settings.dotenv = nightly_export.with_folder(self._settings.dotenv, self.export_destination)
 
     def _name(self) -> None:
         """Ask for the drive's name. The sender name of mails follows it, unless the operator has chosen another."""
@@ -337,7 +387,9 @@ class Interview:
             and not self._flags["recover"]
             and (now.host, now.name) != (before.host, before.name)
         ):
-            raise SetupFailed(reason=tr("this drive has a database; move it with: cloudgrpc admin migrate-database"))
+            raise SetupFailed(
+                reason=tr("this drive has a database; move it with: sudo cloudgrpc admin migrate-database")
+            )
         if answer not in {"", LOCAL}:
             _judge(checks_database.look(self._check("[database]")))
 
@@ -356,7 +408,7 @@ class Interview:
             print(
                 render.printable(
                     tr(
-                        "Warning: {reason}. Going on; mend {section} later with: cloudgrpc setup",
+                        "Warning: {reason}. Going on; mend {section} later with: sudo cloudgrpc setup",
                         reason=error.reason,
                         section=section,
                     )

@@ -6,13 +6,13 @@ cannot resolve it. A drive opens without the name if Avahi fails, or if the oper
 
 from __future__ import annotations
 
-import json
 import shutil
 from functools import partial
 from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
 from cloudgrpc.errors import SetupFailed
+from cloudgrpc.network import avahi, home_address
 from cloudgrpc.setup import address, machine, settings_file
 from cloudgrpc.terminal.language import tr
 
@@ -22,8 +22,6 @@ if TYPE_CHECKING:
 
 AVAHI = "avahi-daemon"
 SERVICE = f"{AVAHI}.service"
-# In this state, Avahi has made sure that no other machine has its name.
-RUNNING = "2"
 START_S = 20
 
 
@@ -32,25 +30,33 @@ def add_step(plan: machine.Plan, settings: SettingsFile) -> None:
     config = settings.load()
     if address.reach_of(config) is not address.Reach.HOME or machine.is_masked(SERVICE):
         return
-    name = _announced_name()
+    name = avahi.announced_name()
     if not name or _other_urls(config, name) != list(config.web.other_urls):
         words = tr("give the drive a lasting name on the home network, with the package {package}", package=AVAHI)
         plan.add(words, partial(_publish, settings))
-
-
-def show(config: Config) -> None:
-    for url in filter(_is_local, config.web.other_urls):
-        print(
-            tr("Prefer {url} where it opens: that name outlasts a new address. Older phones need the number.", url=url)
-        )
+    if not shutil.which(AVAHI):
+        plan.package_names.append(AVAHI)
+    for change in home_address.name_concerns(config):
+        plan.announce(tr("try to get the name {name} back", name=change.former))
 
 
 def _publish(settings: SettingsFile) -> None:
     try:
+        # A false conflict lasts until Avahi is restarted (https://github.com/avahi/avahi/issues/117).
+        if home_address.name_concerns(settings.load()):
+            machine.run("systemctl", "restart", SERVICE)
         name = _start_avahi()
     except SetupFailed as error:
         print(tr("Warning: the drive gets no lasting name: {reason}.", reason=error.reason))
         return
+    for change in home_address.name_concerns(settings.load()):
+        print(
+            tr(
+                "Warning: {former} is no longer this machine's name. Use {present} in your browsers and apps.",
+                former=change.former,
+                present=change.present,
+            )
+        )
     settings.put("web", other_urls=_other_urls(settings.load(), name))
     machine.write(settings_file.PATH, settings.text.encode(), is_private=True)
 
@@ -60,7 +66,7 @@ def _start_avahi() -> str:
     if not shutil.which(AVAHI):
         machine.install_packages([AVAHI])
     machine.run("systemctl", "enable", "--now", SERVICE)
-    name = machine.wait_for(tr("Waiting for {program} …", program="Avahi"), _announced_name, START_S)
+    name = machine.wait_for(tr("Waiting for {program} …", program="Avahi"), avahi.announced_name, START_S)
     if not name:
         raise SetupFailed(reason=tr("Avahi does not answer"))
     return name
@@ -68,22 +74,7 @@ def _start_avahi() -> str:
 
 def _other_urls(config: Config, name: str) -> list[str]:
     """Return the drive's further addresses, with this name instead of one that the machine had earlier."""
-    urls = [url for url in config.web.other_urls if not _is_local(url)]
+    urls = [url for url in config.web.other_urls if not home_address.is_local_url(url)]
     url = address.home_url(f"{name}:{address.plain_port(config)}")
     taken = {urlsplit(one).hostname for one in (config.web.public_url, *urls)}
     return [*urls, url] if url and name not in taken else urls
-
-
-def _is_local(url: str) -> bool:
-    return url.startswith("http:") and (urlsplit(url).hostname or "").endswith(".local")
-
-
-def _announced_name() -> str:
-    """Return Avahi's name for this machine, or "". It has a number if another machine has the same host name."""
-    return _ask_avahi("GetHostNameFqdn").lower() if _ask_avahi("GetState") == RUNNING else ""
-
-
-def _ask_avahi(method: str) -> str:
-    server = ("org.freedesktop.Avahi", "/", "org.freedesktop.Avahi.Server")
-    reply = machine.attempt("busctl", "--json=short", "--auto-start=no", "call", *server, method)
-    return "" if reply.returncode else str(json.loads(reply.stdout)["data"][0])

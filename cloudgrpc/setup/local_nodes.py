@@ -7,33 +7,36 @@ sees their join codes.
 from __future__ import annotations
 
 import itertools
-import json
+import os
 from dataclasses import dataclass
+from enum import Enum, auto
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
+from cloudgrpc.chunks.folder_reader import FolderReader
 from cloudgrpc.config import GIB
 from cloudgrpc.core.accounts.shared_quotas import MEASURED, has_shared_quotas
 from cloudgrpc.core.nodes import join_code
 from cloudgrpc.core.nodes.node_registration import NODE_ID
 from cloudgrpc.doctor.checks_ports import listening_program
 from cloudgrpc.errors import AuthorityMissing, SetupFailed
-from cloudgrpc.setup import disks, gateways, machine, node, recovery, trial
+from cloudgrpc.setup import disks, fstab, gateways, machine, new_disks, node, recovery, trial
 from cloudgrpc.setup.disk_choice import choose_own_folders
 from cloudgrpc.setup.kit_secrets import read_secrets
 from cloudgrpc.setup.service_user import HOME, UPGRADES, USER, as_user
+from cloudgrpc.system.fstab_check import FSTAB
 from cloudgrpc.terminal import language, render
-from cloudgrpc.terminal.language import tr
+from cloudgrpc.terminal.language import listed, tr
 from cloudgrpc.trust.credentials import FOLDER, Credentials
 from cloudgrpc.trust.gateway_credentials import public_certificate
 from cloudgrpc.trust.identity import THE_GATEWAY
 from cloudgrpc.trust.join_record import IS_LOCAL, LOOPBACK
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Sequence
+    from collections.abc import Callable, Iterable, Sequence
 
     from cloudgrpc.config import Config
     from cloudgrpc.setup.disks import Disk
@@ -45,6 +48,14 @@ ALL = "all"
 CARRIED_OVER = Path("/srv")
 
 
+class Default(Enum):
+    """The disks that get a node if the admin names none."""
+
+    PROPOSAL = auto()
+    EMPTY_DISKS = auto()
+    NONE = auto()
+
+
 @dataclass(frozen=True)
 class NewNode:
     """A node that this run adds. `cluster_id` is set if its folder has chunks of the drive that is being recovered."""
@@ -53,6 +64,7 @@ class NewNode:
     disk: Disk
     cluster_id: str = ""
     stored_bytes: int = 0
+    is_damaged: bool = False
 
 
 def installed() -> dict[str, dict[str, str]]:
@@ -66,23 +78,47 @@ def are_unfinished(config: Config) -> bool:
     return is_lacking and has_shared_quotas(config) and not gateways.has_run()
 
 
-def ask(answer: Callable[[str, str, str], str], earlier: Sequence[NewNode], *, is_proposing: bool) -> list[NewNode]:
+def working() -> list[str]:
+    """Return the local nodes that are running, and whose disks can be read."""
+    running_ids = [node_id for node_id, values in installed().items() if listening_program(int(values["PORT"]))]
+    with as_user():
+        return [node_id for node_id in running_ids if FolderReader(node.DATA / f"{node.STORE}{node_id}").identity()]
+
+
+def replaced() -> dict[str, Path]:
+    """Return the folder of each node that has a new disk, which the node hasn't used yet."""
+    stores = {node_id: node.disk_of(node_id) for node_id in installed() if node.has_run(node_id)}
+    return {
+        node_id: store.parent
+        for node_id, store in stores.items()
+        if store and _lacks_identity(store) and not node.missing_mount(store.parent)
+    }
+
+
+def empty_disks(export_point: Path | None) -> list[Disk]:
+    """Return the mounted disks that have nothing on them, and so were probably prepared for a node."""
+    free, _ = _free_disks(_folders(()), export_point)
+    return [disk for disk in free if not disk.is_system and _is_empty(disk.folder)]
+
+
+def ask(
+    answer: Callable[[str, str, str], str], earlier: Sequence[NewNode], export_point: Path | None, *, default: Default
+) -> list[NewNode]:
     """List the disks, and return the new nodes for those that the operator chooses. Raises: SetupFailed.
 
-    `answer(flag, question, default)` gives the value. `earlier` are the nodes that a recovery takes over. Without
-    `is_proposing`, the default is to add no node.
+    `answer(flag, question, default)` gives the value. `earlier` are the nodes that a recovery takes over. The disk at
+    `export_point` has the nightly export, so it isn't offered.
     """
-    folders = {node_id: _folder_of(node_id) for node_id in node.installed()}
-    folders |= {one.node_id: one.disk.folder for one in earlier}
-    taken = [disks.at(folder) for folder in folders.values() if not node.missing_mount(folder)]
-    usable, remarks = _look()
-    free = disks.apart((disk for disk in usable if disk.folder not in folders.values()), taken)
+    folders = _folders(earlier)
+    taken = _disks_at(folders.values())
+    free, remarks = _free_disks(folders, export_point)
     proposal = disks.proposed(free, taken)
     _list(folders, free, remarks)
     question = tr("Disks for the files, by their folders (- for none)")
     if folders:
-        question = tr("Further disks for the files, by their folders")
-    typed = answer("disks", question, ", ".join(str(disk.folder) for disk in proposal) if is_proposing else "")
+        question = tr("Further disks for the files, by their folders (- for none)")
+    suggested = {Default.PROPOSAL: proposal, Default.EMPTY_DISKS: empty_disks(export_point), Default.NONE: []}[default]
+    typed = answer("disks", question, ", ".join(str(disk.folder) for disk in suggested))
     names = typed.replace(",", " ").split()
     wanted = dict.fromkeys(Path(name).resolve() for name in names)
     chosen = proposal if names == [ALL] else [_checked(folder) for folder in wanted if folder not in folders.values()]
@@ -96,14 +132,25 @@ def find_earlier(kit: dict[str, bytes]) -> list[NewNode]:
     places = [*(disk.folder for disk in usable if not disk.is_system), CARRIED_OVER]
     known = node.installed()
     found = {}
-    stores = [path.parent for place in places for path in sorted(place.glob(f"{node.STORE}*/identity.json"))]
+    stores = [store for place in places for store in sorted(place.glob(f"{node.STORE}*"))]
+    stores = [store for store in stores if not os.path.islink(store)]  # noqa: PTH114 - never raises
     for store in choose_own_folders(stores, read_secrets(kit), note=lambda line: print(render.printable(line))):
-        identity = store / "identity.json"
         node_id = store.name.removeprefix(node.STORE)
-        cluster_id = json.loads(machine.read(identity)).get("cluster_id")
-        if cluster_id and NODE_ID.match(node_id) and node_id not in known and not store.is_symlink():
-            stored_bytes = int(machine.run("du", "-sxB1", str(store)).split()[0])
-            found[node_id] = NewNode(node_id, disks.at(store.parent), cluster_id, stored_bytes)
+        if node_id in known or not NODE_ID.match(node_id):
+            continue
+        cluster_id = FolderReader(store).cluster_id()
+        if not cluster_id:
+            print(render.printable(tr("Warning: {folder} can't be read, so it's skipped.", folder=store)))
+            continue
+        # du goes on after an error, and still prints the total of what it could read.
+        usage = machine.attempt("du", "-sxB1", str(store))
+        stored_bytes = int(next(iter(usage.stdout.split()), 0))
+        is_damaged = usage.returncode != 0
+        if is_damaged:
+            print(
+                tr("Warning: the disk at {folder} is damaged. Continuing with what can be read.", folder=store.parent)
+            )
+        found[node_id] = NewNode(node_id, disks.at(store.parent), cluster_id, stored_bytes, is_damaged)
     return list(found.values())
 
 
@@ -119,9 +166,14 @@ def fit_settings(settings: SettingsFile, new: Sequence[NewNode], *, is_new_drive
 def add_steps(plan: machine.Plan, new: Sequence[NewNode]) -> None:
     """Plan the folders and services of the new nodes, and bring those of the earlier ones up to date."""
     known = node.installed()
+    replaced_folders = replaced()
+    _announce_disks(plan, new, list(replaced_folders.values()))
     for node_id in installed():
+        if node_id in replaced_folders:
+            _plan_replaced_disk(plan, node_id)
+        else:
+            fstab.plan_changed_uuid(plan, disks.mount_of(_folder_of(node_id)))
         node.plan_disk(plan, node_id, node.disk_of(node_id))
-        _plan_replaced_disk(plan, _folder_of(node_id))
     # `upgrade` renews these nodes together with the gateway. The choice is one for all nodes of a machine.
     upgrades = next((values[UPGRADES] for values in known.values() if UPGRADES in values), "no")
     for one in new:
@@ -135,17 +187,20 @@ def add_steps(plan: machine.Plan, new: Sequence[NewNode]) -> None:
         if one.cluster_id:
             # The services' user may have another number on this machine.
             words = tr("take over the chunks in {folder}", folder=store)
-            plan.add(words, partial(machine.run, "chown", "-RhP", f"{USER}:{USER}", str(store)))
+            run = machine.attempt if one.is_damaged else machine.run
+            plan.add(words, partial(run, "chown", "-RhP", f"{USER}:{USER}", str(store)))
+        else:
+            _plan_test(plan, one.node_id, one.disk.folder)
         node.plan_options(plan, one.node_id, known[one.node_id])
     if new or installed():
         plan.unit(node.UNIT)
 
 
 def start(config: Config, new: Sequence[NewNode], *, only_earlier: bool = False) -> None:
-    """Let each local node join unless it has, and start it. Raises: SetupFailed if a new node does not start.
+    """Let each local node join unless it has, and start it. Raises: SetupFailed if a new disk can't store a chunk.
 
-    A broken disk of an earlier run is only a warning. `only_earlier` leaves out the nodes without chunks, which must
-    not join the empty database of a recovery.
+    A broken disk of an earlier run or an earlier machine is only a warning. `only_earlier` leaves out the nodes without
+    chunks, which must not join the empty database of a recovery.
     """
     cluster_ids = {one.node_id: one.cluster_id for one in new}
     known = installed()
@@ -156,22 +211,32 @@ def start(config: Config, new: Sequence[NewNode], *, only_earlier: bool = False)
         is_disabled = has_enabled and node.has_run(node_id) and not node.is_enabled(node_id)
         if is_disabled or (only_earlier and is_empty):
             continue
-        if not node.has_joined(node_id):
-            node.join(node_id, values, _code(config, node_id, cluster_ids.get(node_id, "")), is_quiet=True)
-        fault = node.start(node_id, int(values["PORT"]))
-        if fault and node_id in cluster_ids:
-            raise SetupFailed(reason=fault)
-        if fault:
-            print(tr("Warning: {reason}.", reason=fault))
+        folder = _folder_of(node_id)
+        is_new_disk = new_disks.is_untested(node_id) and not node.missing_mount(folder)
+        try:
+            _start_node(config, node_id, values, cluster_ids.get(node_id, ""))
+        except SetupFailed as error:
+            if is_new_disk:
+                raise
+            print(tr("Warning: {reason}.", reason=error.reason))
+        if is_new_disk:
+            new_disks.check(node_id, int(values["PORT"]), folder)
 
 
-def check_drive(config: Config) -> None:
-    """Store a file and read it back, and only then say which local nodes run. Raises: SetupFailed.
+def _start_node(config: Config, node_id: str, values: dict[str, str], cluster_id: str) -> None:
+    if not node.has_joined(node_id):
+        node.join(node_id, values, _code(config, node_id, cluster_id), is_quiet=True)
+    if fault := node.start(node_id, int(values["PORT"])):
+        raise SetupFailed(reason=fault)
 
-    A drive that still needs boxes for its copies is not checked. The end of `setup` says how to add them.
+
+def check_drive(config: Config) -> bool:
+    """Store a file and read it back. Raises: SetupFailed.
+
+    Return False without a check if the drive still needs more nodes for its copies.
     """
     if len(installed()) < (config.cluster.accepted_copies or config.cluster.replication_factor):
-        return
+        return False
     status = recovery.status()
     try:
         is_working = status.get("mode") == "open" and trial.check_files(config, is_on_trial=False)
@@ -180,10 +245,7 @@ def check_drive(config: Config) -> None:
         is_working = False
     if not is_working:
         raise SetupFailed(reason=tr("the drive cannot store and read a file; see why with: sudo cloudgrpc doctor"))
-    for node_id, values in installed().items():
-        if listening_program(int(values["PORT"])):
-            node.announce(node_id)
-    print(tr("A test file was stored and read back."))
+    return True
 
 
 def _code(config: Config, node_id: str, cluster_id: str) -> str:
@@ -206,11 +268,46 @@ def _folder_of(node_id: str) -> Path:
     return store.parent if store else disks.ROOT
 
 
-def _look() -> tuple[list[Disk], list[str]]:
+def _folders(earlier: Sequence[NewNode]) -> dict[str, Path]:
+    """Return the disk's folder for each node that this machine has or takes over."""
+    folders = {node_id: _folder_of(node_id) for node_id in node.installed()}
+    return folders | {one.node_id: one.disk.folder for one in earlier}
+
+
+def _disks_at(folders: Iterable[Path]) -> list[Disk]:
+    return [disks.at(folder) for folder in folders if not node.missing_mount(folder)]
+
+
+def _free_disks(folders: dict[str, Path], export_point: Path | None) -> tuple[list[Disk], list[str]]:
+    """Do as `_look`, but without the disks that are in use."""
+    usable, remarks = _look(skipped=export_point)
+    unused = (disk for disk in usable if disk.folder not in folders.values())
+    return disks.apart(unused, _disks_at(folders.values())), remarks
+
+
+def _lacks_identity(store: Path) -> bool:
+    try:
+        (store / "identity.json").stat()
+    except OSError as error:
+        # Any other error comes from a failing disk.
+        return isinstance(error, FileNotFoundError)
+    return False
+
+
+def _is_empty(folder: Path) -> bool:
+    try:
+        return all(entry.name == "lost+found" for entry in folder.iterdir())
+    except OSError:
+        return False
+
+
+def _look(skipped: Path | None = None) -> tuple[list[Disk], list[str]]:
     """Return the file systems that a node can use, and a sentence for each disk that it cannot."""
     usable = [disks.at(disks.ROOT)]
     remarks = []
     for mount in disks.candidates():
+        if mount.point == skipped:
+            continue
         try:
             usable.append(_checked(mount.point))
         except SetupFailed as error:
@@ -286,45 +383,40 @@ def _list(folders: dict[str, Path], free: Sequence[Disk], remarks: Sequence[str]
         print(render.printable(line))
 
 
+def _announce_disks(plan: machine.Plan, new: Sequence[NewNode], replaced_folders: Sequence[Path]) -> None:
+    for folder in replaced_folders:
+        plan.announce(
+            tr("use the new disk at {folder} in place of the old one", folder=folder),
+            tr("The new disk at {folder} works. Your files are being copied to it in the background.", folder=folder),
+        )
+    if added := [str(one.disk.folder) for one in new if not one.cluster_id]:
+        plan.announce(
+            tr("store files in {folders}, without touching what's already there", folders=listed(added)),
+            tr("Files are now stored in {folders}.", folders=listed(added)),
+        )
+
+
 def _plan_mounting(plan: machine.Plan, folder: Path) -> None:
     """Plan that a disk which was mounted by hand returns after a restart, or else warn that it does not."""
     mount = disks.mount_of(folder)
-    if not plan_fstab(plan, mount):
+    if not fstab.plan_mount(plan, mount):
         print(
             tr(
                 "Warning: {mount_point} is not in {fstab}. After a restart, its node waits until it is mounted.",
                 mount_point=mount.point,
-                fstab=disks.FSTAB,
+                fstab=FSTAB,
             )
         )
 
 
-def plan_fstab(plan: machine.Plan, mount: disks.Mount) -> bool:
-    """Plan the line in /etc/fstab that a disk needs. Return whether the disk will be mounted after a restart."""
-    if disks.returns_at_boot(mount):
-        return True
-    line = disks.fstab_line(mount)
-    if line:
-        words = tr("add to {fstab}: {line}", fstab=disks.FSTAB, line=line)
-        plan.add(words, partial(_add_to_fstab, line))
-    return bool(line)
+def _plan_replaced_disk(plan: machine.Plan, node_id: str) -> None:
+    """Check the disk as any new one, and plan that the next boot mounts it. Raises: SetupFailed."""
+    folder = _folder_of(node_id)
+    others = [other for other_id, other in _folders(()).items() if other_id != node_id]
+    _check_apart([_checked(folder)], _disks_at(others))
+    _plan_mounting(plan, folder)
+    _plan_test(plan, node_id, folder)
 
 
-def _plan_replaced_disk(plan: machine.Plan, folder: Path) -> None:
-    """Plan that the next boot mounts the disk which is at a node's folder now, and not the dead one before it."""
-    mount = disks.mount_of(folder)
-    line = disks.fstab_line(mount) if mount.point != disks.ROOT else ""
-    fstab = machine.read(disks.FSTAB)
-    if line and disks.with_replaced_disk(fstab, line) != fstab:
-        words = tr("name the new disk in {fstab}: {line}", fstab=disks.FSTAB, line=line)
-        plan.add(words, partial(_replace_in_fstab, line))
-
-
-def _replace_in_fstab(line: str) -> None:
-    machine.write(disks.FSTAB, disks.with_replaced_disk(machine.read(disks.FSTAB), line).encode())
-    machine.run("systemctl", "daemon-reload")
-
-
-def _add_to_fstab(line: str) -> None:
-    lines = [*machine.read(disks.FSTAB).splitlines(), line]
-    machine.write(disks.FSTAB, "".join(f"{one}\n" for one in lines).encode())
+def _plan_test(plan: machine.Plan, node_id: str, folder: Path) -> None:
+    plan.add(tr("test the disk at {folder}", folder=folder), partial(new_disks.mark_untested, node_id))

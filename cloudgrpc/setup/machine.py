@@ -9,7 +9,7 @@ import shutil
 import subprocess
 import sys
 import time
-from contextlib import nullcontext
+from contextlib import contextmanager, nullcontext
 from dataclasses import dataclass, field
 from functools import cache, partial
 from pathlib import Path
@@ -20,21 +20,22 @@ from dotenv import dotenv_values
 from cloudgrpc import __version__
 from cloudgrpc.doctor.checks_setup import UNFINISHED
 from cloudgrpc.errors import SetupFailed
+from cloudgrpc.setup import system_files
 from cloudgrpc.setup.releases import OFFERED, Releases
 from cloudgrpc.setup.service_user import HOME, PROGRAM, RECORDS, USER, as_user, process_options
 from cloudgrpc.terminal import render, terminal
-from cloudgrpc.terminal.language import tr
+from cloudgrpc.terminal.language import listed, tr
 from cloudgrpc.text import text_files
 from cloudgrpc.trust import private_files
 
 if TYPE_CHECKING:
     import argparse
-    from collections.abc import Callable, Mapping, Sequence
+    from collections.abc import Callable, Iterator, Mapping, Sequence
 
 T = TypeVar("T")
 
 FILES = Path(__file__).with_name("files")
-UNITS = Path("/etc/systemd/system")
+UNITS = system_files.UNITS
 ON_PATH = Path("/usr/local/bin/cloudgrpc")
 HIDDEN = (Path("/home"), Path("/root"), Path("/tmp"), Path("/var/tmp"))  # noqa: S108 - the units hide these
 RELEASES = Releases(PROGRAM.parents[1])
@@ -59,9 +60,20 @@ def check() -> None:
 
 @dataclass
 class Plan:
-    """The changes that the machine needs, each with its description."""
+    """The changes that the machine needs, each with its technical description.
+
+    `summary` says in plain words what they mean for the admin, and `results` what has changed once they're applied.
+    """
 
     steps: list[tuple[str, Callable[[], object]]] = field(default_factory=list)
+    summary: list[str] = field(default_factory=list)
+    results: list[str] = field(default_factory=list)
+    package_names: list[str] = field(default_factory=list)
+
+    def announce(self, words: str, result: str = "") -> None:
+        self.summary.append(words)
+        if result:
+            self.results.append(result)
 
     def add(self, words: str, step: Callable[[], object]) -> None:
         self.steps.append((words, step))
@@ -78,6 +90,12 @@ class Plan:
     def packages(self, by_program: Mapping[str, str]) -> None:
         if names := [package for program, package in by_program.items() if not shutil.which(program)]:
             self.add(tr("install the packages {names}", names=", ".join(names)), partial(install_packages, names))
+            self.package_names += names
+
+    def optional_package(self, name: str, words: str) -> None:
+        """Install a package, but only warn of a failure, because a later `setup` must work without the internet."""
+        self.add(words, partial(_install_optional, name))
+        self.package_names.append(name)
 
     def program(self) -> None:
         """Add the services' user, and put this program where the units expect it."""
@@ -85,13 +103,22 @@ class Plan:
             self.add(tr("create the user {user} with {folder}", user=USER, folder=HOME), _create_user)
         if not is_installed():
             self.add(tr("install this program as {program}", program=PROGRAM), _place_program)
+            self.announce(tr("install CloudGrpc, and start it whenever this machine starts"))
         if not os.path.lexists(ON_PATH):
             self.add(tr("link {path} to it", path=ON_PATH), partial(ON_PATH.symlink_to, PROGRAM))
 
-    def confirm(self, args: argparse.Namespace, later: Sequence[str] = ()) -> bool:
-        """Show the changes, and return whether to make them. `later`: those that the caller makes itself."""
+    def confirm(self, args: argparse.Namespace, later: Sequence[str] = (), *, is_brief: bool = False) -> bool:
+        """Show the changes, and return whether to make them. `later`: those that the caller makes itself.
+
+        `is_brief`: show only the summary, unless this is a dry run.
+        """
         lines = [*(words for words, _ in self.steps), *later]
-        print(tr("\nThis will:") if lines else tr("\nNo file needs a change."))
+        heading = tr("\nThis will:") if lines else tr("\nNo file needs a change.")
+        if lines and is_brief and not args.dry_run:
+            heading = tr("\nThis will (add --dry-run to see the details):")
+            packages = [tr("install {names}", names=listed(self.package_names))] if self.package_names else []
+            lines = [*packages, *self.summary] or [tr("update CloudGrpc's own files and services")]
+        print(heading)
         for line in "".join(f"  {words}\n" for words in lines).splitlines():
             print(render.printable(line))
         return not args.dry_run and (args.yes or not lines or terminal.confirm_change(tr("Go on?")))
@@ -119,10 +146,11 @@ def read(path: Path) -> str:
             raise SetupFailed(reason=f"{path}: {error}") from error
 
 
-def write(path: Path, content: bytes, *, is_private: bool = False) -> None:
-    """Replace a file atomically, with its final owner and mode.
+def write(path: Path, content: bytes, *, is_private: bool = False, is_rollback: bool = False) -> None:
+    """Replace a file atomically, with its final owner and mode. Raises: SetupFailed for an invalid system file.
 
     A private file belongs to the services' user, and only that user can read it. Any other file is readable by all.
+    A rollback puts back an earlier version, so it's never rejected.
     """
     path.parent.mkdir(mode=0o755, parents=True, exist_ok=True)
     private_files.write(aside := path.with_name(f".{path.name}.new"), content)
@@ -132,10 +160,16 @@ def write(path: Path, content: bytes, *, is_private: bool = False) -> None:
             os.fchown(file.fileno(), *pwd.getpwnam(USER)[2:4])
         else:
             os.fchmod(file.fileno(), 0o644)
+    try:
+        if not is_rollback:
+            system_files.check(path, aside)
+    except SetupFailed:
+        aside.unlink()
+        raise
     private_files.rename(aside, path)
 
 
-def start(service: str, *inputs: Path, again: str = "restart") -> None:
+def start(service: str, *inputs: Path, again: str = "restart", must_restart: bool = False) -> None:
     """Start a service now and at every boot. Restart it if the program or its `inputs` changed since its last start.
 
     `inputs` are files such as its settings and its unit. A record file keeps the release and their digest from the last
@@ -143,7 +177,7 @@ def start(service: str, *inputs: Path, again: str = "restart") -> None:
     """
     facts = f"{release()} {digest(*inputs)}"
     record = RECORDS / service
-    is_current = read(record) == facts
+    is_current = read(record) == facts and not must_restart
     if not is_current:
         run("systemctl", "daemon-reload")
     run("systemctl", "enable", service)
@@ -187,15 +221,31 @@ def ask_own(*words: str) -> str:
 def wait_for(message: str, look: Callable[[], T], patience_s: float) -> T:
     """Call `look` every second, and return its first true result, or its last one after `patience_s`.
 
-    `message` is printed only if the first call fails. A timeout raises nothing.
+    `message` is shown only if the first call fails. A timeout raises nothing.
     """
     deadline = time.monotonic() + patience_s
-    if not (found := look()):
-        print(message, flush=True)
-    while not found and time.monotonic() < deadline:
-        time.sleep(1)
-        found = look()
+    if found := look():
+        return found
+    with showing(message):
+        while not found and time.monotonic() < deadline:
+            time.sleep(1)
+            found = look()
     return found
+
+
+@contextmanager
+def showing(message: str) -> Iterator[None]:
+    """Say what is happening during the block. A terminal erases the line afterwards, and a log keeps it."""
+    if not (sys.stdout.isatty() and sys.stderr.isatty()):
+        print(message, flush=True)
+        yield
+        return
+    line = terminal.ProgressLine()
+    line.tell(message)
+    try:
+        yield
+    finally:
+        line.end()
 
 
 def wait_for_service(service: str, look: Callable[[], object], patience_s: float) -> bool:
@@ -272,12 +322,19 @@ def _create_user() -> None:
 
 
 def install_packages(names: Sequence[str]) -> None:
-    print(tr("Installing {names} …", names=", ".join(names)), flush=True)
     environment = {**os.environ, "DEBIAN_FRONTEND": "noninteractive"}
-    run("apt-get", "update", env=environment)
     # apt waits for its lock, because a new server is often still updating itself.
     patience = "DPkg::Lock::Timeout=300"
-    run("apt-get", "-o", patience, "install", "--yes", "--no-install-recommends", *names, env=environment)
+    with showing(tr("Installing {names} …", names=", ".join(names))):
+        run("apt-get", "update", env=environment)
+        run("apt-get", "-o", patience, "install", "--yes", "--no-install-recommends", *names, env=environment)
+
+
+def _install_optional(name: str) -> None:
+    try:
+        install_packages([name])
+    except SetupFailed as error:
+        print(tr("Warning: {reason}.", reason=error.reason))
 
 
 def _place_program() -> None:

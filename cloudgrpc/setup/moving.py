@@ -6,11 +6,14 @@ The gateway does the work, in `actions/database/moving.py`. This command adds wh
 from __future__ import annotations
 
 import json
+import os
 from typing import TYPE_CHECKING
 
 from cloudgrpc.errors import SetupFailed
+from cloudgrpc.servers.node import heirs_note
 from cloudgrpc.setup import drive, gateways, local_nodes, machine, node, settings_file
 from cloudgrpc.setup.conclusion import KIT
+from cloudgrpc.setup.releases import NAME
 from cloudgrpc.terminal import terminal
 from cloudgrpc.terminal.language import tr
 
@@ -47,12 +50,16 @@ def _begin(args: argparse.Namespace) -> None:
 
 def _steps_with_disks(config: Config, backup: str) -> list[str]:
     """Return the steps for a machine whose nodes reach only its own gateway, so that their disks must move too."""
-    command = f"cloudgrpc setup --recover {KIT.name} --moved {backup}"
+    # The new machine has no `cloudgrpc` yet, but each data disk does.
+    stores = [store for store in map(node.disk_of, local_nodes.installed()) if store]
+    copies = [store.parent / heirs_note.PROGRAM_FOLDER / NAME for store in stores]
+    program = next(filter(os.path.isfile, copies), NAME)
+    command = f"sudo {program} setup --recover {KIT.name} --moved {backup}"
     host = config.cluster.gateway_host or drive.host_names(config)
     lines = [
         tr("The drive is read-only, and its last backup is on its disks. Next:"),
         tr("  1. Copy the kit to the new machine:  {kit}", kit=KIT),
-        tr("  2. Run here:  cloudgrpc uninstall"),
+        tr("  2. Run here:  sudo cloudgrpc uninstall"),
         tr("  3. Take the disks to the new machine, and mount them below /mnt."),
     ]
     for node_id in local_nodes.installed():
@@ -63,7 +70,7 @@ def _steps_with_disks(config: Config, backup: str) -> list[str]:
         *lines,
         tr("  4. If you can, let this lead to the new machine, so that phones and boxes find it:  {host}", host=host),
         tr("  5. Run there:  {command}", command=command),
-        tr("To call the move off:  cloudgrpc move --cancel"),
+        tr("To call the move off:  sudo cloudgrpc move --cancel"),
     ]
 
 
@@ -72,18 +79,18 @@ def _next_steps(names: str, backup: str) -> list[str]:
     if machine.nodes():
         last = tr(
             "  4. When the drive is open there, drain the nodes of this server. It has files until then,"
-            " so KEEP it:  cloudgrpc admin node drain ID"
+            " so KEEP it:  sudo cloudgrpc admin node drain ID"
         )
     else:
-        last = tr("  4. When the drive is open there, run here:  cloudgrpc uninstall")
-    command = f"cloudgrpc setup --recover {KIT.name} --moved {backup}"
+        last = tr("  4. When the drive is open there, run here:  sudo cloudgrpc uninstall")
+    command = f"sudo cloudgrpc setup --recover {KIT.name} --moved {backup}"
     return [
         tr("The drive is read-only, and its last backup is on the nodes. Next:"),
         tr("  1. Copy the kit to the new server:  {kit}", kit=KIT),
         tr("  2. At your registrar, point to the new server:  {names}", names=names),
         tr("  3. Run there:  {command}", command=command),
         last,
-        tr("To call the move off:  cloudgrpc move --cancel"),
+        tr("To call the move off:  sudo cloudgrpc move --cancel"),
     ]
 
 

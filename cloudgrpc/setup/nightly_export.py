@@ -2,16 +2,26 @@
 
 from __future__ import annotations
 
+import io
+import os
+import pwd
 import re
+import shutil
+from contextlib import suppress
 from functools import partial
 from pathlib import Path
 from string import Template
 from typing import TYPE_CHECKING, NamedTuple
 
+from dotenv import dotenv_values
+
 from cloudgrpc.actions.export import schedule
+from cloudgrpc.config import env_file
 from cloudgrpc.errors import SetupFailed
-from cloudgrpc.setup import disks, local_nodes, machine, node
+from cloudgrpc.setup import disks, fstab, local_nodes, machine, node
 from cloudgrpc.setup.service_user import HOME, RECORDS, as_user
+from cloudgrpc.system.fstab_check import FSTAB
+from cloudgrpc.terminal import render, terminal
 from cloudgrpc.terminal.language import tr
 
 if TYPE_CHECKING:
@@ -25,6 +35,14 @@ TIMER = "cloudgrpc-export.timer"
 # This file has the two paths of the Destination. It outlasts `uninstall`, and only root can change it.
 RECORD = RECORDS / "nightly-export"
 
+# The user who owns the copy. Release 0.6.0 can't read a third line in RECORD.
+OWNER_RECORD = RECORDS / "nightly-export-owner"
+
+# This line in .env takes the folder into the recovery kit. It's no setting, because 0.6.0 would reject an unknown one.
+VARIABLE = "NIGHTLY_EXPORT_FOLDER"
+
+NTFS_PACKAGE = "ntfs-3g"
+
 # These characters have no special meaning in a unit.
 PLAIN_PATH = re.compile(r"[\w /.@+-]+")
 
@@ -37,6 +55,51 @@ class Destination(NamedTuple):
 def installed() -> Destination | None:
     lines = machine.read(RECORD).splitlines()
     return Destination(*map(Path, lines)) if lines else None
+
+
+def mount_point() -> Path | None:
+    destination = installed()
+    return destination.mount_point if destination else None
+
+
+def command(destination: Destination) -> str:
+    return f"sudo cloudgrpc export {terminal.shell_quoted(str(destination.folder))}"
+
+
+def with_folder(dotenv: str, destination: Destination | None) -> str:
+    """Return the text of .env with the export's folder, or without it if there is no export."""
+    if _folder_in(dotenv) == (str(destination.folder) if destination else None):
+        return dotenv
+    lines = [line for line in dotenv.splitlines() if not line.startswith(f"{VARIABLE}=")]
+    if destination:
+        lines.append(env_file.line(VARIABLE, str(destination.folder)))
+    return "".join(f"{line}\n" for line in lines)
+
+
+def find_earlier(dotenv: str, new_nodes: Sequence[local_nodes.NewNode]) -> str | None:
+    """Return the folder to which the lost server exported, if its copy is there again."""
+    folder = _folder_in(dotenv)
+    if not (folder and _has_export(Path(folder))):
+        return None
+    try:
+        _check(Path(folder), new_nodes)
+    except SetupFailed:
+        return None
+    return folder
+
+
+def remind() -> None:
+    """Warn if the server had a nightly export before its recovery, and has none now."""
+    folder = _folder_in(machine.read(HOME / ".env"))
+    if folder and not installed():
+        warning = tr(
+            "Warning: the nightly copy to {folder} is off since the recovery. Mount its disk, and run:\n"
+            "  sudo cloudgrpc setup --export-to {quoted_folder}\n"
+            "If you no longer want it, run:  sudo cloudgrpc setup --export-to -",
+            folder=render.printable(folder),
+            quoted_folder=render.printable(terminal.shell_quoted(folder)),
+        )
+        print(warning)
 
 
 def ask(answer: Callable[[str, str, str], str], new_nodes: Sequence[local_nodes.NewNode]) -> Destination | None:
@@ -54,18 +117,34 @@ def ask(answer: Callable[[str, str, str], str], new_nodes: Sequence[local_nodes.
     return Destination(folder, disks.mount_of(folder).point)
 
 
-def add_steps(plan: machine.Plan, destination: Destination | None) -> None:
+def add_steps(plan: machine.Plan, config: Config, destination: Destination | None, *, is_chosen: bool) -> None:
+    """`is_chosen`: the destination was named in this run, so the disk that is mounted there now is the right one."""
+    _plan_ntfs_driver(plan, config, destination)
     if destination is None:
         if installed():
-            plan.add(tr("end the nightly export, and keep its copy"), _remove)
+            words = tr("end the nightly export, and keep its copy")
+            plan.add(words, _remove)
+            plan.announce(words, tr("The nightly copy is off. The files that it has copied are still there."))
         return
-    folder, mount_point = destination
-    if destination != installed():
+    folder, point = destination
+    is_new = destination != installed()
+    owner = _choose_owner(is_new=is_new)
+    owner_ids = (owner.pw_uid, owner.pw_gid)
+    mount = disks.mount_of(folder)
+    is_mounted = mount.point == point
+    if is_new:
         words = tr("copy all files to {folder} every night, unencrypted, and tell their owners once", folder=folder)
-        plan.add(words, partial(machine.write, RECORD, f"{folder}\n{mount_point}\n".encode()))
-        _plan_mounting(plan, disks.mount_of(folder))
+        plan.add(words, partial(machine.write, RECORD, f"{folder}\n{point}\n".encode()))
+        plan.announce(words, tr("All files will be copied to {folder} every night at 02:30.", folder=folder))
+    if is_chosen and is_mounted:
+        _plan_mounting(plan, mount, owner_ids)
+    if owner.pw_uid:
+        plan.file(OWNER_RECORD, owner.pw_name)
+        fstab.plan_owner(plan, point, owner_ids)
+        if is_mounted and mount.kind not in disks.FOREIGN_TYPES:
+            _plan_owner(plan, folder, owner)
     template = Template(machine.read(machine.FILES / SERVICE))
-    plan.file(machine.UNITS / SERVICE, template.substitute(destination._asdict()))
+    plan.file(machine.UNITS / SERVICE, template.substitute(destination._asdict(), uid=owner.pw_uid, gid=owner.pw_gid))
     plan.unit(TIMER)
 
 
@@ -111,14 +190,58 @@ def _check(folder: Path, new_nodes: Sequence[local_nodes.NewNode]) -> None:
         raise SetupFailed(reason=tr("the folder {folder} cannot be created or written", folder=folder))
 
 
-def _plan_mounting(plan: machine.Plan, mount: disks.Mount) -> None:
+def _folder_in(dotenv: str) -> str | None:
+    return dotenv_values(stream=io.StringIO(dotenv), interpolate=False).get(VARIABLE)
+
+
+def _has_export(folder: Path) -> bool:
+    return os.path.isdir(folder / schedule.STATE_FOLDER)  # noqa: PTH112 - never raises
+
+
+def _choose_owner(*, is_new: bool) -> pwd.struct_passwd:
+    """Return the user who ran `sudo` when the export was set up. Without one, the copy belongs to root."""
+    names = [machine.read(OWNER_RECORD), os.environ.get("SUDO_USER", "")]
+    for name in reversed(names) if is_new else names:
+        with suppress(KeyError):
+            if pwd.getpwnam(name).pw_uid:
+                return pwd.getpwnam(name)
+    return pwd.getpwuid(0)
+
+
+def _plan_owner(plan: machine.Plan, folder: Path, owner: pwd.struct_passwd) -> None:
+    """Plan to hand over a folder that belongs to root. The export itself hands over all that it creates."""
+    try:
+        is_roots = folder.lstat().st_uid == 0
+    except OSError:
+        return
+    if is_roots:
+        # chown changes the folder itself last, so an interrupted run is repeated.
+        options = ["--from=0", "-RhP" if _has_export(folder) else "-h"]
+        words = tr("give {folder} to {user}", folder=folder, user=owner.pw_name)
+        plan.add(words, partial(machine.attempt, "chown", *options, f"{owner.pw_uid}:{owner.pw_gid}", str(folder)))
+        plan.announce(words)
+
+
+def _plan_ntfs_driver(plan: machine.Plan, config: Config, destination: Destination | None) -> None:
+    """Plan the driver without which Debian 12 can't mount NTFS.
+
+    A family gets it in advance, because they must mount their export disk before any command of ours sees it.
+    """
+    has_ntfs = destination is not None and disks.mount_of(destination.folder).kind in {"ntfs", "ntfs3"}
+    if (has_ntfs or not config.site.sells) and not shutil.which("mount.ntfs"):
+        plan.optional_package(
+            NTFS_PACKAGE, tr("open disks from Windows with the package {package}", package=NTFS_PACKAGE)
+        )
+
+
+def _plan_mounting(plan: machine.Plan, mount: disks.Mount, owner_ids: tuple[int, int]) -> None:
     """Plan that the export can mount its disk after a restart or a stay in the drawer, or warn that it cannot."""
-    if not local_nodes.plan_fstab(plan, mount):
+    if not fstab.plan_mount(plan, mount, owner_ids if owner_ids[0] else None):
         print(
             tr(
                 "Warning: {mount_point} is not in {fstab}. The export runs only while it is mounted.",
                 mount_point=mount.point,
-                fstab=disks.FSTAB,
+                fstab=FSTAB,
             )
         )
 
@@ -128,5 +251,6 @@ def _remove() -> None:
         machine.attempt("systemctl", "disable", "--now", unit)
         (machine.UNITS / unit).unlink(missing_ok=True)
     (RECORDS / TIMER).unlink(missing_ok=True)
+    OWNER_RECORD.unlink(missing_ok=True)
     RECORD.unlink()
     machine.run("systemctl", "daemon-reload")

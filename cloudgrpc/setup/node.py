@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import fcntl
 import os
 import re
 import shutil
@@ -82,7 +83,9 @@ def set_up(args: argparse.Namespace) -> None:
         plan_options(plan, name, values | {UPGRADES: upgrades})
     plan.file(settings_file.PATH, settings.text, is_private=True, details=settings.changes())
     plan.unit(UNIT)
-    if not plan.confirm(args, [tr("join the drive as {node}", node=node_id)] if code else []):
+    later = [tr("join the drive as {node}", node=node_id)] if code else []
+    plan.summary += [*settings.change_summary(), *later]
+    if not plan.confirm(args, later, is_brief=True):
         return
     machine.note_begun("setup node")
     plan.apply()
@@ -178,6 +181,8 @@ def _plan_chosen_disk(plan: machine.Plan, args: argparse.Namespace, node_id: str
         is_kept = args.capacity is None and float(chosen) == float(earlier)
         values[MEASURED] = chosen if is_kept else ""
     values["CAPACITY_GB"] = chosen
+    if chosen != earlier:
+        plan.announce(tr("store up to {size} GB in {folder}", size=chosen, folder=disk.parent if disk else HOME))
 
 
 def plan_disk(plan: machine.Plan, node_id: str, disk: Path | None) -> None:
@@ -249,27 +254,42 @@ def start(node_id: str, port: int) -> str:
     """Start a node's service, wait until it listens on its port, and return what went wrong, or "".
 
     A node without a certificate has not joined yet. A running node is restarted only if the program or one of the given
-    files has changed.
+    files has changed, or if its disk was replaced or mounted again.
     """
     if not has_joined(node_id):
         return tr("{node} has not joined yet; add --join - and enter a code", node=node_id)
-    machine.start(
-        service := _service(node_id), settings_file.PATH, _options(node_id), _drop_in(node_id), machine.UNITS / UNIT
-    )
+    service = _service(node_id)
     disk = disk_of(node_id)
+    inputs = (settings_file.PATH, _options(node_id), _drop_in(node_id), machine.UNITS / UNIT)
+    machine.start(service, *inputs, must_restart=disk is not None and _is_unlocked(disk))
     point = missing_mount(disk.parent) if disk else None
     if point:
         return tr(
             "{node} waits for its disk; mount that or a new one at {mount_point}", node=node_id, mount_point=point
         )
-    if not machine.wait_for(tr("Waiting for the service …"), lambda: listening_program(port), JOIN_S):
+    if not machine.wait_for_service(service, partial(listening_program, port), JOIN_S):
         return tr(
-            "{node} does not start as a service; read why with: journalctl -u {service}", node=node_id, service=service
+            "{node} does not start as a service; read why with: sudo journalctl -u {service}",
+            node=node_id,
+            service=service,
         )
     return ""
 
 
-def announce(node_id: str) -> None:
+def _is_unlocked(disk: Path) -> bool:
+    """Return whether no node has this folder open. A running node then still has the disk that was there before."""
+    try:
+        with as_user(), (disk / "lock").open("rb") as lock:
+            fcntl.flock(lock, fcntl.LOCK_SH | fcntl.LOCK_NB)
+    except FileNotFoundError:
+        return True
+    except OSError:
+        # Either the node has the lock, or the disk has failed, and a restart wouldn't help.
+        return False
+    return True
+
+
+def _announce(node_id: str) -> None:
     print(tr("\n{node} runs, also after a restart. It needs no open port.", node=node_id))
 
 
@@ -281,7 +301,7 @@ def _report_started(config: Config, node_id: str, values: dict[str, str]) -> Non
     if joined and not places:
         places = [(LOOPBACK if IS_LOCAL in values else joined.cluster_host, joined.cluster_port)]
     if not all(_fault_of_port(host, port) for host, port in places):
-        announce(node_id)
+        _announce(node_id)
         return
     print(
         tr(

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import json
-from typing import Any
+import re
+from functools import partial
+from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.admin.commands import node_backups, restored_access
 from cloudgrpc.core.monitoring.concerns import BackupForged, DatabaseEmpty
@@ -15,11 +17,54 @@ from cloudgrpc.terminal import render, terminal
 from cloudgrpc.terminal.language import say, tr
 from cloudgrpc.trust import secrets_backup
 
+if TYPE_CHECKING:
+    from collections.abc import Iterable
+
+# `setup` gives such names to the nodes on the server's own disks.
+LOCAL_NODE_ID = re.compile(r"local\d+")
+
 NODES_S = 180
 COMPARING_S = 3600
 
 # While an old server answers, a node may keep its connection to it for this long.
 ARRIVAL_S = rpc.CONNECTION_S + NODES_S
+
+
+class MissingNodes:
+    """Decides whether a recovery waits for a node that hasn't connected, or goes on without it.
+
+    `lost_ids`: the nodes that are lost for good. `local_ids`: those that are running on this machine.
+    `is_asking`: the admin can answer questions.
+    """
+
+    def __init__(self, lost_ids: Iterable[str], local_ids: Iterable[str], *, is_asking: bool) -> None:
+        self.lost_ids = set(lost_ids)
+        self.is_asking = is_asking
+        self._local_ids = set(local_ids)
+
+    def may_arrive(self, node_ids: Iterable[str]) -> bool:
+        """Return whether any of these nodes is worth waiting for. A local node can only run on this machine."""
+        awaited_ids = set(node_ids) - self.lost_ids
+        return any(node_id in self._local_ids or not LOCAL_NODE_ID.fullmatch(node_id) for node_id in awaited_ids)
+
+    def are_lost(self, node_ids: Iterable[str], made_at: str) -> bool:
+        """Return whether all these nodes are lost for good, and ask if that's unknown. `made_at`: the backup's time."""
+        for node_id in sorted(set(node_ids) - self.lost_ids):
+            if not self.is_asking:
+                return False
+            print(
+                tr(
+                    "Another disk ({node}) is missing or can't be read.\n"
+                    "Without it, your files come back as they were on {time}.",
+                    node=render.printable(node_id),
+                    time=render.local_time(made_at),
+                ),
+                flush=True,
+            )
+            if not terminal.confirm(tr("Is that disk lost for good?")):
+                return False
+            self.lost_ids.add(node_id)
+        return True
 
 
 def status() -> dict[str, Any]:
@@ -39,11 +84,11 @@ def restore_secrets(kit: dict[str, bytes]) -> None:
         copy.unlink()
 
 
-def restore_drive(moved: str | None, *, is_asking: bool) -> None:
+def restore_drive(moved: str | None, missing: MissingNodes) -> None:
     """Restore the newest backup, or that of a move, and open the drive. Skip what is done. Raises: SetupFailed.
 
     The backups lie on the nodes, so these must connect first. `moved` is the name of the last backup that `cloudgrpc
-    move` made on the old server, or None after a loss. `is_asking` says that an operator can answer questions.
+    move` made on the old server, or None after a loss.
     `machine.own` and `_admin` run commands of this program as the services' user.
     """
     if not machine.wait_for(tr("Waiting for the nodes …"), lambda: _admin("--nodes"), ARRIVAL_S):
@@ -55,36 +100,55 @@ def restore_drive(moved: str | None, *, is_asking: bool) -> None:
         machine.wait_for(tr("Waiting for a node with the last backup …"), lambda: _made_at(moved), ARRIVAL_S)
         machine.own("admin", "move", "--from", moved, "--yes")
     elif is_empty:
-        machine.wait_for(
-            tr("Waiting for all nodes, because any may have the newest backup …"), _is_newest_known, NODES_S
-        )
-        listing = _admin("backups")
-        for backup in listing.get("backups", ()):
-            if backup["gap_until"]:
-                print(node_backups.gap_line(backup["made_at"], backup["gap_until"]))
-        for node_id in listing.get("nodes_suspect", ()):
-            print(say(BackupForged(node_id=node_id)))
-        headline, *details = machine.own("admin", "backups", "--restore", "newest", "--yes").split("\n")
-        revocations = [line for line in details if line.startswith(restored_access.REVOKED)]
-        print(headline, *revocations, sep="\n", flush=True)
+        _restore_newest(missing)
     if (mode := status()["mode"]) == "moving":
         print(
-            tr("This is the old server's own database. Stop the gateways there, and run here: cloudgrpc move --cancel")
+            tr(
+                "This is the old server's own database. Stop the gateways there,"
+                " and run here: sudo cloudgrpc move --cancel"
+            )
         )
     elif mode == "restored":
-        _open(moved, is_asking=is_asking)
+        _open(moved, missing)
 
 
-def _open(moved: str | None, *, is_asking: bool) -> None:
+def _restore_newest(missing: MissingNodes) -> None:
+    waiting = tr("Waiting for all nodes, because any may have the newest backup …")
+    machine.wait_for(waiting, partial(_is_newest_known, missing), NODES_S)
+    listing = _admin("backups")
+    backups = listing.get("backups", ())
+    for backup in backups:
+        if backup["gap_until"]:
+            print(node_backups.gap_line(backup["made_at"], backup["gap_until"]))
+    for node_id in listing.get("nodes_suspect", ()):
+        print(say(BackupForged(node_id=node_id)))
+    if backups and not missing.are_lost(listing["nodes_missing"], backups[0]["made_at"]):
+        raise SetupFailed(
+            reason=tr(
+                "newer files may be on {nodes}; connect and mount each disk,"
+                " or if it's lost for good, add --lost {nodes}",
+                nodes=",".join(listing["nodes_missing"]),
+            )
+        )
+    lost_flags = [f"--lost={node_id}" for node_id in sorted(missing.lost_ids)]
+    with machine.showing(tr("Restoring the newest backup …")):
+        headline, *details = machine.own("admin", "backups", "--restore", "newest", "--yes", *lost_flags).split("\n")
+    revocations = [line for line in details if line.startswith(restored_access.REVOKED)]
+    print(headline, *revocations, sep="\n", flush=True)
+
+
+def _open(moved: str | None, missing: MissingNodes) -> None:
     """Let the restored, read-only drive accept changes again, once its nodes were compared with the backup.
 
     `moved` is the name of the backup of a planned move, or None after a loss. `later_chunks` counts the chunks of files
-    that were stored after the backup. Opening loses those files, so an operator must confirm it. Without one
-    (`is_asking` is False), the drive stays read-only. Raises: SetupFailed.
+    that were stored after the backup. Opening loses those files, so an operator must confirm it. Without one,
+    the drive stays read-only. Raises: SetupFailed.
     """
     # A restore marks every node offline, and the comparison waits only for those that are online.
     machine.wait_for(
-        tr("Waiting for the nodes to return …"), lambda: status()["can_write"] if moved else not _offline(), NODES_S
+        tr("Waiting for the nodes to return …"),
+        lambda: status()["can_write"] if moved else not missing.may_arrive(_offline()),
+        NODES_S,
     )
     machine.wait_for(tr("Waiting for the nodes to be compared with the backup …"), _is_compared, COMPARING_S)
     found = _admin("reconcile")
@@ -96,13 +160,13 @@ def _open(moved: str | None, *, is_asking: bool) -> None:
     if is_losing := not moved and found.get("later_chunks"):
         print(tr("Files were stored after the backup of {time}. Opening the drive here loses them.", time=made_at))
         advice = tr(
-            "If the old server still runs, point the name back to it, run cloudgrpc move there,"
+            "If the old server still runs, point the name back to it, run sudo cloudgrpc move there,"
             " and begin anew on an empty server."
         )
         print(advice, flush=True)
-    may_open = not is_losing or (is_asking and terminal.confirm_change(tr("Is the old server lost for good?")))
+    may_open = not is_losing or (missing.is_asking and terminal.confirm_change(tr("Is the old server lost for good?")))
     # After a move nothing is missing, so the drive need not wait for any node or payment.
-    force = ["--force"] if moved else []
+    force = ["--force"] if moved or (may_open and _waits_only_for_lost_nodes(found, missing)) else []
     if may_open and machine.wait_for(
         tr("Waiting for the drive to open …"), lambda: _admin("reconcile", "--open", "--yes", *force), 30
     ):
@@ -112,23 +176,39 @@ def _open(moved: str | None, *, is_asking: bool) -> None:
             print(
                 tr(
                     "The drive is back as of {time}, without later changes. People must sign in again."
-                    " See also: cloudgrpc admin restored-access",
+                    " See also: sudo cloudgrpc admin restored-access",
                     time=made_at,
                 )
             )
         if _admin("--payments", "--attention").get("payments"):
-            print(tr("Some payments need your decision: cloudgrpc admin --payments --attention"))
+            print(tr("Some payments need your decision: sudo cloudgrpc admin --payments --attention"))
     else:
-        print(tr("The drive is back, but read-only. See why, and open it, with: cloudgrpc admin reconcile"))
+        print(tr("The drive is back, but read-only. See why, and open it, with: sudo cloudgrpc admin reconcile"))
+
+
+def _waits_only_for_lost_nodes(found: dict[str, Any], missing: MissingNodes) -> bool:
+    """Return whether only lost nodes keep the drive from opening. `found` is the output of `admin reconcile`."""
+    unchecked_ids = found.get("nodes_waiting")
+    if not unchecked_ids or not missing.are_lost(set(unchecked_ids) & _offline(), found["backup_made_at"]):
+        return False
+
+    def is_rest_checked() -> bool:
+        # --force would skip the comparison of the payments, too.
+        progress = _admin("reconcile")
+        return (
+            bool(progress) and not progress["payments_unchecked"] and {*progress["nodes_waiting"]} <= missing.lost_ids
+        )
+
+    return machine.wait_for(tr("Waiting for the drive to open …"), is_rest_checked, NODES_S)
 
 
 def _made_at(name: str) -> str:
     return next((one["made_at"] for one in _admin("backups").get("backups", ()) if one["name"] == name), "")
 
 
-def _is_newest_known() -> bool:
+def _is_newest_known(missing: MissingNodes) -> bool:
     listing = _admin("backups")
-    return bool(listing and listing["backups"] and not listing["nodes_missing"])
+    return bool(listing and listing["backups"] and not missing.may_arrive(listing["nodes_missing"]))
 
 
 def _is_compared() -> bool:

@@ -32,7 +32,7 @@ def ask(answer: Callable[[str, str, str], str], settings: SettingsFile) -> None:
         _check_prices_are_new(settings)
         print(
             tr(
-                "Set your prices in {currency} later, in the console or with: cloudgrpc admin price set",
+                "Set your prices in {currency} later, in the console or with: sudo cloudgrpc admin price set",
                 currency=currency,
             )
         )

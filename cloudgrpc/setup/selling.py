@@ -61,6 +61,6 @@ def _end_shared_quotas(settings: SettingsFile) -> None:
     print(
         tr(
             "Present accounts keep their quotas. If too little is left to sell, lower them in the console.\n"
-            "To let anybody join afterwards:  cloudgrpc admin site set --join open"
+            "To let anybody join afterwards:  sudo cloudgrpc admin site set --join open"
         )
     )

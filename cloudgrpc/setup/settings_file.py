@@ -17,7 +17,7 @@ from cloudgrpc import config
 from cloudgrpc.about import settings as defaults
 from cloudgrpc.errors import SettingsWrong, UsageWrong
 from cloudgrpc.setup.service_user import HOME, as_user
-from cloudgrpc.terminal.language import say, tr
+from cloudgrpc.terminal.language import say, tr, trn
 from cloudgrpc.text import numbers
 
 if TYPE_CHECKING:
@@ -25,6 +25,7 @@ if TYPE_CHECKING:
 
 PATH = HOME / "config.toml"
 HIDDEN = {*config.SECRET_KEYS, ("alerts", "webhook_url"), ("alerts", "ping_url")}
+MAX_LISTED_CHANGES = 5
 
 
 class SettingsFile:
@@ -101,6 +102,13 @@ class SettingsFile:
             for key, value in _values(self.text).items()
             if self._before.get(key) != value
         ]
+
+    def change_summary(self) -> list[str]:
+        """Return the lines for the summary of a plan. The number of copies follows from the disks, so it's left out."""
+        changes = [line for line in self.changes() if not line.startswith("[cluster] accepted_copies")]
+        if len(changes) > MAX_LISTED_CHANGES:
+            return [trn("change {n} setting", "change {n} settings", len(changes))]
+        return [tr("set {setting}", setting=line) for line in changes]
 
 
 def installed() -> config.Config:

@@ -28,7 +28,7 @@ DELIVERY_S = 45
 
 def offer(config: Config, *, is_asking: bool) -> None:
     """Show a new code at the terminal, unless one is confirmed."""
-    if not is_asking or _has_code(config):
+    if not is_asking or has_code(config):
         return
     if hand_over(_at_home(config), Invocation(as_service=as_user)) and local_nodes.installed():
         message = tr("Waiting for the disks to store the sealed kit …")
@@ -36,7 +36,7 @@ def offer(config: Config, *, is_asking: bool) -> None:
 
 
 def remind(config: Config) -> None:
-    if not (_has_code(config) or is_key_saved(config)):
+    if not (has_code(config) or is_key_saved(config)):
         print(
             tr(
                 "\nYou have confirmed no recovery code. If the system's disk dies now, ALL files are lost.\n"
@@ -60,7 +60,7 @@ def is_key_saved(config: Config) -> bool:
         return bool(secrets_backup.saved_fingerprints(_at_home(config)))
 
 
-def _has_code(config: Config) -> bool:
+def has_code(config: Config) -> bool:
     with as_user():
         return SealingKeys(folder_of(_at_home(config))).confirmed() is not None
 

@@ -214,7 +214,7 @@ def _try(switch: Switch, baseline: Baseline) -> None:
             print(tr("{service} did not run before, so it is not checked.", service=service))
         elif not machine.wait_for_service(service, partial(listening_program, port), node.JOIN_S):
             raise SetupFailed(
-                reason=tr("{service} does not start; read why with: journalctl -u {service}", service=service)
+                reason=tr("{service} does not start; read why with: sudo journalctl -u {service}", service=service)
             )
 
 
@@ -245,7 +245,7 @@ def _put_back_files_of(release: Path) -> None:
         path = Path(name)
         if text == machine.read(path):
             continue
-        machine.write(path, text.encode())
+        machine.write(path, text.encode(), is_rollback=True)
         if path == drive.SITE:
             # Without its record, the next `setup` reloads Caddy too.
             (RECORDS / "caddy.service").unlink(missing_ok=True)

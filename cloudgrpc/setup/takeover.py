@@ -39,6 +39,7 @@ def replace_nginx(plan: machine.Plan) -> bool:
         return False
     words = tr("stop nginx with ALL its sites, and let Caddy serve the drive")
     plan.add(words, partial(machine.run, "systemctl", "disable", "--now", "nginx.service"))
+    plan.announce(words)
     return True
 
 

@@ -7,7 +7,6 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.errors import SetupFailed
 from cloudgrpc.setup import machine
 from cloudgrpc.terminal.language import tr
 
@@ -25,12 +24,4 @@ def add_step(plan: machine.Plan, config: Config) -> None:
     has_one = any(line.startswith("installed ") and "time-daemon" in line for line in packages)
     if not has_one and not machine.is_masked(f"{PACKAGE}.service"):
         words = tr("keep the clock right with the package {package}", package=PACKAGE)
-        plan.add(words, _install)
-
-
-def _install() -> None:
-    """Only warn of a failure, because a later `setup` must also work without the internet."""
-    try:
-        machine.install_packages([PACKAGE])
-    except SetupFailed as error:
-        print(tr("Warning: {reason}.", reason=error.reason))
+        plan.optional_package(PACKAGE, words)

@@ -116,7 +116,9 @@ def start_gateways(config: Config, patience_s: float) -> None:
         machine.run("systemctl", "start", service)
         if not machine.wait_for_service(service, partial(_has_page, host), patience_s):
             raise SetupFailed(
-                reason=tr("{service} does not serve the page; read why with: journalctl -u {service}", service=service)
+                reason=tr(
+                    "{service} does not serve the page; read why with: sudo journalctl -u {service}", service=service
+                )
             )
 
 

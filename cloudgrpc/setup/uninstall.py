@@ -45,7 +45,7 @@ def run(args: argparse.Namespace) -> None:
     print(
         tr(
             "To bring it back into service, run setup with this release or a later one.\n"
-            "With the recovery code, this also gets the files out: cloudgrpc export FOLDER --from DISK"
+            "With the recovery code, this also gets the files out: sudo cloudgrpc export FOLDER --from DISK"
         )
     )
 

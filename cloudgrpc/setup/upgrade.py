@@ -10,12 +10,13 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from cloudgrpc.errors import SetupFailed
-from cloudgrpc.setup import drive, machine, recovery, reserve, settings_file, switching, upgrade_words
+from cloudgrpc.setup import drive, fstab, machine, recovery, reserve, settings_file, sheet, switching, upgrade_words
 from cloudgrpc.setup.handover import hand_over, is_due, schema_facts, upgrade_lock
 from cloudgrpc.setup.machine import RELEASES
 from cloudgrpc.setup.releases import NAME
 from cloudgrpc.setup.service_user import HOME, PROGRAM, as_user
 from cloudgrpc.setup.switching import BACKUPS, Switch
+from cloudgrpc.terminal import terminal
 from cloudgrpc.terminal.language import tr, trn
 
 if TYPE_CHECKING:
@@ -35,7 +36,7 @@ def run(args: argparse.Namespace) -> int | None:
     """
     revives_gateway = args.revive_gateway
     if not (switching.serves_drive(revives_gateway=revives_gateway) or machine.nodes()):
-        raise SetupFailed(reason=tr("this machine has no service of CloudGrpc; begin with: cloudgrpc setup"))
+        raise SetupFailed(reason=tr("this machine has no service of CloudGrpc; begin with: sudo cloudgrpc setup"))
 
     if args.back or args.resume:
         source = machine.own_release()
@@ -65,8 +66,12 @@ def _switch_to(target: Path | None, args: argparse.Namespace) -> None:
     if target is None:
         raise SetupFailed(reason=tr("this machine has no earlier release"))
     earlier = machine.adopt_program(target)
+    repairs = machine.Plan()
+    fstab.plan_repair(repairs)
     if not args.back and target == earlier and not is_due(revives_gateway=args.revive_gateway):
         print(tr("This release is installed already."))
+        if repairs.steps and repairs.confirm(args):
+            repairs.apply()
         return
 
     if switching.serves_drive(revives_gateway=args.revive_gateway):
@@ -76,9 +81,13 @@ def _switch_to(target: Path | None, args: argparse.Namespace) -> None:
         if not args.back:
             settings_file.installed()
         switch = Switch(earlier, target, is_back=args.back, has_gateway=False)
-    if machine.Plan().confirm(args, upgrade_words.consequences(switch)):
+    if repairs.confirm(args, upgrade_words.consequences(switch)):
+        repairs.apply()
         switching.carry_out(switch)
         _conclude(switch)
+        # `setup` passes --revive-gateway, and offers a code itself.
+        if switch.has_gateway and not (switch.is_back or args.revive_gateway):
+            _offer_recovery_code(is_asking=not args.yes)
 
 
 def _plan_with_gateway(earlier: Path, target: Path, *, is_back: bool) -> Switch:
@@ -95,7 +104,7 @@ def _plan_with_gateway(earlier: Path, target: Path, *, is_back: bool) -> Switch:
     config = settings_file.installed()
     if not (config.data_folder / "certs").is_dir():
         raise SetupFailed(
-            reason=tr("the nodes of this drive have no certificates yet; begin with: cloudgrpc certs init")
+            reason=tr("the nodes of this drive have no certificates yet; begin with: sudo cloudgrpc certs init")
         )
 
     step = facts["here"] or ""
@@ -103,7 +112,9 @@ def _plan_with_gateway(earlier: Path, target: Path, *, is_back: bool) -> Switch:
         return Switch(earlier, target, is_back=is_back, has_gateway=True, schema_step=step)
 
     if not is_back:
-        raise SetupFailed(reason=tr("that release is older than the database; go back with: cloudgrpc upgrade --back"))
+        raise SetupFailed(
+            reason=tr("that release is older than the database; go back with: sudo cloudgrpc upgrade --back")
+        )
     backup = switching.backup_of(facts["known"])
     if not backup.exists():
         raise SetupFailed(
@@ -118,7 +129,9 @@ def _plan_with_gateway(earlier: Path, target: Path, *, is_back: bool) -> Switch:
         )
     # The backup knows nothing of the move, so two servers would accept changes.
     if recovery.status().get("mode") == "moving":
-        raise SetupFailed(reason=tr("this drive is moving, or has moved; to keep it here: cloudgrpc move --cancel"))
+        raise SetupFailed(
+            reason=tr("this drive is moving, or has moved; to keep it here: sudo cloudgrpc move --cancel")
+        )
     return Switch(earlier, target, is_back=True, has_gateway=True, schema_step=step, backup_to_restore=backup)
 
 
@@ -136,7 +149,7 @@ def _conclude(switch: Switch) -> None:
         _allow_writes_after_restore()
     # Only the release's own `setup` can write its form of Caddy's site.
     if drive.SITE.exists() and machine.attempt(str(PROGRAM), "setup", "--yes").returncode:
-        print(tr("The proxy may still have its earlier settings. Run: cloudgrpc setup"))
+        print(tr("The proxy may still have its earlier settings. Run: sudo cloudgrpc setup"))
     # A release cannot read the backups that a later one has put on the nodes, so it needs one of its own.
     if switch.has_gateway:
         machine.ask_own("admin", "backups", "--now")
@@ -147,9 +160,19 @@ def _conclude(switch: Switch) -> None:
         print(line)
 
 
+def _offer_recovery_code(*, is_asking: bool) -> None:
+    config = settings_file.installed()
+    if sheet.has_code(config):
+        return
+    question = tr("You have no recovery code, which opens your files if this machine dies. Create one now?")
+    if is_asking and terminal.confirm(question):
+        sheet.offer(config, is_asking=True)
+    sheet.remind(config)
+
+
 def _allow_writes_after_restore() -> None:
     allow_writes = partial(machine.ask_own, "admin", "reconcile", "--open", "--yes", "--json")
     if not machine.wait_for(
         tr("Waiting for the nodes to be compared with the backup …"), allow_writes, recovery.NODES_S
     ):
-        print(tr("The drive is still read-only. See why, and open it, with: cloudgrpc admin reconcile"))
+        print(tr("The drive is still read-only. See why, and open it, with: sudo cloudgrpc admin reconcile"))

@@ -110,7 +110,7 @@ def _lost_sales(backup_step: str) -> list[str]:
 def next_steps(switch: Switch) -> list[str]:
     """Return the last hints after a switch: how to go back, or how to regain what a restored backup has dropped."""
     if not switch.has_gateway:
-        return [] if switch.is_back else [tr("To go back:  cloudgrpc upgrade --back")]
+        return [] if switch.is_back else [tr("To go back:  sudo cloudgrpc upgrade --back")]
     config = settings_file.installed()
     if switch.backup_to_restore:
         return [
@@ -129,11 +129,11 @@ def next_steps(switch: Switch) -> list[str]:
         return []
     return [
         trn(
-            "To go back, within {n} day:  cloudgrpc upgrade --back",
-            "To go back, within {n} days:  cloudgrpc upgrade --back",
+            "To go back, within {n} day:  sudo cloudgrpc upgrade --back",
+            "To go back, within {n} days:  sudo cloudgrpc upgrade --back",
             retention_days(config),
         ),
-        tr("To upgrade the nodes on other machines:  cloudgrpc admin node upgrade"),
+        tr("To upgrade the nodes on other machines:  sudo cloudgrpc admin node upgrade"),
     ]
 
 

@@ -92,12 +92,12 @@ def _intact_kits(places: Sequence[Path]) -> Iterator[tuple[sealed_kit.Label, Pat
 
 
 def _find(place: Path) -> Iterator[Path]:
-    if place.is_file():
+    if os.path.isfile(place):  # noqa: PTH113 - never raises
         yield place
     # Links are followed, because a data folder links to its nodes' disks.
     for folder, subfolders, names in os.walk(place, followlinks=True):
         path = Path(folder, sealed_kit.NAME)
-        if path.name in names and path.is_file():
+        if path.name in names and os.path.isfile(path):  # noqa: PTH113 - Path.is_file raises on a damaged disk
             yield path
         if "identity.json" in names or len(path.relative_to(place).parts) > MAX_DEPTH:
             subfolders.clear()

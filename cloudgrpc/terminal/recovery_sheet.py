@@ -29,14 +29,12 @@ def text(code: str, address: str) -> str:
     {groups}
     {numbers}
 
-If the server is lost, you need this code to open the files on the disks.
-Keep it on paper, away from the server, and not in the drive itself.
-Anybody who has this code and one of the disks can read everything.
-
-To bring the drive back, mount its disks on a new machine, and run:
-    sudo cloudgrpc setup --recover
-If only boxes are left, copy the file recovery.sealed from one, and run:
-    sudo cloudgrpc setup --recover recovery.sealed
+If the server dies, only this code opens your files. Keep it on paper, away from
+the server. Anyone who has the code and one of the disks can read everything.
+To recover, mount the disks on a new machine at /mnt/disk1 and /mnt/disk2. Run:
+    sudo /mnt/disk1/cloudgrpc-program/cloudgrpc setup --recover
+If only remote nodes are left, download CloudGrpc, copy recovery.sealed from a
+node, and run:  sudo ./cloudgrpc setup --recover recovery.sealed
 """,
         title=title,
         groups=groups,
@@ -48,7 +46,7 @@ def is_copied(code: str, address: str) -> bool:
     """Show the sheet, hide it, and ask for some groups, until they are right. Return False if she puts it off."""
     remark = tr("To print a sheet instead:  sudo cloudgrpc secrets code --sheet FILE")
     while True:
-        _show(f"{text(code, address)}\n{remark}\n")
+        _show(f"{text(code, address)}{remark}")
         for number in sorted(secrets.SystemRandom().sample(_numbers(), GROUPS_ASKED)):
             typed = terminal.ask(tr("Type group {number} from your sheet (Enter to do this later): ", number=number))
             if not typed:

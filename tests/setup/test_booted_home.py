@@ -77,14 +77,14 @@ def boot_with_a_late_disk(home, photo):
     home.wait_until_healthy(node_count=2, risk="machine")
 
 
-def add_a_box_at_a_relatives(home, closing_words):
-    """Follow what `setup` has said: forward the ports, name the router, and run the printed line on the box."""
+def add_a_box_at_a_relatives(home):
+    """Name the router, forward the ports that `setup` lists, and run the printed line on the box."""
     server, world = home.server, home.world
+    closing_words = server.sh(f"cloudgrpc setup --address-for-boxes {ROUTER_NAME} --yes")
     for port in re.search(r"TCP ports ([\d, ]+) of", closing_words)[1].split(", "):
         server.host.forward_port(int(port), int(port))
     world.names[ROUTER_NAME] = server.host
     box = home.box()
-    server.sh(f"cloudgrpc setup --address-for-boxes {ROUTER_NAME} --yes")
     # The archive stands for the one that she has downloaded, which `setup` offers to boxes.
     server.sh(f"mv {server.pack(__version__)} /opt/cloudgrpc/current/offered")
     assert "aunt runs" in box.sh(home.invite("aunt", "--line"))
@@ -115,7 +115,7 @@ def test_a_phone_stores_a_photo_that_outlives_reboots_and_a_dead_disk(booted_wor
     boot_with_a_late_disk(home, photo)
     assert "No problems found" in server.sh("cloudgrpc doctor")
 
-    add_a_box_at_a_relatives(home, closing_words)
+    add_a_box_at_a_relatives(home)
     home.wait_until_healthy(node_count=3, risk=None)
     home.wait(lambda: home.nodes()["aunt"]["chunks"] >= home.status()["chunks"]["total"])
 
@@ -151,6 +151,11 @@ def test_the_nightly_export_fills_only_its_own_disk(booted_world):
     server.sh("systemctl is-active cloudgrpc-export.timer; timeout 300 systemctl start cloudgrpc-export")
     assert server.sh(f"cat '{copy}/{EMAIL}/first'") == "first"
     assert server.sh(record) != at_first
+    assert not server.sh(f"find '{copy}/{EMAIL}' ! -user marie")
+
+    # Release 0.6.0 left the copy to root.
+    server.sh(f"chown -R root: '{copy}'; rm /etc/cloudgrpc/setup/nightly-export-owner; cloudgrpc setup --yes")
+    assert not server.sh(f"find '{copy}' ! -user marie")
 
     server.unplug_disk(SECOND_DISK)
     server.reboot()

@@ -109,12 +109,3 @@ def test_caddys_welcome_page_gives_way_but_an_operators_own_site_stays():
     assert without_welcome_page(f"# A comment.\n{welcome}import other\n") == "# A comment.\nimport other\n"
     own = welcome.replace("# reverse", "reverse")
     assert without_welcome_page(own) == own
-
-
-def test_a_new_disk_takes_only_the_dead_ones_line_in_fstab():
-    others = "UUID=aa / ext4 defaults 0 1\n\n# UUID=bb /mnt/disk ext4\nUUID=cc /mnt/disk2 ext4 nofail 0 2\n"
-    dead = 'UUID="dd"\t/mnt/disk/ xfs nofail 0 2'
-    new = "UUID=ee /mnt/disk ext4 nofail 0 2"
-    fstab = disks.with_replaced_disk(others + dead, new)
-    assert fstab == f"{others}# {dead}\n{new}\n"
-    assert disks.with_replaced_disk(fstab, "UUID=ee /mnt/disk ext4 other-options 0 2") == fstab

@@ -52,7 +52,7 @@ def answer_questions(world, server):
             ("Campay", ""),
             ("Countries of your servers", ""),
             ("PostgreSQL", ""),
-            (r"password = \(hidden\).*Go on", "y"),
+            (f"serve it at https://{DOMAIN}.*Go on", "y"),
         ]:
             screen.expect(question)
             screen.sendline(world.mail.received[0].code if answer is None else answer)
@@ -126,7 +126,9 @@ def test_flags_set_up_postgresql_and_a_wrong_answer_changes_nothing(world):
     assert "no mail could be sent" in server.sh(f"echo wrong > password; {command}", exit_code=15)
     server.sh("cat > password", PASSWORD)
     assert "127.0.0.1" in server.sh(f"{command} --postgres postgresql://a@127.0.0.1:1/b", exit_code=15)
-    assert "create the user" in server.sh(f"{command} --dry-run")
+    details = server.sh(f"{command} --dry-run")
+    assert "create the user" in details
+    assert "password = (hidden)" in details
     server.sh("test ! -e /var/lib/cloudgrpc; test ! -e /etc/cloudgrpc")
 
     assert PASSWORD not in server.sh(f"{command} --postgres local --photo-prices yes")

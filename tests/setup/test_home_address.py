@@ -70,10 +70,11 @@ def test_setup_fails_until_the_drive_stores_a_file_and_then_outlives_a_new_addre
         setup = f"sudo cloudgrpc setup --yes --sells no --email {OPERATOR} --disks /srv/disk"
         # The node starts, but must leave more space free than its disk has.
         failure = server.sh(f"{setup} --set node.disk_reserve_mb=1000000000", exit_code=15)
-        assert "cannot store and read a file" in failure
-        assert "local1 runs" not in failure
+        assert "the disk at /srv/disk can't store files: Node local1 is full" in failure
+        assert "is running" not in failure
         assert "setup has not finished" in server.sh("sudo cloudgrpc doctor", exit_code=1)
-        assert "local1 runs" in server.sh(f"{setup} --set node.disk_reserve_mb=1")
+        assert "can't store files" in server.sh(setup, exit_code=15)
+        assert "stored and read back" in server.sh(f"{setup} --set node.disk_reserve_mb=1")
         assert "setup has not finished" not in server.sh("sudo cloudgrpc doctor || true")
 
         # This join code names the address on the home network.
@@ -85,5 +86,5 @@ def test_setup_fails_until_the_drive_stores_a_file_and_then_outlives_a_new_addre
         wait_until(lambda: "joined the gateway at 127.0.0.1" in server.logs(), seconds=120, describe=server.logs)
         assert "address_changed" in admin("--status")["warning_codes"]
         assert admin(f"sign-in-link {OPERATOR}")["url"].startswith(f"http://{NEW_ADDRESS}/")
-        assert f"The drive:     http://{NEW_ADDRESS}\n" in server.sh("sudo cloudgrpc setup --yes")
+        assert f"running at http://{NEW_ADDRESS}\n" in server.sh("sudo cloudgrpc setup --yes")
         assert "address_changed" not in admin("--status")["warning_codes"]

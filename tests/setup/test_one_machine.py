@@ -68,7 +68,7 @@ def test_five_answers_give_a_drive_that_outlives_a_late_disk_and_a_dead_one(boot
             ("Go on", "y"),
         ],
     )
-    assert all(words in ending for words in (f"{PAGE}/admin", "no passkeys", "A theft, a fire", "--address-for-boxes"))
+    assert f"running at {PAGE}" in ending
     secret = re.search(rf"{PAGE}/\S*#\S*?([\w-]{{10,}})\s*$", ending)[1]
     assert secret not in server.sh("journalctl")
     assert admin(server, "site")["join"] == "invitation"
@@ -122,13 +122,12 @@ def test_a_setup_that_broke_off_twice_is_finished_by_running_it_again(booted_wor
 
     # The second node then joins, but cannot be started.
     server.sh(f"rmdir {obstacle}; systemctl mask cloudgrpc-node@local2")
-    later = [("Name of the drive", ""), ("Mail server", ""), ("Webhook", ""), ("nightly", ""), ("Go on", "y")]
-    assert "masked" in converse(server, "", [*first, choice, *later], fails=True)
+    assert "masked" in converse(server, "", [*first, choice, ("Go on", "y")], fails=True)
 
     server.sh("systemctl unmask cloudgrpc-node@local2")
     ending = server.sh(f"cloudgrpc setup --yes --disks {','.join(DISKS)}")
     print(ending)
-    assert "local2 runs" in ending
+    assert "stored and read back" in ending
     assert f"Your account is {OPERATOR}" in ending
     wait(server, lambda: online(server) == ["local1", "local2"])
     server.sh("systemctl stop cloudgrpc-node@local2")
@@ -142,7 +141,7 @@ def test_a_drive_at_home_moves_with_its_disks_and_then_gets_a_tunnel(booted_worl
     old.add_disks(*DISKS)
     ending = old.sh(f"sudo cloudgrpc setup --yes --sells no --email {OPERATOR} {QUICK}")
     assert f"sign-in-link {OPERATOR}" in ending
-    assert "#" not in ending.rpartition("The drive:")[2]
+    assert "#" not in ending.rpartition("is running at")[2]
     curl = add_person(old)
     customer.sh(f"head -c 9000000 /dev/urandom > photo; {curl} -T photo http://{world.rented.address}/dav/photo")
     assert "Every service" in old.sh(f"cloudgrpc upgrade --yes {old.pack('9.0')}")

@@ -11,12 +11,14 @@ from cloudgrpc.meta import schema_steps
 from support.executable import RELEASE_0_4_0
 from support.installed import installed
 from support.servers.drive import EMAIL, RELEASED, Drive
+from support.servers.family import type_at_terminal
 from support.servers.machines import PYTHON
 from support.servers.world import DOMAIN
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(1500)]
 
 HOME = "/var/lib/cloudgrpc"
+RELEASE_0_6_0 = "0e1ede37"
 ITS_STATE, NEW_STATE = ("0.3.0", "0017_office_and_scale"), (__version__, schema_steps.known()[-1])
 STORES_NOTHING = """
 if sys.argv[1:] == ["gateway"]:
@@ -210,3 +212,17 @@ def test_setup_reads_no_file_of_root_that_the_services_user_names(world):
     command = "sudo cloudgrpc setup node --dry-run --yes"
     for naming in (f"ln -s /srv/secret {HOME}/.env", f"echo CLOUDGRPC_MAIL_PASSWORD_FILE=/srv/secret > {HOME}/.env"):
         assert "Permission denied" in server.sh(f"rm -f {HOME}/.env; {naming}; {command} || true")
+
+
+@pytest.mark.release
+def test_upgrade_from_0_6_0_repairs_fstab_and_offers_a_recovery_code(world):
+    server = world.machine(world.internet.host(nat=True))
+    server.sh(f"{server.release('first', RELEASE_0_6_0)} setup --yes --sells no --email {EMAIL} --disks /")
+    line = "UUID=1234 /media/anna/My Passport auto defaults,nofail,x-systemd.device-timeout=0,umask=077 0 0\n"
+    server.sh("cat >> /etc/fstab", line)
+    assert r"My\040Passport" in server.sh("sudo /opt/venv/cloudgrpc upgrade --dry-run")
+    assert line in server.sh("cat /etc/fstab")
+
+    _, shown = type_at_terminal(server, "sudo /opt/venv/cloudgrpc upgrade", {"Go on": "y", "no recovery code": "y"})
+    assert "The recovery code is confirmed" in shown
+    assert server.sh("findmnt --fstab -no TARGET UUID=1234") == "/media/anna/My Passport\n"

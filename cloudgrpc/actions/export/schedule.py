@@ -19,6 +19,8 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 RECORD = "nightly-export.json"
+# An export keeps its index in this subfolder, which also marks a folder as an export.
+STATE_FOLDER = ".cloudgrpc-export"
 
 # A disk that leaves its drawer once a week causes no warning.
 OVERDUE_US = 8 * DAY_US

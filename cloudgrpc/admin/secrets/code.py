@@ -82,13 +82,13 @@ def _confirm(config: Config, invocation: Invocation, code: str) -> None:
             tr(
                 "Each node changes to it within seconds, or when it is next online. Until then it needs the old code.\n"
                 "If somebody had the old code and a node's disk, also replace the secrets:"
-                "  cloudgrpc secrets add master"
+                "  sudo cloudgrpc secrets add master"
             )
         )
 
 
 def _ask_for_confirmation() -> None:
-    _tell(tr("The new code is not confirmed yet. Once it is in a safe place, run:  cloudgrpc secrets confirm"))
+    _tell(tr("The new code is not confirmed yet. Once it is in a safe place, run:  sudo cloudgrpc secrets confirm"))
 
 
 def _name_configured_keys(config: Config) -> None:

@@ -388,6 +388,14 @@ class AddressChanged(Concern):
     present: str
 
 
+class LocalNameChanged(Concern):
+    code = "local_name_changed"
+    words = "This machine's name has changed from {former} to {present}, so apps and links with the old one fail."
+    hint = "To get the old name back, run: sudo cloudgrpc setup"
+    former: str
+    present: str
+
+
 class ProxyDown(Concern):
     code = "proxy_down"
     words = "Nobody can open the drive, because its proxy does not run."

@@ -64,13 +64,16 @@ class Probes:
             probes.append(partial(asyncio.to_thread, _of_public_certificate, config))
         fresh_s = PROBE_DELAYS * config.alerts.delay_s
         self._probes = [Cached[list[concerns.Concern]](probe, fresh_s, initial=[]) for probe in probes]
+        if config.cluster.gateway_host:
+            # Avahi is on this machine, so it can be asked more often.
+            self._probes.append(Cached(partial(_of_local_name, config), config.alerts.delay_s, initial=[]))
 
     async def refresh(self) -> None:
         """Ask a failing service again at every look, so that one failure does not pass for a lasting one."""
         await asyncio.gather(*(probe.refresh() if probe.value else probe.get() for probe in self._probes))
 
     async def concerns(self) -> list[Concern]:
-        await self._recheck_stopped_proxy()
+        await self._recheck_fixable()
         found = [concern for probe in self._probes if probe.is_fresh for concern in probe.value]
         found += home_address.concerns(self._config)
         if (disk := shutil.disk_usage(self._folder)).free < min(LOW_BYTES, disk.total * LOW_SHARE):
@@ -78,10 +81,10 @@ class Probes:
             found.insert(0, warning(free_bytes=disk.free, folder=str(self._folder)))
         return [concerns.MailFails(error=fault), *found] if (fault := self._external.mail_fault()) else found
 
-    async def _recheck_stopped_proxy(self) -> None:
-        """Look again at a proxy that did not run, because `setup` and a boot may start it after the gateway."""
+    async def _recheck_fixable(self) -> None:
+        """Look again at a stopped proxy or a changed name, because `setup` or a boot may just have fixed it."""
         for probe in self._probes:
-            if any(isinstance(concern, concerns.ProxyDown) for concern in probe.value):
+            if any(isinstance(concern, concerns.ProxyDown | concerns.LocalNameChanged) for concern in probe.value):
                 with suppress(TimeoutError):
                     await asyncio.wait_for(probe.refresh(), RECHECK_S)
 
@@ -138,6 +141,10 @@ async def _list_notice(database: Database, email: str, message: Message) -> None
     if isinstance(message.content, Changes):
         changes = message.content.to_json()
         await database.run(notice_lists.add, email, notices.Alerted(text=message.summary, changes=changes))
+
+
+async def _of_local_name(config: Config) -> list[Concern]:
+    return [*await asyncio.to_thread(home_address.name_concerns, config)]
 
 
 async def _of_campay(campay: Campay) -> list[Concern]:

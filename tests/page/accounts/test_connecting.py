@@ -75,6 +75,17 @@ def test_a_phone_signs_in_by_the_qr_code(visit, user):
     expect(tab.page.locator(".qr")).to_have_count(0)
 
 
+def test_iphone_steps_warn_about_converted_photos_and_a_closed_app(visit, user):
+    tab = visit(user, "/account", "phone")
+    tab.press("Connect a device", "link")
+    main = tab.page.get_by_role("main")
+    tab.field("System").select_option("iOS")
+    expect(main).to_contain_text("Turn off “Most Compatible”")
+    expect(main).to_contain_text("Don’t swipe the app away")
+    tab.field("System").select_option("Android")
+    expect(main).not_to_contain_text("Most Compatible")
+
+
 def test_allowing_a_phone_warns_of_its_app_and_a_computer_is_not_called_a_phone(visit, user):
     app = App(user)
     app.key = ""

@@ -6,6 +6,7 @@ setting is the one that `setup` chooses.
 
 from __future__ import annotations
 
+import io
 import json
 import random
 import re
@@ -61,18 +62,18 @@ def type_at_terminal(server, line: str, answers: dict[str, str]) -> tuple[list[s
     """
     program, *words = server.command(line)
     questions = []
-    shown = ""
+    transcript = io.StringIO()
     with closing(pexpect.spawn(program, words, encoding="utf-8", timeout=BUILD_S, dimensions=(50, 400))) as screen:
+        screen.logfile_read = transcript
         while screen.expect([pexpect.EOF, sheet.CODE, QUESTION]):
-            shown += screen.before + screen.after
             if re.fullmatch(sheet.CODE, screen.after):
                 sheet.confirm_code(screen)
                 continue
             question = screen.after
             questions.append(question)
-            assert len(questions) <= MAX_QUESTIONS, shown
+            assert len(questions) <= MAX_QUESTIONS, transcript.getvalue()
             screen.sendline(next((answer for part, answer in answers.items() if part in question), ""))
-    shown += screen.before
+    shown = transcript.getvalue()
     print(shown)
     assert screen.exitstatus == 0, shown + server.logs()
     return questions, shown
@@ -81,7 +82,7 @@ def type_at_terminal(server, line: str, answers: dict[str, str]) -> tuple[list[s
 class Family:
     """`photos`: all that the drive has confirmed. `key`: the access key of the phone's app."""
 
-    def __init__(self, stack, folder: Path, release) -> None:
+    def __init__(self, stack, folder: Path, release, disks: tuple[str, ...] = DISKS) -> None:
         self._stack = stack
         self._folder = folder
         self._release = release
@@ -93,7 +94,8 @@ class Family:
         self.key = ""
         self.browsers: dict[str, dict] = {}  # what each device's browser has stored
         self.server = self.install_debian(self.home)
-        self.server.add_disks(*DISKS, size_gb=DISK_GB)
+        if disks:
+            self.server.add_disks(*disks, size_gb=DISK_GB)
 
     @property
     def page(self) -> str:

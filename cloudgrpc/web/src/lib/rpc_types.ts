@@ -3539,6 +3539,7 @@ export interface Concerns {
   "mail": { node_id: string; error: string };
   "campay": { node_id: string; error: string };
   "address_changed": { node_id: string; former: string; present: string };
+  "local_name_changed": { node_id: string; former: string; present: string };
   "proxy_down": { node_id: string };
   "proxy.untrusted": { node_id: string; host: string; error: string };
   "proxy.ending": { node_id: string; host: string; ends_at: number };

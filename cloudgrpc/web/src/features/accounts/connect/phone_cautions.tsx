@@ -9,8 +9,19 @@ import { Icon } from "../../../ui/parts.tsx";
 export function PhoneCautions({ name }: { name: string }): JSX.Element {
   // The app keeps the address at which it was connected, and only an address at home has plain HTTP.
   const maySkipPhotos = name.includes("Android") && !isSecureContext;
+  const isApple = /iOS|iPhone|iPad/.test(name);
   return (
     <>
+      {isApple && (
+        <div class="note warn">
+          <Icon name="warning" />
+          <p>
+            {t(
+              "Turn off “Most Compatible” in the app’s settings, under Advanced. Otherwise it uploads your HEIC and RAW photos as JPEG copies.",
+            )} {t("Don’t swipe the app away: it stops uploading until you open it again.")}
+          </p>
+        </div>
+      )}
       {maySkipPhotos && (
         <div class="note warn">
           <Icon name="warning" />

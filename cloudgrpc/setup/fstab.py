@@ -1,0 +1,159 @@
+"""Keep the lines in /etc/fstab that mount the data disks and the export disk at boot."""
+
+from __future__ import annotations
+
+import os
+import re
+from functools import partial
+from typing import TYPE_CHECKING
+
+from cloudgrpc.setup import disks, machine
+from cloudgrpc.system.fstab_check import FSTAB
+from cloudgrpc.terminal.language import tr
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+    from pathlib import Path
+
+    from cloudgrpc.setup.disks import Mount
+
+# The machine boots without the disk, and mounts it whenever it appears.
+OPTIONS = "defaults,nofail,x-systemd.device-timeout=0"
+# exFAT and NTFS have no owners or modes, so this keeps out everyone but the user that `uid=` names.
+PRIVATE = "umask=077"
+
+# Release 0.6.0 wrote the spaces in a mount point as they were.
+UNESCAPED_LINE = re.compile(rf"(UUID=\S+) (/.* .*) (\S+ {re.escape(OPTIONS)}(?:,{PRIVATE})? 0 [02])")
+
+
+def plan_mount(plan: machine.Plan, mount: Mount, owner: tuple[int, int] | None = None) -> bool:
+    """Plan that this disk is mounted at boot, in place of any other at its folder. Return whether it will be.
+
+    `owner`: the user and group who may open the disk if it has exFAT or NTFS.
+    """
+    text = repaired(machine.read(FSTAB))
+    is_listed = mount.point in disks.boot_points(text)
+    if mount.point == disks.ROOT or (not is_listed and disks.returns_at_boot(mount)):
+        return True
+    uuid = _uuid_of(mount)
+    if not uuid:
+        return is_listed
+    if not is_listed or _names_other_disk(_source_at(text, mount.point), mount, uuid):
+        line = line_for(mount, uuid, owner)
+        words = tr("add to {fstab}: {line}", fstab=FSTAB, line=line)
+        plan.add(words, partial(_edit, partial(with_line, new_line=line)))
+        plan.announce(tr("mount {folder} automatically at boot", folder=mount.point))
+    return True
+
+
+def plan_changed_uuid(plan: machine.Plan, mount: Mount) -> None:
+    """Do as `plan_mount`, but only if the disk's line names a UUID, which changes when the disk is cloned."""
+    if _source_at(machine.read(FSTAB), mount.point).startswith("UUID="):
+        plan_mount(plan, mount)
+
+
+def plan_repair(plan: machine.Plan) -> None:
+    """Plan to repair the lines of release 0.6.0 that stop the boot."""
+    text = machine.read(FSTAB)
+    if repaired(text) != text:
+        words = tr("repair a line in {fstab} that would stop this machine from booting", fstab=FSTAB)
+        new_lines = [line for line in repaired(text).splitlines() if line not in text.splitlines()]
+        plan.add("\n    ".join([words, *new_lines]), partial(_edit, repaired))
+        plan.announce(words, tr("A line in {fstab} was repaired.", fstab=FSTAB))
+
+
+def plan_owner(plan: machine.Plan, point: Path, owner: tuple[int, int]) -> None:
+    """Plan to open a disk with exFAT or NTFS to its owner, if our line gives it to root."""
+    text = repaired(machine.read(FSTAB))
+    change = partial(with_owner, point=point, owner=owner)
+    if change(text) != text:
+        plan.add(tr("name the owner of {folder} in {fstab}", folder=point, fstab=FSTAB), partial(_edit, change))
+
+
+def line_for(mount: Mount, uuid: str, owner: tuple[int, int] | None = None) -> str:
+    point = _escaped(mount.point)
+    if mount.kind not in disks.FOREIGN_TYPES:
+        return f"UUID={uuid} {point} {mount.kind} {OPTIONS} 0 2"
+    # "fuseblk" names no driver.
+    line = f"UUID={uuid} {point} auto {OPTIONS},{PRIVATE} 0 0"
+    return with_owner(line, mount.point, owner) if owner else line
+
+
+def with_owner(text: str, point: Path, owner: tuple[int, int]) -> str:
+    user_id, group_id = owner
+    entry = f" {_escaped(point)} auto {OPTIONS},{PRIVATE}"
+    return text.replace(f"{entry} ", f"{entry},uid={user_id},gid={group_id} ")
+
+
+def with_line(text: str, new_line: str) -> str:
+    """Return the text with `new_line`, unless its disk has a line there. Another disk's line becomes a comment."""
+    new_source, new_point, *_ = new_line.split()
+    lines = text.splitlines()
+    for index, line in enumerate(lines):
+        row = line.replace('"', "").split()
+        if _is_for(row, new_point):
+            if row[0] == new_source:
+                return text
+            lines[index] = f"# {line}\n{new_line}"
+            return _joined(lines)
+    return _joined([*lines, new_line])
+
+
+def repaired(text: str) -> str:
+    """Return the text with the spaces escaped in our own lines.
+
+    A line is dropped if its folder has a valid one, or a later one of ours, because 0.6.0 didn't recognise its own.
+    """
+    points = disks.boot_points("\n".join(line for line in text.splitlines() if not UNESCAPED_LINE.fullmatch(line)))
+    taken_points = set(map(_escaped, points))
+    lines = []
+    for line in reversed(text.splitlines()):
+        fields = UNESCAPED_LINE.fullmatch(line)
+        if not fields:
+            lines.append(line)
+        elif _escaped(fields[2]) not in taken_points:
+            taken_points.add(_escaped(fields[2]))
+            lines.append(f"{fields[1]} {_escaped(fields[2])} {fields[3]}")
+    lines.reverse()
+    return text if lines == text.splitlines() else _joined(lines)
+
+
+def _uuid_of(mount: Mount) -> str:
+    """Return the UUID of a plain disk or partition. Return "" for others, which need more than a line in fstab."""
+    if not re.fullmatch(r"/dev/(sd|vd|xvd|nvme|mmcblk)\w+", mount.source):
+        return ""
+    # This reads the disk itself. udev's database may still have the UUID from before the disk was formatted.
+    uuid = machine.attempt("blkid", "--probe", "--match-tag=UUID", "--output=value", mount.source).stdout.strip()
+    return uuid if re.fullmatch(r"[\w-]+", uuid) else ""
+
+
+def _source_at(text: str, point: Path) -> str:
+    rows = (line.replace('"', "").split() for line in text.splitlines())
+    return next((row[0] for row in rows if _is_for(row, _escaped(point))), "")
+
+
+def _names_other_disk(source: str, mount: Mount, uuid: str) -> bool:
+    """Return whether a line's first field names another disk than the mounted one. A bind mount names none."""
+    if source.startswith("UUID="):
+        return source != f"UUID={uuid}"
+    if not re.match(r"[A-Z]+=|/dev/", source):
+        return False
+    device = machine.attempt("findfs", disks.unescaped(source)).stdout.strip()
+    return os.path.realpath(device) != mount.source
+
+
+def _is_for(row: list[str], escaped_point: str) -> bool:
+    return len(row) > 1 and not row[0].startswith("#") and row[1].rstrip("/") == escaped_point
+
+
+def _escaped(point: Path | str) -> str:
+    return re.sub(r"[ \t\n\\]", lambda found: f"\\{ord(found[0]):03o}", str(point))
+
+
+def _joined(lines: list[str]) -> str:
+    return "".join(f"{line}\n" for line in lines)
+
+
+def _edit(change: Callable[[str], str]) -> None:
+    machine.write(FSTAB, change(machine.read(FSTAB)).encode())
+    machine.run("systemctl", "daemon-reload")

@@ -1,0 +1,107 @@
+"""Prove that a new or replaced disk works, by storing a chunk on its node and reading it back.
+
+A test upload can't show this, because it also succeeds if only the other disks take a copy.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import multiprocessing
+import os
+import secrets
+import time
+from concurrent.futures import ProcessPoolExecutor
+from typing import TYPE_CHECKING
+
+from cloudgrpc.chunks.base import Chunk
+from cloudgrpc.chunks.remote import RemoteStore
+from cloudgrpc.errors import AuthorityMissing, CloudError, NodeUnavailable, SetupFailed
+from cloudgrpc.setup import machine, settings_file
+from cloudgrpc.setup.service_user import HOME, RECORDS, as_user
+from cloudgrpc.terminal.language import say, tr
+from cloudgrpc.trust.credentials import FOLDER, Credentials
+from cloudgrpc.trust.identity import THE_GATEWAY, node_identity
+from cloudgrpc.trust.join_record import LOOPBACK
+from cloudgrpc.trust.secrets import cluster_secret
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+    from cloudgrpc.config import Config
+
+CHUNK_BYTES = 1 << 20
+JOIN_S = 60.0
+
+
+def mark_untested(node_id: str) -> None:
+    """Make each run of `setup` test this node's disk, until one succeeds."""
+    machine.write(_marker(node_id), b"")
+
+
+def is_untested(node_id: str) -> bool:
+    return _marker(node_id).exists()
+
+
+def check(node_id: str, port: int, folder: Path) -> None:
+    """Test the node that listens on this port, with its disk at `folder`. Raises: SetupFailed."""
+    # `setup` forks again and again, which isn't safe in a process that has used gRPC.
+    with (
+        machine.showing(tr("Testing the disk at {folder} …", folder=folder)),
+        ProcessPoolExecutor(1, mp_context=multiprocessing.get_context("fork")) as child,
+    ):
+        fault = child.submit(_find_fault, node_id, port).result()
+    if fault:
+        raise SetupFailed(reason=tr("the disk at {folder} can't store files: {reason}", folder=folder, reason=fault))
+    _marker(node_id).unlink()
+
+
+def _find_fault(node_id: str, port: int) -> str:
+    # The settings name their files relative to this folder.
+    os.chdir(HOME)
+    try:
+        config = settings_file.installed()
+        with as_user():
+            asyncio.run(_store_and_read(config, node_id, port))
+    except CloudError as error:
+        return say(error).rstrip(".")
+    return ""
+
+
+async def _store_and_read(config: Config, node_id: str, port: int) -> None:
+    credentials = Credentials.open(config.data_folder / FOLDER, THE_GATEWAY)
+    if credentials is None:
+        raise AuthorityMissing
+    store = RemoteStore(
+        node_id,
+        LOOPBACK,
+        port,
+        cluster_secret(config),
+        config.cluster.node_timeout_s,
+        current_tls=lambda: credentials.tls,
+        expected=node_identity(node_id).host,
+    )
+    chunk = Chunk.of_parts(secrets.token_hex(16), [os.urandom(CHUNK_BYTES)])
+    try:
+        # The gateway accepts a replaced disk only once it counts the old one as offline.
+        await _put_when_joined(store, chunk, JOIN_S + 2 * config.cluster.offline_after_s)
+        await store.get(chunk.chunk_id)
+        await store.delete([chunk.chunk_id])
+    finally:
+        await store.close()
+
+
+async def _put_when_joined(store: RemoteStore, chunk: Chunk, patience_s: float) -> None:
+    deadline = time.monotonic() + patience_s
+    while True:
+        try:
+            await store.put(chunk)
+        except NodeUnavailable:
+            if time.monotonic() > deadline:
+                raise
+            await asyncio.sleep(1)
+        else:
+            return
+
+
+def _marker(node_id: str) -> Path:
+    return RECORDS / f"untested-{node_id}"

@@ -1,0 +1,85 @@
+"""Check a system file with the parser that will read it, before it replaces the present one."""
+
+from __future__ import annotations
+
+import os
+import re
+import shutil
+import subprocess
+import tempfile
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from cloudgrpc.errors import SetupFailed
+from cloudgrpc.system.fstab_check import FSTAB, find_invalid_lines
+from cloudgrpc.terminal.language import tr
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+UNITS = Path("/etc/systemd/system")
+CADDY = Path("/etc/caddy")
+
+# A drop-in file can be checked only as a part of some unit.
+STUB_UNIT = "[Service]\nExecStart=/bin/true\n"
+
+
+def check(path: Path, candidate: Path) -> None:
+    """Check the file `candidate`, which is beside `path` and about to replace it. Raises: SetupFailed.
+
+    Only new faults count, so that a mistake in the admin's own lines doesn't block `setup`.
+    """
+    find_faults = _parser_for(path)
+    faults = find_faults(candidate) if find_faults else []
+    if find_faults and faults and path.exists():
+        known_faults = find_faults(path)
+        faults = [fault for fault in faults if fault not in known_faults]
+    if faults:
+        raise SetupFailed(
+            reason=tr(
+                "{path} was left unchanged, because the new version is invalid: {fault}", path=path, fault=faults[0]
+            )
+        )
+
+
+def _parser_for(path: Path) -> Callable[[Path], list[str]] | None:
+    if path == FSTAB:
+        return find_invalid_lines
+    if path.is_relative_to(UNITS) and shutil.which("systemd-analyze"):
+        return lambda file: find_unit_faults(path.relative_to(UNITS), file)
+    if path.parent == CADDY and shutil.which("caddy"):
+        return find_caddy_faults
+    return None
+
+
+def find_unit_faults(name: Path, file: Path) -> list[str]:
+    """Return the settings that systemd would ignore or reject in a unit or drop-in file.
+
+    `name` is the file's path below UNITS. The exit code is of no use: it's 0 for an ignored line, and 1 for a program
+    or another unit that isn't installed yet.
+    """
+    with tempfile.TemporaryDirectory() as folder:
+        unit = Path(folder, name.parts[0].removesuffix(".d"))
+        unit.write_text(STUB_UNIT, encoding="utf-8")
+        copy = Path(folder, name)
+        copy.parent.mkdir(exist_ok=True)
+        shutil.copyfile(file, copy)
+        report = _run("systemd-analyze", "verify", "--man=no", str(unit)).stderr
+    return re.findall(rf"(?im)^{re.escape(str(copy))}:\d+: (.*(?:ignoring|fatal|invalid|unbalanced).*)", report)
+
+
+def find_caddy_faults(file: Path) -> list[str]:
+    # `caddy validate` would also create the log files and the certificate store, as root.
+    done = _run("caddy", "adapt", "--adapter", "caddyfile", "--config", str(file))
+    if not done.returncode:
+        return []
+    last_line = done.stderr.strip().rpartition("\n")[2]
+    # Without its position, a fault is recognised after other lines have been added.
+    return [re.sub(rf"{re.escape(str(file))}(:\d+)?", "Caddyfile", last_line)]
+
+
+def _run(*words: str) -> subprocess.CompletedProcess[str]:
+    environment = os.environ | {"LC_ALL": "C.UTF-8"}
+    return subprocess.run(  # noqa: S603
+        words, stdin=subprocess.DEVNULL, capture_output=True, text=True, errors="replace", env=environment, check=False
+    )

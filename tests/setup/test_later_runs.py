@@ -1,0 +1,53 @@
+"""What a later run of `setup` asks about, which nodes a recovery waits for, and what it knows of the nightly export."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+from cloudgrpc.setup import nightly_export, topics
+from cloudgrpc.setup.recovery import MissingNodes
+from cloudgrpc.setup.settings_file import SettingsFile
+from cloudgrpc.setup.topics import Topic
+
+pytestmark = pytest.mark.quick
+
+NO_TASK = {"set": [], "yes": False, "dry_run": True, "language": "fr", "export_to": None}
+
+
+@pytest.mark.parametrize(
+    ("flags", "expected"),
+    [
+        ({}, None),
+        ({"export_to": "-"}, {Topic.EXPORT}),
+        ({"mail_user": "", "disks": "all"}, {Topic.MAIL, Topic.DISKS}),
+        ({"address_for_boxes": "ndi.example.org"}, set()),
+        ({"set": ["drive.trash_days=7"]}, set()),
+    ],
+)
+def test_flags_open_only_their_own_topics(flags, expected):
+    assert topics.from_flags(NO_TASK | flags) == expected
+
+
+@pytest.mark.parametrize(
+    ("node_id", "is_awaited"), [("local1", True), ("local2", False), ("aunt", True), ("uncle", False)]
+)
+def test_recovery_waits_only_for_nodes_that_can_still_connect(node_id, is_awaited):
+    assert MissingNodes(["uncle"], ["local1"], is_asking=False).may_arrive([node_id]) == is_awaited
+
+
+def test_script_gives_up_only_the_nodes_that_it_names():
+    missing = MissingNodes(["local2"], [], is_asking=False)
+    assert missing.are_lost(["local2"], made_at="")
+    assert not missing.are_lost(["local2", "local3"], made_at="")
+
+
+def test_export_folder_in_dotenv_leaves_the_settings_alone():
+    own = "CLOUDGRPC_SITE_NAME=Grenier\n"
+    first = nightly_export.with_folder(own, nightly_export.Destination(Path("/mnt/usb/a"), Path("/mnt/usb")))
+    second = nightly_export.with_folder(first, nightly_export.Destination(Path("/mnt/My Disk/b"), Path("/mnt/My Disk")))
+    assert "/mnt/My Disk/b" in second
+    assert "/mnt/usb" not in second
+    assert SettingsFile("", second).load() == SettingsFile("", own).load()
+    assert nightly_export.with_folder(second, None) == own
