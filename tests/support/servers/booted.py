@@ -98,6 +98,13 @@ class Disk:
         finally:
             os.close(descriptor)
 
+    def damage_inode(self, path: str) -> None:
+        """Overwrite the inode of a file with zeros, while the disk isn't mounted. `path` starts at the disk's top."""
+        _output(installed("debugfs"), "-w", "-R", f"clri {path}", self.device)
+
+    def format_ntfs(self) -> None:
+        _output(installed("mkfs.ntfs"), "--quick", "--quiet", self.device)
+
     def close(self) -> None:
         os.close(self._descriptor)
 
@@ -203,13 +210,20 @@ class BootedMachine(Machine):
             self.sh(f"cat > /etc/systemd/system/{unit}; systemctl enable {unit}", text)
         self.reboot()
 
+    def connect_disk(self, device: str, disk: Disk | None = None, size_gb: int = 4) -> Disk:
+        """Plug a disk, by default a new one, into the running machine as a device like /dev/sdb, unmounted."""
+        disk = disk or self._new_disk(size_gb)
+        number = Path(disk.device).stat().st_rdev
+        self.sh(f"rm -f {device}; mknod {device} b {os.major(number)} {os.minor(number)}")
+        return disk
+
     def mount_unit(self, folder: str) -> str:
         """Return the name of a folder's mount unit, quoted for a shell, because it can contain backslashes."""
         return shlex.quote(self.sh(f"systemd-escape --path --suffix=mount {folder}").strip())
 
-    def break_disk(self, folder: str) -> None:
-        """Let the disk at this folder fail, until it is mounted again."""
-        self._disks[folder].lose_power(Path(f"/proc/{self._pid}/root{folder}"))
+    def break_disk(self, folder: str, disk: Disk | None = None) -> None:
+        """Let the disk at this folder fail, until it is mounted again. `disk`: one from `connect_disk`."""
+        (disk or self._disks[folder]).lose_power(Path(f"/proc/{self._pid}/root{folder}"))
 
     def unplug_disk(self, folder: str) -> Disk:
         """Let the next boots miss the disk at this folder, and return it."""
@@ -217,9 +231,7 @@ class BootedMachine(Machine):
 
     def plug_disk(self, folder: str, disk: Disk) -> None:
         """Give the running machine a disk back, and mount it."""
-        self._disks[folder] = disk
-        number = Path(disk.device).stat().st_rdev
-        self.sh(f"mknod {disk.device} b {os.major(number)} {os.minor(number)}")
+        self._disks[folder] = self.connect_disk(disk.device, disk)
         self.sh(f"systemctl start {self.mount_unit(folder)}")
 
     def logs(self) -> str:

@@ -1,0 +1,219 @@
+"""Type the lines of the manual's One machine on Debian 12 under the real systemd, without any reboot."""
+
+from __future__ import annotations
+
+import re
+from contextlib import ExitStack
+
+import pytest
+
+from cloudgrpc.terminal.qr_code import BLACK_ON_WHITE
+from support import sheet
+from support.manual import PAGES, blocks, spans
+from support.servers import debian
+from support.servers.family import ANSWERS, LOCAL_NAME, TREE, Family, type_at_terminal
+from support.servers.machines import LOGIN, LOGIN_HOME
+from support.servers.world import OPERATOR
+
+pytestmark = [pytest.mark.release, pytest.mark.on_disk, pytest.mark.timeout(5400)]
+
+MANUAL = PAGES["docs/running/one-machine.md"]
+DISK1, DISK2 = "/mnt/disk1", "/mnt/disk2"
+PASSPORT = f"/media/{LOGIN}/My Passport"
+COPY = f"{PASSPORT}/drive"
+MAX_FIRST_LINES = 50
+MAX_PLAN_LINES = 9
+# Installing ffmpeg takes a minute, and only videos need it. A real machine gets /dev/fuse from its kernel.
+PREPARE_CONTAINER = "ln -s /bin/false /usr/local/bin/ffmpeg; test -e /dev/fuse || mknod -m 666 /dev/fuse c 10 229"
+RENAME = "busctl call org.freedesktop.Avahi / org.freedesktop.Avahi.Server SetHostName s server-2"
+
+
+def manual_text(part: str) -> str:
+    """Return the manual's first code block or inline command that contains this part."""
+    return next(text.strip() for text in [*(block for _, block in blocks(MANUAL)), *spans(MANUAL)] if part in text)
+
+
+class Household(Family):
+    """A family that prepares and mounts its disks by hand. `disks`: by the folder where each is mounted."""
+
+    def __init__(self, stack, folder):
+        super().__init__(stack, folder, debian.DEBIAN_12, disks=())
+        self.server.sh(PREPARE_CONTAINER)
+        self.disks = {}
+        self.code = ""
+
+    def converse(self, line, answers=None):
+        """Return the questions of a command, and all that it has shown."""
+        return type_at_terminal(self.server, f"cd {LOGIN_HOME}; {line}", ANSWERS | (answers or {}))
+
+    def prepare_disk(self, device, folder):
+        self.disks[folder] = self.server.connect_disk(device)
+        self.server.sh(manual_text("mkfs.ext4").replace("/dev/sdX", device).replace(DISK1, folder))
+
+    def lose_system_disk(self):
+        self.wait_until_well(node_count=2)
+        self.server.shut_down()
+        self.server = self.install_debian(self.home)
+        self.server.sh(PREPARE_CONTAINER)
+
+    def recover(self, folders, answers=None):
+        """Connect these disks, and type the manual's lines, except that for a disk which is gone."""
+        *mounting, command = manual_text("setup --recover").splitlines()
+        for device, folder in zip(("/dev/sdb", "/dev/sdc"), folders, strict=False):
+            self.server.connect_disk(device, self.disks[folder])
+            self.server.sh(re.sub(r"/dev/sd[XY]", device, next(line for line in mounting if folder in line)))
+        return self.converse(command, {"Recovery code": self.code} | (answers or {}))
+
+    def mounts_at_boot(self, folder):
+        """Return whether /etc/fstab is valid, and names the disk that is at this folder. A container ignores it."""
+        assert "parse error at" not in self.server.sh("findmnt --verify || true")
+        device = self.server.sh(f"findmnt -no SOURCE '{folder}'").strip()
+        source = self.server.sh(f"findmnt --fstab -no SOURCE '{folder}'")
+        return source == "UUID=" + self.server.sh(f"blkid -p -s UUID -o value {device}")
+
+    def check_two_copies(self):
+        """Store a photo, and then get all photos from each disk alone."""
+        self.store_photo()
+        self.check_photos()
+        self.wait_until_well(node_count=2)
+        self.wait(lambda: "No problems found" in self.server.sh("sudo cloudgrpc admin check || true"))
+        self.server.sh("sudo cloudgrpc admin backups --now")
+        for folder in (DISK1, DISK2):
+            assert self.mounts_at_boot(folder)
+            self.server.sh(f"sudo cloudgrpc export /srv/rescued --from {folder} --yes", self.code)
+            self.check_copy("/srv/rescued")
+            self.server.sh("rm -r /srv/rescued")
+
+    def check_copy(self, folder):
+        """Compare the photos with an export, as the parent and without sudo."""
+        for photo in self.photos:
+            self.server.put("/run/photo", photo.read_bytes())
+            self.server.sh(f"runuser -u {LOGIN} -- cat '{folder}/{OPERATOR}/{photo.name}' | cmp /run/photo")
+
+
+@pytest.fixture
+def family(tmp_path):
+    with ExitStack() as stack:
+        yield Household(stack, tmp_path)
+
+
+def set_up(family):
+    family.prepare_disk("/dev/sdb", DISK1)
+    family.prepare_disk("/dev/sdc", DISK2)
+    family.download_tree()
+    questions, shown = family.converse(f"cd {TREE}; {manual_text('run.py setup')}")
+    lines = [line for line in shown.rstrip().split("\n") if BLACK_ON_WHITE not in line]
+    print(f"The first setup has shown {len(lines)} lines.")
+    assert len(lines) <= MAX_FIRST_LINES
+    assert len(re.search(r"(?s)This will.*?\n(.*?)Go on", shown)[1].splitlines()) <= MAX_PLAN_LINES
+    assert len(questions) == 5
+    assert manual_text("setup --recover").splitlines()[-1] in shown, "the sheet names the program on the disk"
+    family.code = re.search(sheet.CODE, shown)[0].lower().replace("  ", " ")
+    family.key = family.server.sh(f"sudo cloudgrpc admin access-key add {OPERATOR} phone 2>/dev/null").strip()
+    family.store_photo()
+
+
+def replace_dead_disk(family):
+    server = family.server
+    server.break_disk(DISK2, family.disks[DISK2])
+    family.store_photo()
+    family.wait_for_warning(DISK2)
+    server.sh(manual_text("umount --lazy"))
+    family.prepare_disk("/dev/sdd", DISK2)
+    questions, shown = family.converse("sudo cloudgrpc setup")
+    assert len(questions) == 1
+    assert f"The new disk at {DISK2} works" in shown
+    family.check_two_copies()
+
+
+def export_to_ntfs_disk_with_a_space(family):
+    server = family.server
+    server.sh("mkdir /mnt/usb")
+    questions, shown = family.converse(manual_text("cloudgrpc export /mnt/usb/drive"))
+    assert "system disk" in questions[0]
+    assert not server.sh("ls /mnt/usb")
+
+    family.disks[PASSPORT] = server.connect_disk("/dev/sde")
+    family.disks[PASSPORT].format_ntfs()
+    server.sh(manual_text("/dev/sdX1 /mnt/usb").replace("/dev/sdX1", "/dev/sde").replace("/mnt/usb", f"'{PASSPORT}'"))
+    line = manual_text("--export-to").replace("/mnt/usb/drive", f"'{COPY}'")
+    assert r"My\040Passport auto" in family.type(f"{line} --dry-run")
+    questions, shown = family.converse(line)
+    assert len(questions) == 1
+    assert f"copied to {COPY} every night" in shown
+    assert family.mounts_at_boot(PASSPORT)
+
+    # The disk now gets the options of its line, as it would at the next boot.
+    server.sh(f"umount '{PASSPORT}'; mount '{PASSPORT}'; systemctl start cloudgrpc-export")
+    family.check_copy(COPY)
+
+
+def upgrade_with_the_fstab_of_0_6_0(family):
+    server = family.server
+    server.sh(r"sed -i 's/My\\040Passport/My Passport/; s/,uid=[0-9]*,gid=[0-9]*//' /etc/fstab")
+    assert "invalid line" in server.sh("sudo cloudgrpc doctor", exit_code=1)
+    family.type(f"cd {TREE}; {manual_text('run.py upgrade')}")
+    assert family.mounts_at_boot(PASSPORT)
+    assert "No problems found" in server.sh("sudo cloudgrpc doctor")
+
+
+def get_the_local_name_back(family):
+    family.server.sh(RENAME)
+    family.wait_for_warning("server-2.local")
+    assert "server-2.local" in family.server.sh("sudo cloudgrpc doctor", exit_code=1)
+    questions, _ = family.converse("sudo cloudgrpc setup")
+    assert len(questions) == 1
+    assert family.wait(lambda: family.resolve(LOCAL_NAME)) == family.address
+    family.wait_until_well(node_count=2)
+
+
+def recover_with_a_damaged_inode(family):
+    chunk = family.server.sh(f"cd {DISK2}; find node_storage_* -size +500k").split()[0]
+    family.lose_system_disk()
+    family.disks[DISK2].damage_inode(chunk)
+    _, shown = family.recover([DISK1, DISK2])
+    assert f"the disk at {DISK2} is damaged" in shown
+    assert "Next: replace the damaged disk" in shown
+    family.check_photos()
+
+    # The export's disk wasn't mounted, so the recovery has said how to turn the export on again.
+    family.server.connect_disk("/dev/sde", family.disks[PASSPORT])
+    family.server.sh(f"sudo mount --mkdir /dev/sde '{PASSPORT}'")
+    family.type(re.search(r"sudo cloudgrpc setup --export-to '.*'", shown)[0])
+    family.server.sh("systemctl is-active cloudgrpc-export.timer")
+
+    family.server.sh(manual_text("umount --lazy"))
+    family.prepare_disk("/dev/sdd", DISK2)
+    assert "nightly copy" not in family.type("sudo cloudgrpc setup")
+    family.check_two_copies()
+
+
+def recover_from_one_disk(family):
+    family.lose_system_disk()
+    family.server.connect_disk("/dev/sde", family.disks[PASSPORT])
+    # This stands for a Debian with a desktop, which can mount NTFS before `setup` has run.
+    family.server.sh(f"apt-get -qq update; apt-get -qq install ntfs-3g; mount --mkdir /dev/sde '{PASSPORT}'")
+    questions, shown = family.recover([DISK1], {"lost for good": "y"})
+    assert sum("disk lost for good" in question for question in questions) == 1
+    assert "The drive is back as of" in shown
+    assert "ONE copy" in shown
+    # The phone still has its access key from before both recoveries.
+    family.check_photos()
+    family.store_photo()
+    family.server.sh("systemctl is-active cloudgrpc-export.timer; systemctl start cloudgrpc-export")
+    family.check_copy(COPY)
+
+    family.prepare_disk("/dev/sdc", DISK2)
+    questions, _ = family.converse(re.search(r"Next: .*(sudo cloudgrpc setup)", shown)[1])
+    assert len(questions) == 2
+    family.check_two_copies()
+
+
+def test_manual_steps_end_with_two_copies_of_every_photo(family):
+    set_up(family)
+    export_to_ntfs_disk_with_a_space(family)
+    upgrade_with_the_fstab_of_0_6_0(family)
+    recover_with_a_damaged_inode(family)
+    recover_from_one_disk(family)
+    replace_dead_disk(family)
+    get_the_local_name_back(family)
