@@ -125,7 +125,7 @@ def test_a_killed_worker_and_a_killed_script_leave_nothing(tmp_path: Path) -> No
     with (tmp_path / "said").open("wb") as said:
         script = subprocess.Popen([sys.executable, *map(str, command)], env=environment, stdout=said, stderr=said)
     try:
-        wait_until(is_noted, "the first test", 60)
+        wait_until(is_noted, "the first test", 5 * PATIENCE_S)
         worker, gateway, server, folder = noted.read_text().split()
         noted.unlink()
         first = [psutil.Process(int(pid)) for pid in (gateway, server)]
@@ -135,7 +135,7 @@ def test_a_killed_worker_and_a_killed_script_leave_nothing(tmp_path: Path) -> No
         wait_until(lambda: not Path(folder).exists(), "the end of PostgreSQL's folder")
         assert not any(map(Path.exists, shared_memory))
 
-        wait_until(is_noted, "the second test, on a new worker", 60)
+        wait_until(is_noted, "the second test, on a new worker", 5 * PATIENCE_S)
         worker, gateway, folder = noted.read_text().split()
         rest = [*psutil.Process(script.pid).children(recursive=True), psutil.Process(int(gateway))]
         assert int(worker) in {process.pid for process in rest}
