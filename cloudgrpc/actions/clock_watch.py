@@ -128,6 +128,7 @@ def _spans(config: Config) -> Spans:
         lease_us=lease_us(config.upkeep.round_s),
         look_us=max(SELDOM_US, int(look_s * SECOND_US)),
         invite_us=CODE_S * SECOND_US,
+        grace_us=int(config.upkeep.grace_s * SECOND_US),
         session_us=SESSION_US,
         lasting_session_us=LASTING_SESSION_US,
         upload_us=int(config.drive.upload_lease_s * SECOND_US),

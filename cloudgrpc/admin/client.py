@@ -231,6 +231,10 @@ class AdminClient:
         request = pb.ReconcileClusterRequest(admin_key=self._key, open=is_to_open, force=force)
         return self._gateway.call(self._admin.ReconcileCluster, request, COUNT_TIMEOUT_S)
 
+    def restore_newer_state(self) -> pb.RestoreMetadataResponse:
+        request = pb.RestoreNewerStateRequest(admin_key=self._key)
+        return self._gateway.call(self._admin.RestoreNewerState, request, RESTORE_TIMEOUT_S)
+
     # Accounts
 
     def users(self, search: str = "", limit: int = 0) -> Iterator[pb.UserInfo]:

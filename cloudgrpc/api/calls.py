@@ -42,6 +42,7 @@ log = logging.getLogger(__name__)
 PREFIX = "/cloudstorage."
 
 NODE_SERVICE = f"{PREFIX}NodeService/"
+ADMIN_SERVICE = f"{PREFIX}AdminService/"
 # These wait for their turn, so that sign-in, payments, operators and nodes are served first.
 DEFERRABLE = tuple(f"{PREFIX}{topic}Service/" for topic in ("File", "History", "Sharing", "Upload", "Direct"))
 # A stopped drive refuses every other call that does more than read. These change nothing that a move must keep.
@@ -56,6 +57,7 @@ WHILE_STOPPED = (
             "AdminService/AnnounceExport",
             "AdminService/BackupMetadata",
             "AdminService/MoveDrive",
+            "AdminService/RestoreNewerState",
         )
     ),
 )
@@ -178,7 +180,9 @@ class Calls:
         on_error: OnError,
         *,
         adapt_advice: AdaptAdvice,
+        wait_for_first_check: Callable[[], Awaitable[None]],
     ) -> None:
+        self._wait_for_first_check = wait_for_first_check
         self._adapt_advice = adapt_advice
         self._meters = meters
         self._limiter = limiter
@@ -199,6 +203,9 @@ class Calls:
             await self._overload.admit(visitor.host)
         rule = rules().get(method.removeprefix(PREFIX))
         is_reading = rule is None or rule.effect == pb.Rule.READS
+        # Nodes must be able to connect for that check, and admins to see how it's going.
+        if rule is not None and not method.startswith((NODE_SERVICE, ADMIN_SERVICE) if is_reading else NODE_SERVICE):
+            await self._wait_for_first_check()
         # If the drive stops for a move during this call, its later transactions fail, so that the last backup misses
         # nothing.
         self._restore_mode.guard_changes(is_on=not is_reading and not method.startswith(WHILE_STOPPED))

@@ -510,6 +510,16 @@ class ClusterRestored(Event):
     cluster_id: str
     backup_made_at: int
     rows: dict[str, int]
+class DatabaseRolledBack(Event):
+    code = "cluster.rolled_back"
+    words = "the server is read-only, because the nodes have newer changes than its database"
+    state_at: int
+    newer_at: int
+class TimelineAbandoned(Event):
+    code = "backup.abandoned"
+    words = "changes that the database doesn't have are kept on the nodes as an abandoned timeline"
+    made_at: int
+    expires_at: int
 class ClusterReconciled(Event):
     code = "cluster.reconciled"
     words = "the restored drive accepts writes again"

@@ -63,6 +63,13 @@ class NotRestored(NotNow):
     shown_in = Shown.CONSOLE
 
 
+class NoNewerState(NotNow):
+    code = "no_newer_state"
+    words = "The nodes that are online have no newer state that this server is waiting to restore."
+    hint = "List the restore points with: cloudgrpc admin backups"
+    shown_in = Shown.CONSOLE
+
+
 class NotReconciled(NotNow):
     code = "not_reconciled"
     words = "The gateway stays read-only: {waiting}."

@@ -151,7 +151,7 @@ def no_backup_words(*, has_unreadable: bool) -> str:
 
 
 def _ways(found: Found) -> Iterator[StoredBackup]:
-    return (way for point in found.backups for way in point.ways)
+    return (way for point in found.backups if not point.is_abandoned for way in point.ways)
 
 
 def _file_names(backup: StoredBackup) -> list[str]:

@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: 47e047bbd0734d7b67c190ae32d5a12c0641c0ea04c64175e711f1b4eff3baf6
+# sha256 of the proto: 2ea86c335866ee4d7413c99d2aef53f01b91cc39435eb02594e1fb57e9ce0074

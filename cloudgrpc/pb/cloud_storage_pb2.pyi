@@ -13707,6 +13707,8 @@ class NodeBackupInfo(_message.Message):
     NODE_IDS_FIELD_NUMBER: _builtins.int
     IS_WHOLE_FIELD_NUMBER: _builtins.int
     GAP_UNTIL_FIELD_NUMBER: _builtins.int
+    IS_ABANDONED_FIELD_NUMBER: _builtins.int
+    EXPIRES_AT_FIELD_NUMBER: _builtins.int
     name: _builtins.str
     made_at: _builtins.str
     size_bytes: _builtins.int
@@ -13714,6 +13716,10 @@ class NodeBackupInfo(_message.Message):
     """the nodes were told to keep all its chunks; else files that were deleted since may be incomplete"""
     gap_until: _builtins.str
     """the change log has a gap after made_at, so the changes up to this time cannot be applied"""
+    is_abandoned: _builtins.bool
+    """it has changes that the newest timeline doesn't have"""
+    expires_at: _builtins.str
+    """when an abandoned one will be deleted; empty while the server is read-only"""
     @_builtins.property
     def node_ids(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     def __init__(
@@ -13725,10 +13731,12 @@ class NodeBackupInfo(_message.Message):
         node_ids: _abc.Iterable[_builtins.str] | None = ...,
         is_whole: _builtins.bool = ...,
         gap_until: _builtins.str = ...,
+        is_abandoned: _builtins.bool = ...,
+        expires_at: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["gap_until", b"gap_until", "is_whole", b"is_whole", "made_at", b"made_at", "name", b"name", "node_ids", b"node_ids", "size_bytes", b"size_bytes"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["expires_at", b"expires_at", "gap_until", b"gap_until", "is_abandoned", b"is_abandoned", "is_whole", b"is_whole", "made_at", b"made_at", "name", b"name", "node_ids", b"node_ids", "size_bytes", b"size_bytes"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -14059,6 +14067,8 @@ class ReconcileClusterResponse(_message.Message):
     PAYMENTS_ATTENTION_FIELD_NUMBER: _builtins.int
     LATER_CHUNKS_FIELD_NUMBER: _builtins.int
     ARE_PAYMENTS_UNCHECKED_FIELD_NUMBER: _builtins.int
+    NEWER_STATE_AT_FIELD_NUMBER: _builtins.int
+    GRACE_S_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     message: _builtins.str
     is_open: _builtins.bool
@@ -14075,6 +14085,10 @@ class ReconcileClusterResponse(_message.Message):
     """on the nodes, of files that were stored after the backup"""
     are_payments_unchecked: _builtins.bool
     """Campay's list was not compared with this database yet"""
+    newer_state_at: _builtins.str
+    """the time of the state that RestoreNewerState would restore; empty if there is none"""
+    grace_s: _builtins.int
+    """how long the nodes keep newer changes after the server is opened without them"""
     @_builtins.property
     def nodes_waiting(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
         """nodes that were not checked since the restore"""
@@ -14104,14 +14118,37 @@ class ReconcileClusterResponse(_message.Message):
         payments_attention: _builtins.int = ...,
         later_chunks: _builtins.int = ...,
         are_payments_unchecked: _builtins.bool = ...,
+        newer_state_at: _builtins.str = ...,
+        grace_s: _builtins.int = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["are_payments_unchecked", b"are_payments_unchecked", "backup_made_at", b"backup_made_at", "chunks_lost", b"chunks_lost", "files", b"files", "files_lost", b"files_lost", "is_open", b"is_open", "later_chunks", b"later_chunks", "message", b"message", "nodes_waiting", b"nodes_waiting", "payments_attention", b"payments_attention", "payments_unknown", b"payments_unknown", "payments_waiting", b"payments_waiting", "restored_at", b"restored_at", "success", b"success"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["are_payments_unchecked", b"are_payments_unchecked", "backup_made_at", b"backup_made_at", "chunks_lost", b"chunks_lost", "files", b"files", "files_lost", b"files_lost", "grace_s", b"grace_s", "is_open", b"is_open", "later_chunks", b"later_chunks", "message", b"message", "newer_state_at", b"newer_state_at", "nodes_waiting", b"nodes_waiting", "payments_attention", b"payments_attention", "payments_unknown", b"payments_unknown", "payments_waiting", b"payments_waiting", "restored_at", b"restored_at", "success", b"success"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
 Global___ReconcileClusterResponse: _TypeAlias = ReconcileClusterResponse  # noqa: Y015
+
+@_typing.final
+class RestoreNewerStateRequest(_message.Message):
+    """The gateway chooses the state, whose time ReconcileCluster shows as newer_state_at."""
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    ADMIN_KEY_FIELD_NUMBER: _builtins.int
+    admin_key: _builtins.str
+    def __init__(
+        self,
+        *,
+        admin_key: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["admin_key", b"admin_key"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___RestoreNewerStateRequest: _TypeAlias = RestoreNewerStateRequest  # noqa: Y015
 
 @_typing.final
 class AddAdminKeyRequest(_message.Message):

@@ -6696,6 +6696,11 @@ class AdminServiceStub:
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ReconcileClusterRequest.SerializeToString,
                 response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ReconcileClusterResponse.FromString,
                 _registered_method=True)
+        self.RestoreNewerState = channel.unary_unary(
+                '/cloudstorage.AdminService/RestoreNewerState',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.RestoreNewerStateRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.RestoreMetadataResponse.FromString,
+                _registered_method=True)
         self.ReviewRestoredAccess = channel.unary_unary(
                 '/cloudstorage.AdminService/ReviewRestoredAccess',
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ReviewRestoredAccessRequest.SerializeToString,
@@ -7216,6 +7221,13 @@ class AdminServiceServicer:
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
+    def RestoreNewerState(self, request, context):
+        """Replace the database of a read-only gateway with the newer state on its nodes. ReconcileCluster then opens it.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
     def ReviewRestoredAccess(self, request, context):
         """List, suspend or resume the links, shares and accounts that a restore brought back.
         """
@@ -7603,6 +7615,11 @@ def add_AdminServiceServicer_to_server(servicer, server):
                     servicer.ReconcileCluster,
                     request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ReconcileClusterRequest.FromString,
                     response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ReconcileClusterResponse.SerializeToString,
+            ),
+            'RestoreNewerState': grpc.unary_unary_rpc_method_handler(
+                    servicer.RestoreNewerState,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.RestoreNewerStateRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.RestoreMetadataResponse.SerializeToString,
             ),
             'ReviewRestoredAccess': grpc.unary_unary_rpc_method_handler(
                     servicer.ReviewRestoredAccess,
@@ -9402,6 +9419,33 @@ class AdminService:
             '/cloudstorage.AdminService/ReconcileCluster',
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.ReconcileClusterRequest.SerializeToString,
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.ReconcileClusterResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def RestoreNewerState(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.AdminService/RestoreNewerState',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.RestoreNewerStateRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.RestoreMetadataResponse.FromString,
             options,
             channel_credentials,
             insecure,

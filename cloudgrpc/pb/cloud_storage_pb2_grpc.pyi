@@ -2240,6 +2240,8 @@ class AdminServiceStub:
     """Move the drive to another server, or call that off."""
     ReconcileCluster: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ReconcileClusterRequest, _cloud_storage_pb2.ReconcileClusterResponse]
     """After a restore: report which nodes and payments were checked. With `open`, the gateway accepts writes again."""
+    RestoreNewerState: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.RestoreNewerStateRequest, _cloud_storage_pb2.RestoreMetadataResponse]
+    """Replace the database of a read-only gateway with the newer state on its nodes. ReconcileCluster then opens it."""
     ReviewRestoredAccess: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ReviewRestoredAccessRequest, _cloud_storage_pb2.ReviewRestoredAccessResponse]
     """List, suspend or resume the links, shares and accounts that a restore brought back."""
     AddAdminKey: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.AddAdminKeyRequest, _cloud_storage_pb2.AddAdminKeyResponse]
@@ -2427,6 +2429,8 @@ class AdminServiceAsyncStub(AdminServiceStub):
     """Move the drive to another server, or call that off."""
     ReconcileCluster: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ReconcileClusterRequest, _cloud_storage_pb2.ReconcileClusterResponse]  # type: ignore[assignment]
     """After a restore: report which nodes and payments were checked. With `open`, the gateway accepts writes again."""
+    RestoreNewerState: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.RestoreNewerStateRequest, _cloud_storage_pb2.RestoreMetadataResponse]  # type: ignore[assignment]
+    """Replace the database of a read-only gateway with the newer state on its nodes. ReconcileCluster then opens it."""
     ReviewRestoredAccess: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ReviewRestoredAccessRequest, _cloud_storage_pb2.ReviewRestoredAccessResponse]  # type: ignore[assignment]
     """List, suspend or resume the links, shares and accounts that a restore brought back."""
     AddAdminKey: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.AddAdminKeyRequest, _cloud_storage_pb2.AddAdminKeyResponse]  # type: ignore[assignment]
@@ -3001,6 +3005,14 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.ReconcileClusterResponse, _abc.Awaitable[_cloud_storage_pb2.ReconcileClusterResponse]]:
         """After a restore: report which nodes and payments were checked. With `open`, the gateway accepts writes again."""
+
+    @_abc_1.abstractmethod
+    def RestoreNewerState(
+        self,
+        request: _cloud_storage_pb2.RestoreNewerStateRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.RestoreMetadataResponse, _abc.Awaitable[_cloud_storage_pb2.RestoreMetadataResponse]]:
+        """Replace the database of a read-only gateway with the newer state on its nodes. ReconcileCluster then opens it."""
 
     @_abc_1.abstractmethod
     def ReviewRestoredAccess(

@@ -537,7 +537,9 @@ def test_with_the_admin_key_operators_get_what_they_ask_for(stranger: grpc.Chann
     # Without a certificate authority; test_joining.py tests them with one.
     works |= {"InviteNode": "FAILED_PRECONDITION", "RevokeNode": "NOT_FOUND"}
     # The database is neither empty nor restored.
-    works |= dict.fromkeys(["RestoreMetadata", "ReconcileCluster", "ReviewRestoredAccess"], "FAILED_PRECONDITION")
+    works |= dict.fromkeys(
+        ["RestoreMetadata", "RestoreNewerState", "ReconcileCluster", "ReviewRestoredAccess"], "FAILED_PRECONDITION"
+    )
     works["RemoveUser"] = "INVALID_ARGUMENT"  # not confirmed, because the other calls need the account
     works["BeginImport"] = "PERMISSION_DENIED"  # only with the server's secrets
     works["AddUserKey"] = "PERMISSION_DENIED"  # only for service accounts

@@ -3,10 +3,8 @@
 from __future__ import annotations
 
 import io
-import sqlite3
 import subprocess
 import tarfile
-from contextlib import closing
 
 import pytest
 
@@ -64,6 +62,13 @@ def recover(cluster, name="newest"):
 def recovered_names(cluster, name="newest"):
     recover(cluster, name)
     return sorted(cluster.login("alice@example.org").names())
+
+
+def check_out(commit, folder):
+    archive = subprocess.check_output(["git", "archive", commit, "cloudgrpc"], cwd=ROOT)
+    with tarfile.open(fileobj=io.BytesIO(archive)) as files:
+        files.extractall(folder, filter="data")
+    return folder
 
 
 def pass_hours(cluster, hours):
@@ -203,26 +208,6 @@ def test_nodes_that_are_away_raise_a_warning_and_each_catches_up_when_it_comes(m
     assert len(stored(cluster, BACKUPS)) == 2, "the one backup, with its manifest"
 
 
-def test_the_log_follows_a_database_that_lacks_its_last_commits(make_drive, tmp_path):
-    """This is what a standby does after a failover, and an upgrade that is rolled back."""
-
-    def copy(source, target):
-        with closing(sqlite3.connect(source)) as origin, closing(sqlite3.connect(target)) as destination:
-            origin.backup(destination)
-
-    cluster, alice = make_drive(nodes=1)
-    save(alice, "kept")
-    copy(cluster.data / "metadata.sqlite3", tmp_path / "standby")
-    save(alice, *(f"lost {number}" for number in range(10)))
-    back_up(cluster)
-    cluster.kill_gateway()
-    copy(tmp_path / "standby", cluster.data / "metadata.sqlite3")
-    cluster.start_gateway()
-    save(alice, "later")
-    compare_nodes(cluster)
-    assert recovered_names(cluster) == ["kept", "later"]
-
-
 def test_a_recovered_drive_begins_a_new_chain_and_survives_a_second_loss(make_cluster):
     cluster = make_cluster(nodes=1, **SETTINGS)
     alice = cluster.enroll("alice@example.org")
@@ -252,10 +237,7 @@ def test_an_erased_account_leaves_the_nodes_within_eight_days_of_an_idle_drive(m
 
 
 def test_the_log_lives_on_nodes_of_0_5_0_and_that_release_regains_its_money(make_cluster, tmp_path):
-    released = tmp_path / "released"
-    archive = subprocess.check_output(["git", "archive", RELEASE_0_5_0, "cloudgrpc"], cwd=ROOT)
-    with tarfile.open(fileobj=io.BytesIO(archive)) as files:
-        files.extractall(released, filter="data")
+    released = check_out(RELEASE_0_5_0, tmp_path / "released")
     cluster = make_cluster(nodes=0, **SETTINGS)
     cluster.checkout = released
     lose_database(cluster)

@@ -62,7 +62,7 @@ class Log:
         file = io.BytesIO()
         written, truth = self.database.read(lambda: (change_marks.write_segment(file, "test"), whole_backup()))
         meanwhile()
-        assert self.database.run(lambda: change_log.advance(written, change_log.new_name(), ["pool"]))
+        assert self.database.run(lambda: change_log.advance(written, change_log.new_point().position, ["pool"]))
         self.segments.append(file)
         assert tables_in(folded(self.segments, self.base)) == tables_in(truth)
         return written
@@ -147,7 +147,7 @@ def test_of_two_gateways_with_the_same_start_only_the_first_advances_the_log(dat
 def test_the_log_knows_which_nodes_have_every_segment_and_whether_it_is_behind(database, log):
     def ship_to(*node_ids):
         written = database.read(change_marks.write_segment, io.BytesIO(), "test")
-        position = database.run(change_log.new_name)
+        position = database.run(change_log.new_point).position
         database.run(change_log.advance, written, position, node_ids)
         return position
 

@@ -11,12 +11,14 @@ import pytest
 
 from cloudgrpc.core.payments.incoming.transactions import Transaction
 from cloudgrpc.meta.accounts import account_admin
-from cloudgrpc.meta.database import money_replay
-from cloudgrpc.meta.payments import claims, payments
+from cloudgrpc.meta.database import journal, money_replay
+from cloudgrpc.meta.payments import claims, payments, vouchers
+from cloudgrpc.meta.payments.claims import Confirmation
 from cloudgrpc.meta.payments.incoming import transactions
 from cloudgrpc.meta.payments.models import IncomingTransaction, Payment
 from support.metadata.backups import journal_of
 from support.metadata.meta_database import visitor
+from support.metadata.payments import PLENTY
 from support.metadata.purchases import MONTH, begin, buy, order_transfer
 
 pytestmark = pytest.mark.quick
@@ -104,3 +106,51 @@ def test_a_payment_gets_the_reference_that_campay_gave_it_after_the_backup(datab
     records.rows[Payment][payment_id]["reference"] = "at Campay"
     database.run(money_replay.replay, records)
     assert database.rows("SELECT state, reference FROM payment") == [("processing", "at Campay")]
+
+
+def go_back(database):
+    """Undo all purchases as a rollback would, and return the records of the timeline that has them."""
+    records = database.read(journal.read_database)
+    for table in ("storage_grant", "transaction_alias", "last_claim", "payment"):
+        database.sql(f"DELETE FROM {table}")
+    database.sql("UPDATE voucher SET payment_id = ''")
+    database.sql("UPDATE account SET quota_bytes = 100")
+    return records
+
+
+def redeem_voucher(database, customer):
+    return database.run(vouchers.redeem, customer, "a" * 64, PLENTY, "").payment_id
+
+
+def pay_by_transfer(database, customer):
+    payment_id = order_transfer(database, customer, LASTING)
+    database.run(claims.claim, customer, payment_id, "SGH7K2LM9P", "", visitor())
+    database.run(claims.confirm, Confirmation(payment_id, "SGH7K2LM9P", 500), visitor(), "boss")
+    return payment_id
+
+
+@pytest.mark.parametrize("pay", [redeem_voucher, pay_by_transfer])
+@pytest.mark.parametrize("is_same_customer", [True, False])
+def test_voucher_or_transaction_used_on_two_timelines_counts_once(database, pay, is_same_customer):
+    first = database.enroll(100)
+    second = first if is_same_customer else database.enroll(100)
+    database.run(vouchers.add, ["a" * 64], LASTING, "", "boss")
+    lost_id = pay(database, first)
+    records = go_back(database)
+    kept_id = pay(database, second)
+    for _ in range(2):
+        database.run(money_replay.replay, records)
+        assert database.rows("SELECT payment_id FROM storage_grant") == [(kept_id,)]
+        assert cancelled(database) == {lost_id}
+        assert (kept_id in database.run(payments.known, lost_id).attention) != is_same_customer
+
+
+def test_late_payment_gets_a_new_receipt_number_if_its_own_was_issued_again(database):
+    customer = database.enroll(100)
+    lost_id = buy(database, customer, LASTING)
+    records = go_back(database)
+    kept_id = buy(database, customer, LASTING)
+    for _ in range(2):
+        database.run(money_replay.replay, records)
+        assert dict(database.rows("SELECT payment_id, receipt_number FROM payment")) == {kept_id: 1, lost_id: 102}
+        assert database.rows("SELECT quota_bytes FROM account") == [(2100,)]

@@ -38,7 +38,7 @@ def looked(database: Meta, *, sells: bool = False) -> Reconciliation:
 
 
 def open_up(database: Meta, *, sells: bool = False, force: bool = False) -> Reconciliation:
-    return database.run(restore_mode.allow_writes, "boss", sells=sells, force=force)
+    return database.run(restore_mode.allow_writes, "boss", grace_us=0, sells=sells, force=force)
 
 
 def inventory(database: Meta, node_id: str) -> None:

@@ -419,3 +419,20 @@ def test_the_last_release_can_replay_todays_journal_after_going_back(database):
     todays = io.BytesIO()
     database.read(journal.write, todays, "test", since_at=0)
     assert layout(todays) == layout(io.BytesIO((RELEASED / "0.4.0.journal").read_bytes()))
+
+
+def test_late_revocation_applies_although_its_subject_was_changed_again_without_knowing_of_it(database, restored_from):
+    alice, bob = database.enroll(), database.enroll()
+    link_id = link_folder(database, alice, "public")
+    data = back_up(database)
+    forked_at = database.read(now)
+    database.run(links.end, alice, link_id)
+    database.run(account_admin.disable, bob.email, "fraud", "boss", visitor())
+    late = journal_of(database)
+
+    with restored_from(data) as restored:
+        restored.run(links.change, alice, link_id, {"password_hash": "later"}, POLICY)
+        restored.run(account_admin.rename, bob.email, "", "new@example.org", "boss", visitor())
+        restored.run(revocation_replay.replay, late, unseen_after_at=forked_at)
+        assert not restored.rows("SELECT 1 FROM link")
+        assert restored.rows("SELECT email FROM account WHERE disabled_reason = 'fraud'") == [("new@example.org",)]

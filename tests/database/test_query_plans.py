@@ -503,7 +503,7 @@ def test_neither_a_full_node_nor_a_check_of_the_clock_reads_a_large_table(
     database.orphan(database.enroll())
     check(database, statements, partial(reclaiming.relieve, "pool", 100, reclaiming.Holds(0, 0, HOUR), 10))
     statements.seen.clear()
-    database.run(Moments(Spans(*[HOUR] * 8)).limit, 1 << 60, is_confirmed=True)
+    database.run(Moments(Spans(*[HOUR] * 9)).limit, 1 << 60, is_confirmed=True)
     ((sql, values),) = statements.seen
     assert not database.run(scanned, sql, values) & {"entry", "chunk", "upload", "payment", "session"}
 

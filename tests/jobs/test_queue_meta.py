@@ -148,14 +148,14 @@ def test_a_lease_from_a_clock_that_was_ahead_lasts_no_longer_than_any_other(data
     database.run(queue.add, VIDEO_COPY, SUBJECT)
     take(database)
     pass_time(database, -HOUR_US)
-    database.run(lambda: Moments(Spans(*[DAY_US] * 8)).limit(now(), is_confirmed=False))
+    database.run(lambda: Moments(Spans(*[DAY_US] * 9)).limit(now(), is_confirmed=False))
     pass_time(database, jobs.MAX_LEASE_US)
     assert take(database)
 
 
 def test_work_from_a_clock_that_was_hours_ahead_is_due_once_the_clock_is_right(database, alice):
     def correct_moments():
-        database.run(lambda: Moments(Spans(*[DAY_US] * 8)).limit(now(), is_confirmed=False))
+        database.run(lambda: Moments(Spans(*[DAY_US] * 9)).limit(now(), is_confirmed=False))
 
     # This job is older than the wrong clock, but is scheduled again by it.
     database.run(queue.add, jobs.REWIND, SUBJECT)
@@ -176,7 +176,7 @@ def test_work_from_a_clock_that_was_hours_ahead_is_due_once_the_clock_is_right(d
 
 @pytest.mark.parametrize("database", ["sqlite"], indirect=True)
 def test_finding_the_next_job_and_a_round_of_upkeep_take_no_longer_in_a_long_queue(database):
-    moments = Moments(Spans(*[DAY_US] * 8))
+    moments = Moments(Spans(*[DAY_US] * 9))
 
     def count_steps():
         steps = []

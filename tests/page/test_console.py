@@ -6,6 +6,7 @@ import csv
 import os
 import re
 import shlex
+from contextlib import closing
 from datetime import datetime
 
 import pypdfium2
@@ -16,6 +17,7 @@ from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin, admin_json
 from support.clients.grpc_user import refused
 from support.cluster import Cluster
+from support.database_snapshot import DatabaseSnapshot
 from support.program import free_port
 from support.servers.campay_sandbox import SandboxServer
 from support.settings import CALM
@@ -60,6 +62,30 @@ def test_a_class_list_is_invited_and_its_unclear_cell_is_offered_for_correction(
 def test_the_overview_shows_what_compression_saves(pair, console):
     pair.enroll("alice@example.org").upload("zeros", bytes(3 << 20))
     console(pair).sees("Compression saves 6 MB on the nodes.")
+
+
+def test_console_returns_older_database_to_state_on_nodes(make_cluster, console):
+    cluster = make_cluster(nodes=1, web_port=free_port(), **(CALM | {"cluster_heartbeat_s": 0.5}))
+    alice = cluster.enroll("alice@example.org")
+    cluster.run_round("backups")
+    with closing(DatabaseSnapshot(cluster)) as snapshot:
+        for name in ("a", "b"):
+            alice.upload(name, b"newer")
+            cluster.run_round("change log")
+        cluster.kill_gateway()
+        snapshot.put_back()
+    cluster.start_gateway()
+    cluster.run_round("timelines")
+
+    page = console(cluster).page
+    dialog = page.get_by_role("dialog")
+    page.get_by_role("button", name="Continue from here").click()
+    expect(dialog).to_contain_text("will be deleted from the nodes after 3 d")
+    dialog.get_by_role("button", name="Cancel").click()
+    page.get_by_role("button", name="Return to the nodes' state").click()
+    dialog.get_by_role("button", name="Return to the nodes' state").click()
+    expect(page.get_by_role("button", name="Accept writes")).to_be_visible()
+    assert sorted(cluster.login(alice.email).names()) == ["a", "b"]
 
 
 def test_warnings_and_the_problem_of_a_node_are_shown_in_both_languages(make_cluster, console):

@@ -38,7 +38,7 @@ def overtaken(database, reading):
 
 
 def test_a_drive_that_was_opened_takes_the_next_upload(database):
-    mode = RestoreMode(database.database, sells=False)
+    mode = RestoreMode(database.database, sells=False, grace_us=0)
     restored(database)
     with overtaken(database, mode.is_paused()):
         asyncio.run(mode.reconcile(BOSS, is_opening=True, force=True))
@@ -46,7 +46,7 @@ def test_a_drive_that_was_opened_takes_the_next_upload(database):
 
 
 def test_a_drive_that_was_restored_refuses_the_next_upload(database):
-    mode = RestoreMode(database.database, sells=False)
+    mode = RestoreMode(database.database, sells=False, grace_us=0)
     with overtaken(database, mode.is_paused()):
         restored(database)
         mode.forget()

@@ -80,7 +80,8 @@ _RULES = {
         ConfirmPayment RefusePayment AnnounceExport ImportTransactions KeepPayment DisconnectForwarder
         RevokeVoucher SetQuota SetUserDisabled CreateUser RenameUser RemoveUser InviteUsers RevokeInvitation SetSite
         EndUserKey EndLinks DrainNode RemoveNode StartRepair StartScrub ReclaimSpace ConfirmClock BackupMetadata
-        MoveDrive RestoreMetadata InviteNode RevokeNode RetryPreviews ChangeNode Announce HandleReport""",
+        MoveDrive RestoreMetadata InviteNode RevokeNode RetryPreviews ChangeNode Announce HandleReport
+        RestoreNewerState""",
     ("OWN_ROLE", "MANAGES"): """AddAdminKey RevokeAdminKey AddUserKey SetPaymentPlaces MakeSignInLink BeginImport
         SetForwarder""",
     ("NODE", "MANAGES"): "RegisterNode Heartbeat RenewCertificate Tunnel",
@@ -742,6 +743,7 @@ RPCS: dict[str, Rpc] = {
     "AdminService/ListNodeBackups": _admins(lambda p: pb.ListNodeBackupsRequest()),
     "AdminService/MoveDrive": _admins(lambda p: pb.MoveDriveRequest(action="cancel")),
     "AdminService/ReconcileCluster": _admins(lambda p: pb.ReconcileClusterRequest()),
+    "AdminService/RestoreNewerState": _admins(lambda p: pb.RestoreNewerStateRequest()),
     "AdminService/ReviewRestoredAccess": _admins(lambda p: pb.ReviewRestoredAccessRequest()),
     "AdminService/GetUserDetails": _admins(lambda p: pb.UserDetailsRequest(user_id=p.user.user_id)),
     "AdminService/AddAdminKey": _admins(

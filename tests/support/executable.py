@@ -27,6 +27,7 @@ FOLDER = ROOT / "dist" / f"cloudgrpc-{__version__}-{platform.system().lower()}-{
 ARCHIVE = FOLDER.with_name(f"{FOLDER.name}.tar.gz")
 RELEASE_0_4_0 = "1df63262"
 RELEASE_0_5_0 = "ab349c22"
+RELEASE_0_6_0 = "0e1ede37"
 # The archives of earlier releases are kept here, each in a folder that is named after its commit.
 RELEASED_ARCHIVES = Path("/var/tmp/cloudgrpc-released")
 NODES = 2

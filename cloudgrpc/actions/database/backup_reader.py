@@ -7,6 +7,7 @@ database, so it also works on the disks of a drive that no longer runs.
 from __future__ import annotations
 
 import asyncio
+from contextlib import suppress
 from dataclasses import dataclass, replace
 from itertools import islice
 from typing import TYPE_CHECKING, TypeVar
@@ -16,9 +17,10 @@ from cloudgrpc.actions.database.sealed_files import SealedFiles
 from cloudgrpc.core.database import backup_format
 from cloudgrpc.core.database.change_log import paths_from
 from cloudgrpc.core.database.node_backups import BACKUPS, JOURNALS, SEGMENTS
+from cloudgrpc.core.database.timelines import heads
 from cloudgrpc.core.units import rfc3339
 from cloudgrpc.errors import BackupUnreadable, NoBackupFound
-from cloudgrpc.meta.database import folding
+from cloudgrpc.meta.database import folding, journal
 from cloudgrpc.meta.database.restoring import parts_of
 from cloudgrpc.system.shielding import shielded
 
@@ -26,8 +28,9 @@ if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Callable, Sequence
     from pathlib import Path
 
-    from cloudgrpc.actions.database.sealed_files import Keys, SealedFile, Stores
+    from cloudgrpc.actions.database.sealed_files import Keys, Listing, SealedFile, Stores
     from cloudgrpc.core.database.node_backups import Manifest
+    from cloudgrpc.core.database.timelines import History, LogPoint
 
 T = TypeVar("T")
 
@@ -37,6 +40,7 @@ class StoredBackup:
     """A moment that can be restored. `after_gap`: later segments, to which no chain leads from here.
 
     `fallback`: the same moment from an earlier whole backup, with more of the log.
+    `is_abandoned`: it doesn't lead up to the end of the newest timeline.
     """
 
     name: str
@@ -44,6 +48,7 @@ class StoredBackup:
     segments: Sequence[SealedFile] = ()
     after_gap: Sequence[SealedFile] = ()
     fallback: StoredBackup | None = None
+    is_abandoned: bool = False
 
     @property
     def files(self) -> list[SealedFile]:
@@ -57,6 +62,10 @@ class StoredBackup:
     @property
     def manifest(self) -> Manifest:
         return self.files[-1].manifest
+
+    @property
+    def point(self) -> LogPoint:
+        return self.files[-1].point
 
     @property
     def moment(self) -> int:
@@ -84,8 +93,35 @@ class StoredBackup:
 
 
 @dataclass(frozen=True)
+class Timeline:
+    """The files that lead up to a point which nothing else follows, in order. `core.database.timelines` explains it.
+
+    `end`: its last state that can be restored, or None if it has no full backup.
+    """
+
+    point: LogPoint
+    generation: int
+    files: list[SealedFile]
+    end: StoredBackup | None
+
+    @property
+    def made_at(self) -> int:
+        return self.files[-1].made_at
+
+    @property
+    def replayable_files(self) -> list[SealedFile]:
+        """Return the files that have its last payments and revocations. A gap doesn't matter to their replay."""
+        return [*self.end.files, *self.end.after_gap] if self.end else self.files
+
+    def files_outside(self, history: History) -> list[SealedFile]:
+        return [file for file in self.files if not file.point.is_in(history)]
+
+
+@dataclass(frozen=True)
 class Found:
-    """The moments that the series keeps, the newest first. `by_name` also has the positions between them.
+    """The moments that the series keeps. `by_name` also has the positions between them.
+
+    `backups` has those of the newest timeline, newest first, and then the abandoned ones. `timelines` is newest first.
 
     `missing`: the nodes of the newest one that did not answer. `unreadable`: the later files that have another key.
     `suspects`: the nodes that have pieces which the gateway did not write.
@@ -97,6 +133,9 @@ class Found:
     unreadable: list[str]
     suspects: list[str]
     answered: set[str]
+    timelines: list[Timeline]
+    bases: Listing
+    segments: Listing
 
     def named(self, name: str) -> StoredBackup:
         """Raises: NoBackupFound, BackupUnreadable."""
@@ -121,10 +160,11 @@ class BackupReader:
         # These are the suspects of the last search.
         self.suspects: list[str] = []
 
-    async def find(self) -> Found:
+    async def find(self, *, is_quick: bool = False) -> Found:
+        """Search the nodes. `is_quick` is as for `SealedFiles.find`."""
         # A backup is written after the segments that it needs, so it is listed before them.
-        bases = await self.bases.find()
-        segments = await self.segments.find()
+        bases = await self.bases.find(is_quick=is_quick)
+        segments = await self.segments.find(is_quick=is_quick)
         self.suspects = sorted(bases.suspects | segments.suspects)
         answered = bases.answered & segments.answered
         unreadable = [*bases.unreadable, *segments.unreadable]
@@ -138,20 +178,52 @@ class BackupReader:
             for position, moment in moments.items():
                 by_position[position] = replace(moment, fallback=by_position.get(position))
             kept_positions |= {min(moments), last.position, *last.manifest.kept_positions}
-        if not by_position:
-            return Found([], {}, [], unreadable, self.suspects, answered)
 
-        end = max(by_position)
-        after_gap = sorted((one for one in segments.files if one.end > end), key=lambda one: one.end)
-        by_position[end] = replace(by_position[end], after_gap=after_gap)
+        timelines = _timelines(bases.files, segments.files, by_position)
+        ends = [timeline.end for timeline in timelines if timeline.end]
+        if not ends:
+            return Found([], {}, [], unreadable, self.suspects, answered, timelines, bases, segments)
+
+        for end in reversed(ends):
+            by_position[end.position] = end
+            kept_positions |= {end.position, *end.manifest.kept_positions}
+        newest = ends[0]
+        if timelines[0].end is None:
+            by_position[newest.position] = replace(newest, after_gap=[*newest.after_gap, *timelines[0].files])
+        for position, moment in by_position.items():
+            if not newest.point.includes(moment.point):
+                by_position[position] = replace(moment, is_abandoned=True)
+        kept = [by_position[position] for position in sorted(kept_positions & by_position.keys(), reverse=True)]
         return Found(
-            backups=[by_position[position] for position in sorted(kept_positions & by_position.keys(), reverse=True)],
+            backups=sorted(kept, key=lambda one: one.is_abandoned),
             by_name={one.name: one for one in by_position.values()},
-            missing=sorted({*by_position[end].manifest.node_ids} - answered),
-            unreadable=[name for name in unreadable if name > end],
+            missing=sorted({*newest.manifest.node_ids} - answered),
+            unreadable=[name for name in unreadable if name > newest.position],
             suspects=self.suspects,
             answered=answered,
+            timelines=timelines,
+            bases=bases,
+            segments=segments,
         )
+
+    async def read_last_records(self, timeline: Timeline) -> journal.Records:
+        """Do as `read_records` for the end of a timeline, from an earlier full backup if necessary."""
+        after_gap = timeline.end.after_gap if timeline.end else ()
+        *others, last = [[*way.files, *after_gap] for way in timeline.end.ways] if timeline.end else [timeline.files]
+        for files in others:
+            with suppress(BackupUnreadable):
+                return await self.read_records(files)
+        return await self.read_records(last)
+
+    async def read_records(self, files: Sequence[SealedFile]) -> journal.Records:
+        """Return the payments and revocations in these files, applied in order. Raises: BackupUnreadable, LocalFile."""
+        kinds = {kind.prefix: kind for kind in (self.bases, self.segments, self.journals)}
+        records = journal.Records()
+        with spool.opened(self.folder) as file:
+            for stored in files:
+                await spool.receive(file, kinds[stored.prefix].read(stored))
+                await in_thread(lambda: records.add(file))
+        return records
 
     def read(self, backup: StoredBackup) -> AsyncIterator[bytes]:
         """Yield a backup's file with the state of that moment. Raises: BackupUnreadable, LocalFile."""
@@ -204,6 +276,34 @@ class BackupReader:
             pieces = backup_format.write(parts)
             while (piece := await in_thread(lambda: next(pieces, None))) is not None:
                 yield piece
+
+
+def _timelines(
+    bases: Sequence[SealedFile], segments: Sequence[SealedFile], moments: dict[str, StoredBackup]
+) -> list[Timeline]:
+    """Group the files into timelines, newest first. `moments` has all that can be restored, by position."""
+    files = sorted([*bases, *segments], key=lambda file: file.point.position)
+    timelines = []
+    for head in heads(file.point for file in files):
+        own_files = [file for file in files if head.includes(file.point)]
+        own_moments = [moment for moment in moments.values() if head.includes(moment.point)]
+        generation = own_files[-1].manifest.generation
+        if not head.writer:
+            # These files don't say which timeline they belong to. Each restore began a new chain, so anything that
+            # follows an earlier chain was written by a replaced server.
+            chain_start = max(
+                (file.name for file in own_files if not file.is_segment and file.start == file.name), default=""
+            )
+            own_moments = [moment for moment in own_moments if moment.base.name >= chain_start]
+        end = max(own_moments, key=lambda moment: moment.position, default=None)
+        if end:
+            unreachable = [file for file in own_files if file.is_segment and file.end not in moments]
+            end = replace(end, after_gap=[file for file in unreachable if file.end > end.position])
+        if end and not head.writer:
+            # After `upgrade --back`, the earlier release has taken over from the files before its backup.
+            generation = max(file.manifest.generation for file in files if file.point.position <= end.base.name)
+        timelines.append(Timeline(head, generation, own_files, end))
+    return sorted(timelines, key=lambda timeline: (timeline.generation, timeline.point.position), reverse=True)
 
 
 def _moments_from(base: SealedFile, segments: Sequence[SealedFile]) -> dict[str, StoredBackup]:

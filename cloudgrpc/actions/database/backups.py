@@ -12,7 +12,17 @@ from cloudgrpc.actions.database import spool
 from cloudgrpc.actions.database.restored_access import Review, review
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.errors import DatabaseDamaged, NotRestored
-from cloudgrpc.meta.database import backup, integrity, recent_backups, restored_access, restoring, revocation_replay
+from cloudgrpc.meta.database import (
+    backup,
+    change_log,
+    integrity,
+    money_replay,
+    recent_backups,
+    restored_access,
+    restoring,
+    revocation_replay,
+    rollback,
+)
 from cloudgrpc.meta.events import events
 
 if TYPE_CHECKING:
@@ -24,6 +34,7 @@ if TYPE_CHECKING:
     from cloudgrpc.actions.nodes.nodes import Nodes
     from cloudgrpc.core.accounts.operators import Operator
     from cloudgrpc.core.database.backup_format import Header
+    from cloudgrpc.core.database.timelines import LogPoint
     from cloudgrpc.meta.database.backup import Made
     from cloudgrpc.meta.database.journal import Records
     from cloudgrpc.meta.database.restored_access import Counts, Selection
@@ -88,22 +99,31 @@ class Backups:
         *,
         with_keys: bool = False,
         is_move: bool = False,
+        point: LogPoint | None = None,
+        replaces_database: bool = False,
     ) -> Restored:
         """Restore a backup with the revocations of `later` into this empty gateway, which is read-only from then on.
 
         Raises: GatewayNotEmpty, BackupUnreadable, LocalFile.
 
         `with_keys` also restores the users' access keys. `is_move` means that nothing has changed since the backup,
-        because the old server was stopped for a move.
+        because the old server was stopped for a move. `point`: where a backup from the nodes is in the change log.
+        `replaces_database`: the gateway is behind the nodes, not empty. It keeps only payments and revocations.
         """
 
         def restore_and_revoke(file: BinaryIO) -> Restored:
+            replaced = rollback.clear_for_restore() if replaces_database else None
             restored = restoring.restore(file, operator.name, with_keys=with_keys, is_move=is_move)
+            change_log.adopt_history(point, restored.made_at)
             revocation_replay.replay_within_restore(later)
+            if replaced:
+                revocation_replay.replay(replaced)
+                money_replay.replay(replaced)
             return restored
 
         # This is checked first, so that the client does not send gigabytes in vain.
-        await self._db.read(restoring.check_empty)
+        if not replaces_database:
+            await self._db.read(restoring.check_empty)
         with spool.opened(self._folder) as file:
             await spool.receive(file, pieces)
             restored = await self._db.run(restore_and_revoke, file)

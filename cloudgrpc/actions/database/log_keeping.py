@@ -2,6 +2,7 @@
 
 A whole backup may serve for months, while nodes die, join and miss segments. So the nodes' lists are compared with the
 database now and then. Each step can be repeated, and nothing is deleted before its replacement is stored.
+The files of other timelines are deleted only when those have expired.
 """
 
 from __future__ import annotations
@@ -20,15 +21,17 @@ from cloudgrpc.core.clock import SECOND_US
 from cloudgrpc.core.database.change_log import has_outgrown, paths_from, replaces, to_merge
 from cloudgrpc.core.database.node_backups import serial_of
 from cloudgrpc.errors import CloudError
-from cloudgrpc.meta.database import change_log, node_backups
+from cloudgrpc.meta.database import abandoned_timelines, change_log, node_backups, restore_mode, rollback
 from cloudgrpc.system import clock
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
+    from cloudgrpc.actions.database.backup_reader import Found
     from cloudgrpc.actions.database.backup_store import BackupStore
     from cloudgrpc.actions.database.log_shipping import LogShipper
     from cloudgrpc.actions.database.sealed_files import Listing, SealedFile
+    from cloudgrpc.actions.database.timelines import Timelines
     from cloudgrpc.actions.nodes.nodes import Nodes
     from cloudgrpc.config import Upkeep
     from cloudgrpc.meta.database.models import NodeBackup
@@ -58,8 +61,10 @@ class LogKeeper:
         nodes: Nodes,
         settings: Upkeep,
         *,
+        timelines: Timelines,
         way_back_at: Callable[[], int | None],
     ) -> None:
+        self._timelines = timelines
         self._db = database
         self._store = store
         self._shipper = shipper
@@ -84,7 +89,8 @@ class LogKeeper:
         if not series.log.position:
             return
         taker_ids = set(await self._store.takers())
-        facts = (taker_ids, series.base and series.base.name, plan.is_past_grace)
+        expired_positions = await self._db.read(abandoned_timelines.expired_positions)
+        facts = (taker_ids, series.base and series.base.name, plan.is_past_grace, expired_positions)
         is_any_spinning = bool(taker_ids - await self._nodes.resting())
         is_routine_due = is_any_spinning and clock.monotonic() - self._compared_s >= IDLE_S
         has_news = facts != self._compared_facts or is_routine_due
@@ -108,6 +114,9 @@ class LogKeeper:
 
     async def thin(self) -> None:
         """Forget the moments that are no longer kept, and delete the files that only they have needed."""
+        found = await self._timelines.compare()
+        if await self._db.read(restore_mode.is_restored):
+            return
         gone = await self._db.run(node_backups.thin, self._every_us, self._grace_us)
         series, plan = await self._db.read(self._look)
         if not series.attempts:
@@ -118,14 +127,26 @@ class LogKeeper:
         def is_ours_to_delete(name: str) -> bool:
             return plan.is_past_grace or name >= series.log.first_name
 
-        def is_needless_base(name: str, _node_id: str) -> bool:
+        def is_needless_base(name: str) -> bool:
             return name in gone or (is_ours_to_delete(name) and name not in staying and name < max(staying))
 
-        def is_needless_segment(name: str, _node_id: str) -> bool:
+        def is_needless_segment(name: str) -> bool:
             return is_ours_to_delete(name) and serial_of(name) <= oldest_serial
 
-        await self._store.delete(self._store.bases, is_needless_base)
-        await self._store.delete(self._store.segments, is_needless_segment)
+        protection = await self._timelines.protection(found)
+        # An abandoned timeline may be the only good backup until this one has its own.
+        expired = protection.expired if series.is_logged and not series.failure else set()
+
+        def unless_protected(is_needless: Callable[[str], bool]) -> Callable[[str, str], bool]:
+            # A node that wasn't compared may have a timeline that nobody knows of yet.
+            return lambda name, node_id: (
+                node_id in found.answered and name not in protection.kept and (name in expired or is_needless(name))
+            )
+
+        await self._store.delete(self._store.bases, unless_protected(is_needless_base))
+        await self._store.delete(self._store.segments, unless_protected(is_needless_segment))
+        if await self._db.read(abandoned_timelines.expired_positions):
+            await self._db.run(rollback.expire_timelines)
         if plan.is_past_grace and await asyncio.to_thread(self._way_back_at) is None:
             await self._store.delete(self._store.journals, lambda name, _: name <= series.log.last_name)
 
@@ -137,9 +158,11 @@ class LogKeeper:
         """Compare the nodes with the database, and mend what differs. Return whether nothing is left to do."""
         # The database is read first, so the nodes already have all that it names.
         series = await self._db.read(node_backups.series)
-        bases = await self._store.bases.find(is_quick=True)
-        segments = await self._store.segments.find(is_quick=True)
-        self._store.suspects = sorted(bases.suspects | segments.suspects)
+        found = await self._timelines.compare()
+        if await self._db.read(restore_mode.is_read_only):
+            return False
+        bases = found.bases
+        segments = found.segments
 
         latest = max((file.end or file.name for file in (*bases.files, *segments.files)), default="")
         if _needs_new_end(await self._shipper.settled_series(), latest):
@@ -150,9 +173,9 @@ class LogKeeper:
             is_done = await self._replicate(series, series.base, bases, segments)
         if chosen := to_merge(_runs(series, segments.files)):
             await self._merge(chosen, series, segments)
-            segments = await self._store.segments.find(is_quick=True)
+            found = await self._timelines.compare()
             is_done = False
-        await self._delete_merged(series, segments)
+        await self._delete_merged(series, found)
         return is_done
 
     async def _replicate(self, series: Series, row: NodeBackup, bases: Listing, segments: Listing) -> bool:
@@ -207,13 +230,18 @@ class LogKeeper:
             ranked = await self._store.ranked(series.node_ids)
             await self._store.spread(self._store.segments, name, manifest, file, ranked)
 
-    async def _delete_merged(self, series: Series, segments: Listing) -> None:
+    async def _delete_merged(self, series: Series, found: Found) -> None:
         """Delete the segments that a merged one spans: where that lies, and everywhere once it has all its copies."""
+        segments = found.segments
         in_use = [segment for run in _runs(series, segments.files) for segment in run]
         replacements = {other.name: one for one in in_use for other in segments.files if replaces(one, other)}
         if not replacements:
             return
         copies = await self._store.copies()
+        # A segment of another timeline can lie between the same names, without being part of the merged one.
+        protection = await self._timelines.protection(found)
+        for name in protection.kept | protection.expired:
+            replacements.pop(name, None)
 
         def is_replaced(name: str, node_id: str) -> bool:
             merged = replacements.get(name)

@@ -22,8 +22,10 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from cloudgrpc.actions.database.backup_store import BackupStore
+    from cloudgrpc.actions.database.timelines import Timelines
     from cloudgrpc.actions.nodes.nodes import Nodes
     from cloudgrpc.config import Upkeep
+    from cloudgrpc.core.database.timelines import LogPoint
     from cloudgrpc.meta.database.backup import Made
     from cloudgrpc.meta.db import Database
     from cloudgrpc.meta.nodes.nodes import NodeState
@@ -57,8 +59,11 @@ class LogShipper:
         settings: Upkeep,
         way_back_at: Callable[[], int | None],
         *,
+        timelines: Timelines,
         is_on_trial: bool,
     ) -> None:
+        self._timelines = timelines
+        self._writer = change_log.Writer()
         self._is_on_trial = is_on_trial
         self._db = database
         self._store = store
@@ -127,9 +132,13 @@ class LogShipper:
         return await self._db.read(node_backups.intact_names, self._grace_us - min(self._every_us, self._grace_us // 2))
 
     async def manifest_of(self, made: Made) -> Manifest:
-        return Manifest(made.made_at, made.size_bytes, sorted(await self._nodes.view()), await self.held())
+        generation = (await self._db.read(restore_mode.state)).generation
+        node_ids = sorted(await self._nodes.view())
+        return Manifest(made.made_at, made.size_bytes, node_ids, await self.held(), generation=generation)
 
     async def _ship(self, after: str = "", *, is_forced: bool = False) -> None:
+        await self._timelines.wait_for_first_check()
+        await self._timelines.check()
         # After another gateway was faster, a further segment makes sure that the stray one is not taken for the end.
         while not await self._try_segment(after, is_forced=is_forced):
             log.debug("another gateway has continued the change log")
@@ -137,18 +146,23 @@ class LogShipper:
     async def _try_segment(self, after: str, *, is_forced: bool) -> bool:
         """Write the next segment, unless the chain has ended. Return False if another gateway has gone on meanwhile."""
         series = await self._db.read(node_backups.series)
-        if not series.log.position:
+        if not series.log.position or (not is_forced and await self._db.read(restore_mode.is_read_only)):
             return True
         ranked = await self._store.ranked(series.node_ids)
-        position, kept_positions = await self._db.run(_begin_segment, self._every_us, after)
         with spool.opened(self._store.folder) as file:
             written = await self._db.read(change_marks.write_segment, file, __version__)
-            if written.start != series.log.position:
+            # The name is given after the snapshot, so a standby that knows the name has every change in the segment.
+            begun = await self._db.run(_begin_segment, written.start, self._writer, self._every_us, after)
+            if begun is None:
                 return False
+            point, kept_positions = begun
+            position = point.position
             manifest = await self.manifest_of(written.made)
             manifest.log_start = written.start
             manifest.log_end = position
             manifest.kept_positions = kept_positions
+            manifest.writer = point.writer
+            manifest.history = point.history
             holders = await self._store.spread(self._store.segments, position, manifest, file, ranked)
         if is_forced or journal.is_changed_by(written.made):
             await self._write_journal(position, ranked)
@@ -173,9 +187,13 @@ def _waiting() -> tuple[bool, bool, int]:
     return is_open, change_marks.has_urgent(), change_marks.count()
 
 
-def _begin_segment(every_us: int, after: str) -> tuple[str, list[str]]:
-    """Return the position of a new segment, and the earlier positions that stay restorable."""
-    position = change_log.new_name(after)
+def _begin_segment(
+    start: str, writer: change_log.Writer, every_us: int, after: str
+) -> tuple[LogPoint, list[str]] | None:
+    """Return the end of a new segment and the earlier positions that stay restorable, or None if the log has moved."""
+    if not start or change_log.locked_state().position != start:
+        return None
+    point = change_log.new_point(writer, after)
     change_log.note_behind()
     node_backups.keep_position(every_us)
-    return position, node_backups.series().kept_positions
+    return point, node_backups.series().kept_positions

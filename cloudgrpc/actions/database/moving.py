@@ -15,7 +15,7 @@ from cloudgrpc.actions.cached import Cached
 from cloudgrpc.chunks.base import Chunk
 from cloudgrpc.core.database.node_backups import MARKS, generation_of, mark_id
 from cloudgrpc.errors import CloudError, DriveReplaced
-from cloudgrpc.meta.database import moving, restore_mode
+from cloudgrpc.meta.database import moving, restore_mode, rollback
 from cloudgrpc.system import clock
 
 if TYPE_CHECKING:
@@ -107,7 +107,7 @@ class Moving:
             except CloudError:
                 if not force:
                     raise
-            await self._db.run(moving.resume, operator.name, force=force)
+            await self._db.run(rollback.resume, operator.name, self._mode.grace_us, force=force)
             self._mode.forget()
 
     async def is_paused(self) -> bool:

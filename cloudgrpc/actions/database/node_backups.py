@@ -16,7 +16,7 @@ from cloudgrpc.core.monitoring.concerns import (
     Concern,
 )
 from cloudgrpc.errors import CloudError, DriveMoving, DriveRestored, NodesTooFew
-from cloudgrpc.meta.database import change_log, node_backups, recent_backups, restore_mode
+from cloudgrpc.meta.database import abandoned_timelines, change_log, node_backups, recent_backups, restore_mode
 from cloudgrpc.system import clock
 
 if TYPE_CHECKING:
@@ -28,6 +28,7 @@ if TYPE_CHECKING:
     from cloudgrpc.actions.database.key_repair import LiveKeyRepair
     from cloudgrpc.actions.database.log_keeping import LogKeeper
     from cloudgrpc.actions.database.log_shipping import LogShipper
+    from cloudgrpc.actions.database.timelines import Timelines
     from cloudgrpc.actions.nodes.nodes import Nodes
     from cloudgrpc.config import Upkeep
     from cloudgrpc.meta.database.models import NodeBackup
@@ -73,8 +74,11 @@ class NodeBackups:
         shipper: LogShipper,
         keeper: LogKeeper,
         key_repair: LiveKeyRepair,
+        timelines: Timelines,
         trial: Trial,
     ) -> None:
+        self._timelines = timelines
+        self._writer = change_log.Writer()
         self._key_repair = key_repair
         self._db = database
         self._backups = backups
@@ -130,7 +134,7 @@ class NodeBackups:
         """Return the names of the moments that still have all their chunks."""
         series = await self._db.read(node_backups.series)
         if series.base or not found.backups:
-            held = set(await self._shipper.held())
+            held = {*await self._shipper.held(), *await self._db.read(abandoned_timelines.intact_names)}
             if series.is_logged and not series.log.failure:
                 held.add(series.log.position)
         else:
@@ -223,7 +227,7 @@ class NodeBackups:
         await self._shipper.round()
         last_name = await self._last_name()
         attempt = await self._db.run(
-            node_backups.begin, self._store.key_id, last_name, is_stopped=is_stopped, is_last=is_last
+            node_backups.begin, self._store.key_id, last_name, self._writer, is_stopped=is_stopped, is_last=is_last
         )
         try:
             await self._write(attempt, is_last=is_last)
@@ -236,17 +240,20 @@ class NodeBackups:
 
     async def _last_name(self) -> str:
         """Return the greatest name on the nodes. An earlier server may have given it by a clock that was ahead."""
-        listings = [await kind.find(is_quick=True) for kind in (self._store.bases, self._store.segments)]
-        return max((file.name for listing in listings for file in listing.files), default="")
+        found = await self._timelines.compare()
+        return max((file.name for file in (*found.bases.files, *found.segments.files)), default="")
 
     async def _write(self, attempt: NodeBackup, *, is_last: bool) -> None:
         """Write a whole backup onto the nodes. The log goes on meanwhile, because this may take hours."""
         series = await self._db.read(node_backups.series)
+        history = await self._db.read(change_log.history_of, series.log)
         ranked = await self._store.ranked(series.node_ids)
         async with self._backups.snapshot(with_keys=True, is_last=is_last) as (file, made, hold_id):
             try:
                 manifest = await self._shipper.manifest_of(made)
                 manifest.is_last = is_last
+                manifest.writer = self._writer.writer_id
+                manifest.history = history
                 if attempt.log_start:
                     # A segment that was under way may be older than the snapshot. This one is certainly later.
                     await self._shipper.force()

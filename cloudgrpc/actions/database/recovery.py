@@ -1,7 +1,7 @@
 """Restore a drive, and keep the money and the revocations that the nodes know from after the restored moment.
 
 An operator who goes back on purpose wants the earlier files, but must neither lose a payment nor bring back what was
-revoked. So those are taken from the end of the change log, and from the journals that earlier releases have left.
+revoked. So those are taken from the end of each timeline, and from the journals that earlier releases have left.
 """
 
 from __future__ import annotations
@@ -12,24 +12,25 @@ from contextlib import suppress
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.database import spool
 from cloudgrpc.actions.database.key_repair import BackupKeyRepair
 from cloudgrpc.core.clock import SECOND_US
 from cloudgrpc.core.database.node_backups import next_name
-from cloudgrpc.errors import BackupUnreadable, MoveOutdated
-from cloudgrpc.meta.database import journal, money_replay, restore_mode, revocation_replay
+from cloudgrpc.errors import BackupUnreadable, MoveOutdated, NoNewerState
+from cloudgrpc.meta.database import abandoned_timelines, money_replay, restore_mode, revocation_replay
 from cloudgrpc.meta.encryption import sealing, stored_keys
 from cloudgrpc.system import clock
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Collection
 
-    from cloudgrpc.actions.database.backup_reader import Found
+    from cloudgrpc.actions.database.backup_reader import Found, StoredBackup
     from cloudgrpc.actions.database.backup_store import BackupStore
     from cloudgrpc.actions.database.backups import Backups
-    from cloudgrpc.actions.database.sealed_files import Listing, SealedFile, SealedFiles
+    from cloudgrpc.actions.database.sealed_files import Listing, SealedFile
+    from cloudgrpc.actions.database.timelines import Timelines
     from cloudgrpc.actions.nodes.nodes import Nodes
     from cloudgrpc.core.accounts.operators import Operator
+    from cloudgrpc.core.database.timelines import LogPoint
     from cloudgrpc.meta.database.journal import Records
     from cloudgrpc.meta.database.restoring import Restored
     from cloudgrpc.meta.db import Database
@@ -45,24 +46,11 @@ class _Replay:
     node_ids: set[str]
 
 
-@dataclass(frozen=True)
-class _Source:
-    """Files that together give one state of the money and the revocations.
-
-    `is_essential`: the drive must not open if they cannot be read, because nothing later has the same.
-    """
-
-    files: list[tuple[SealedFiles, SealedFile]]
-    is_essential: bool
-
-    @property
-    def made_at(self) -> int:
-        _, last = self.files[-1]
-        return last.manifest.made_at
-
-
 class Recovery:
-    def __init__(self, database: Database, backups: Backups, store: BackupStore, nodes: Nodes) -> None:
+    def __init__(
+        self, database: Database, backups: Backups, store: BackupStore, nodes: Nodes, timelines: Timelines
+    ) -> None:
+        self._timelines = timelines
         self._db = database
         self._backups = backups
         self._store = store
@@ -77,7 +65,7 @@ class Recovery:
         """Restore an operator's own backup into this empty gateway. Raises as `Backups.restore`."""
         later = []
         if await self._db.read(restore_mode.awaits_backup):
-            later = await self._read_before_restore(await self._store.find(), restored_moment=None)
+            later = await self._read_before_restore(await self._store.find(), restored=None)
         return await self._restore_with_good_keys(operator, pieces, later)
 
     async def restore(
@@ -99,11 +87,32 @@ class Recovery:
             raise MoveOutdated(name=name)
         later = []
         if not is_move and await self._db.read(restore_mode.awaits_backup):
-            later = await self._read_before_restore(found, backup.moment)
+            later = await self._read_before_restore(found, backup)
+        return await self._restore_by_any_way(operator, backup, later, with_keys=is_newest, is_move=is_move)
+
+    async def restore_newer_state(self, operator: Operator) -> Restored:
+        """Replace the database of a read-only server with the newer state on the nodes, completely or not at all.
+
+        Raises: NoNewerState, BackupUnreadable, LocalFile.
+        """
+        found = await self._store.find()
+        await self._timelines.record(found)
+        # The access keys that were revoked on any timeline are then revoked in the restored state too.
+        await self._timelines.replay(found)
+        row = await self._db.read(abandoned_timelines.alternative)
+        if row is None or row.restore_name not in found.by_name:
+            raise NoNewerState
+        backup = found.named(row.restore_name)
+        with_keys = not (found.unreadable or found.missing or backup.gap)
+        return await self._restore_by_any_way(operator, backup, [], with_keys=with_keys, replaces_database=True)
+
+    async def _restore_by_any_way(
+        self, operator: Operator, backup: StoredBackup, later: list[Records], **options: bool
+    ) -> Restored:
         while True:
             try:
                 pieces = self._store.read(backup)
-                return await self._restore_with_good_keys(operator, pieces, later, with_keys=is_newest, is_move=is_move)
+                return await self._restore_with_good_keys(operator, pieces, later, backup.point, **options)
             except BackupUnreadable as error:
                 # The full backup may be damaged on the nodes, or have been made from a damaged database.
                 if backup.fallback is None:
@@ -112,11 +121,16 @@ class Recovery:
                 backup = backup.fallback
 
     async def _restore_with_good_keys(
-        self, operator: Operator, pieces: AsyncIterator[bytes], later: list[Records], **options: bool
+        self,
+        operator: Operator,
+        pieces: AsyncIterator[bytes],
+        later: list[Records],
+        point: LogPoint | None = None,
+        **options: bool,
     ) -> Restored:
         """Do as `Backups.restore`, but take any damaged encryption key from an earlier restore point."""
         key_repair = BackupKeyRepair(self._store, sealing.keyring())
-        restored = await self._backups.restore(operator, key_repair.repaired(pieces), later, **options)
+        restored = await self._backups.restore(operator, key_repair.repaired(pieces), later, point=point, **options)
         await self._db.run(stored_keys.note_repaired, key_repair.repaired_count)
         return restored
 
@@ -143,31 +157,47 @@ class Recovery:
             deadline_s = self._deadlines_s.setdefault(state.restored_at, clock.monotonic() + patience_s)
             return online_ids == set(nodes) or clock.monotonic() >= deadline_s
 
-    async def _read_before_restore(self, found: Found, restored_moment: int | None) -> list[Records]:
+    async def _read_before_restore(self, found: Found, restored: StoredBackup | None) -> list[Records]:
         """Return what the nodes know, so that the restore's own transaction can apply the revocations.
 
         A restore marks all nodes as offline, so `replay` could reach them only some seconds later. What cannot be read
         now is left to `replay`, which reports it.
         """
+        sources = [
+            [file] for file in _journals(await self._store.journals.find(), restored.moment if restored else None)
+        ]
+        sources += [
+            one.replayable_files for one in found.timelines if not (restored and restored.point.includes(one.point))
+        ]
         records = []
-        for source in self._sources(found, await self._store.journals.find(), restored_moment):
+        # The latest is first, as it may have removed a customer.
+        for files in sorted(sources, key=lambda files: files[-1].made_at, reverse=True):
             with suppress(BackupUnreadable):
-                records.append(await self._read(source))
+                records.append(await self._store.read_records(files))
         return records
 
     async def _replay(self, restored_moment: int) -> set[str]:
-        """Take over the money and the revocations of all sources, and return the nodes that answered."""
+        """Take over the money and the revocations of all sources, and return the nodes that answered.
+
+        An unreadable source raises an error only if nothing later has the same. Raises: BackupUnreadable.
+        """
         found = await self._store.find()
         journals = await self._store.journals.find()
-        for source in self._sources(found, journals, restored_moment):
+        await self._timelines.record(found)
+        failures = await self._timelines.replay(found)
+        for file in _journals(journals, restored_moment):
             try:
-                records = await self._read(source)
+                records = await self._store.read_records([file])
                 # Revocations come first, because a buyer is found by an address that one of them may have changed.
                 await self._db.run(revocation_replay.replay, records)
                 await self._db.run(money_replay.replay, records)
             except BackupUnreadable:
-                if source.is_essential:
+                if file is journals.files[0]:
                     raise
+        for timeline in found.timelines:
+            # Without a log, an unreadable backup may be why an older one was restored, and the journal has the money.
+            if timeline.point.position in failures and any(file.is_segment for file in timeline.replayable_files):
+                raise failures[timeline.point.position]
 
         # This sorts before the names of all files from that second on.
         restored_name = next_name("", restored_moment // SECOND_US, "")
@@ -177,25 +207,8 @@ class Recovery:
             raise BackupUnreadable(reason=reason)
         return found.answered & journals.answered
 
-    def _sources(self, found: Found, journals: Listing, restored_moment: int | None) -> list[_Source]:
-        """Return the sources beside the restored moment. The latest is first, as it may have removed a buyer.
 
-        Segments after a gap count here, because the replays only move payments forward, and check each revocation.
-        """
-        store = self._store
-        sources = [_Source([(store.journals, file)], file is journals.files[0]) for file in journals.files]
-        if found.backups:
-            newest = found.backups[0]
-            segments = [(store.segments, file) for file in (*newest.segments, *newest.after_gap)]
-            # Without a log, an unreadable backup may be why an older one was restored, and the journal has the money.
-            sources.append(_Source([(store.bases, newest.base), *segments], is_essential=bool(segments)))
-        others = [source for source in sources if source.made_at != restored_moment]
-        return sorted(others, key=lambda source: source.made_at, reverse=True)
-
-    async def _read(self, source: _Source) -> Records:
-        records = journal.Records()
-        with spool.opened(self._store.folder) as file:
-            for kind, stored in source.files:
-                await spool.receive(file, kind.read(stored))
-                await asyncio.to_thread(records.add, file)
-        return records
+def _journals(journals: Listing, restored_moment: int | None) -> list[SealedFile]:
+    """Return the journals beside the restored moment, latest first."""
+    others = [file for file in journals.files if file.made_at != restored_moment]
+    return sorted(others, key=lambda file: file.made_at, reverse=True)

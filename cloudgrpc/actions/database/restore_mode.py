@@ -23,10 +23,11 @@ class RestoreMode:
     """Knows whether the drive is read-only, after a restore or for a move.
 
     `sells`: whether this gateway has a Campay account. If so, payments must be compared with Campay's records before
-    changes are allowed again.
+    changes are allowed again. `grace_us`: how long other timelines stay on the nodes after that.
     """
 
-    def __init__(self, database: Database, *, sells: bool) -> None:
+    def __init__(self, database: Database, *, sells: bool, grace_us: int) -> None:
+        self.grace_us = grace_us
         self._db = database
         self._sells = sells
         self._is_read_only = Cached(partial(database.look, restore_mode.is_read_only), KNOWN_S, initial=False)
@@ -59,6 +60,8 @@ class RestoreMode:
         """
         if not is_opening:
             return await self._db.read(restore_mode.reconciliation, sells=self._sells)
-        found = await self._db.run(restore_mode.allow_writes, operator.name, sells=self._sells, force=force)
+        found = await self._db.run(
+            restore_mode.allow_writes, operator.name, self.grace_us, sells=self._sells, force=force
+        )
         self.forget()
         return found

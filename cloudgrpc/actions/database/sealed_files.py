@@ -10,12 +10,14 @@ import logging
 from collections import defaultdict
 from contextlib import suppress
 from dataclasses import astuple, dataclass, field
+from functools import cached_property
 from itertools import groupby
 from typing import TYPE_CHECKING
 
 from cloudgrpc.chunks import sealed
 from cloudgrpc.chunks.base import CHUNK_ID
 from cloudgrpc.core.database.node_backups import SEGMENTS, Manifest, Piece, split_first_piece
+from cloudgrpc.core.database.timelines import ANY_WRITER, LogPoint
 from cloudgrpc.core.encryption.sealing import TAG_BYTES
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
 from cloudgrpc.errors import BackupUnreadable, ChunkCorrupt, ChunkMissing, CloudError
@@ -61,6 +63,23 @@ class SealedFile:
     @property
     def end(self) -> str:
         return self.manifest.log_end
+
+    @property
+    def made_at(self) -> int:
+        return self.manifest.made_at
+
+    @property
+    def prefix(self) -> str:
+        return next(iter(self.pieces)).prefix
+
+    @property
+    def is_segment(self) -> bool:
+        return self.prefix == SEGMENTS
+
+    @cached_property
+    def point(self) -> LogPoint:
+        position = self.end if self.is_segment else self.name
+        return LogPoint(position, self.manifest.writer, self.manifest.history or {ANY_WRITER: position})
 
     @property
     def size_bytes(self) -> int:

@@ -83,10 +83,18 @@ def _restore_parser() -> Parser:
 
 def _reconcile_parser() -> Parser:
     prog = f"cloudgrpc admin {RECONCILE}"
-    words = "Show how many nodes and payments were checked after a restore. With --open, accept writes again."
-    parser = Parser(prog, words, f"{prog}\n{prog} --open --yes")
+    words = """
+    Show how many nodes and payments were checked after a restore. With --open, accept writes again.
+
+    If the nodes have a newer state than the database, --use-nodes returns to it, and --open continues without it.
+    """
+    parser = Parser(prog, words, f"{prog}\n{prog} --open --yes\n{prog} --use-nodes")
     parser.set_defaults(handler=_reconcile)
-    parser.add_argument("--open", action="store_true", help="accept writes again")
+    choice = parser.add_mutually_exclusive_group()
+    choice.add_argument("--open", action="store_true", help="accept writes again")
+    choice.add_argument(
+        "--use-nodes", action="store_true", help="replace the database with the newer state on the nodes"
+    )
     parser.add_argument("--force", action="store_true", help="with --open: even if not everything was checked")
     add_yes(parser)
     common.add_json(parser)
@@ -244,12 +252,17 @@ def _reconcile(client: AdminClient, args: argparse.Namespace) -> None:
     """
     if args.force and not args.open:
         raise UsageWrong(reason="--force needs --open")
+    if args.use_nodes:
+        _use_nodes(client, args)
+        return
     if args.open:
         terminal.check_can_ask(args)
     reply = client.reconcile_cluster()
     warning = [] if args.json and args.yes else restored_access.warning(client)
     if args.open and not reply.is_open:
         lines = [*_reconcile_lines(reply), *warning, reply.message]
+        if reply.newer_state_at:
+            lines.append(f"You will continue without the newer state. {_abandoning_words(reply)}")
         if not common.confirm_unless_yes(args, lines, "Accept writes again?"):
             return
         reply = client.reconcile_cluster(is_to_open=True, force=args.force)
@@ -260,12 +273,43 @@ def _reconcile(client: AdminClient, args: argparse.Namespace) -> None:
         for line in [*_reconcile_lines(reply), *warning]:
             common.print_status(line)
     common.print_status(reply.message)
+    _print_next_step(reply)
+
+
+def _print_next_step(reply: pb.ReconcileClusterResponse) -> None:
     if reply.is_open:
         print("Compare metadata and nodes with: cloudgrpc admin check")
+    elif reply.newer_state_at:
+        print("To return to the newer state on the nodes: cloudgrpc admin reconcile --use-nodes")
+        print("To continue from this database instead:    cloudgrpc admin reconcile --open   (--force: do not wait)")
+        print(_abandoning_words(reply))
     else:
         print(
             "When everything is checked, accept writes with: cloudgrpc admin reconcile --open   (--force: do not wait)"
         )
+
+
+def _use_nodes(client: AdminClient, args: argparse.Namespace) -> None:
+    terminal.check_can_ask(args)
+    lines = [
+        "The database will be replaced with the newer state on the nodes, and everyone will be signed out.",
+        "Of the changes that only this database has, just the payments and revocations are kept.",
+    ]
+    if not common.confirm_unless_yes(args, lines, "Return to the state on the nodes?"):
+        return
+    reply = client.restore_newer_state()
+    if args.json:
+        render.print_json(_reconcile_facts(client.reconcile_cluster()))
+        return
+    common.print_status(f"Returned to the state of {render.local_time(reply.made_at)}. The server is still read-only.")
+    print("Once the nodes have been checked, accept writes with: cloudgrpc admin reconcile --open")
+
+
+def _abandoning_words(reply: pb.ReconcileClusterResponse) -> str:
+    hours = render.count(round(reply.grace_s / 3600), "hour")
+    return (
+        f"Its payments and revocations are kept, and its files are deleted from the nodes {hours} after you continue."
+    )
 
 
 def _reconcile_lines(reply: pb.ReconcileClusterResponse) -> list[str]:
@@ -274,6 +318,7 @@ def _reconcile_lines(reply: pb.ReconcileClusterResponse) -> list[str]:
     facts = [
         ("Restored", render.local_time(reply.restored_at)),
         ("Backup of", render.local_time(reply.backup_made_at)),
+        ("Newer state", reply.newer_state_at and f"on the nodes, from {render.local_time(reply.newer_state_at)}"),
         ("Nodes waiting", ", ".join(reply.nodes_waiting) or "none; every node was checked"),
         ("Lost", lost if reply.chunks_lost else "nothing"),
         ("Payments", _payment_words(reply)),
@@ -306,11 +351,13 @@ def _reconcile_facts(reply: pb.ReconcileClusterResponse) -> dict[str, object]:
     files: some of the lost files, with owner and path.
     later_chunks: chunks on the nodes that belong to files stored after the backup.
     payments_unknown: payments that Campay has, and whose account or tier is unknown.
+    newer_state_at: the time of a newer state on the nodes, which --use-nodes restores.
     """
     return {
         "is_open": reply.is_open,
         "restored_at": reply.restored_at or None,
         "backup_made_at": reply.backup_made_at or None,
+        "newer_state_at": reply.newer_state_at or None,
         "nodes_waiting": list(reply.nodes_waiting),
         "chunks_lost": reply.chunks_lost,
         "files_lost": reply.files_lost,

@@ -59,7 +59,7 @@ def _run(client: AdminClient, args: argparse.Namespace) -> None:
     if args.restore:
         _restore(client, listing, args)
     elif args.json:
-        keys = ("name", "made_at", "size_bytes", "is_whole", "gap_until")
+        keys = ("name", "made_at", "size_bytes", "is_whole", "gap_until", "is_abandoned", "expires_at")
         backups = [{key: getattr(one, key) for key in keys} | {"nodes": [*one.node_ids]} for one in listing.backups]
         nodes = {"nodes_missing": [*listing.nodes_missing], "nodes_suspect": [*listing.nodes_suspect]}
         render.print_json({"backups": backups, **nodes, "unreadable": listing.unreadable})
@@ -130,4 +130,6 @@ def _doubts(listing: pb.ListNodeBackupsResponse, lost_ids: Collection[str] = ())
 def _row(backup: pb.NodeBackupInfo) -> list[str]:
     made = render.local_time(backup.made_at)
     whole = "yes" if backup.is_whole else "not sure"
+    if backup.is_abandoned:
+        made += f" (abandoned, expires {render.local_time(backup.expires_at)})" if backup.expires_at else " (abandoned)"
     return [backup.name, made, format_size(backup.size_bytes), whole, ", ".join(backup.node_ids)]

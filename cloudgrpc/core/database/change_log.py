@@ -8,6 +8,7 @@ segment leads from one position to a later one. It has the format of a backup, a
 
 Several segments may begin at one position: two gateways have written at once, a standby has taken over without the last
 commits, or a merged segment lies beside its parts. Every way through them still ends in a state that once existed.
+`timelines` tells which of those states lead up to each other.
 """
 
 from __future__ import annotations
@@ -79,7 +80,7 @@ def to_merge(runs: Sequence[Sequence[S]]) -> Sequence[S]:
 
 
 def replaces(merged: Segment, other: Segment) -> bool:
-    """Return whether a segment spans another one, which is then needless."""
+    """Return whether a segment spans another one. That makes it needless, unless another timeline uses it."""
     return merged is not other and merged.start <= other.start and other.end <= merged.end
 
 

@@ -42,6 +42,7 @@ class Manifest(msgspec.Struct):
     `log_start`, `log_end`: the positions of the change log that a segment connects, or between which a backup was made.
     Both are "" for a backup that no log follows.
     `kept_positions`: the earlier positions to which an operator could go back at that time.
+    `generation`, `writer`, `history`: the file's place in its timeline, see `timelines`. Empty up to 0.6.0.
     """
 
     made_at: int
@@ -52,6 +53,9 @@ class Manifest(msgspec.Struct):
     log_start: str = ""
     log_end: str = ""
     kept_positions: list[str] = []
+    generation: int = 0
+    writer: str = ""
+    history: dict[str, str] = {}
 
 
 def first_piece(manifest: Manifest, content: bytes) -> bytes:

@@ -237,7 +237,7 @@ def _of_data(facts: Facts) -> Iterator[Concern]:
         yield concerns.NoWrites(takers=facts.takers, quorum=facts.quorum)
     if facts.awaits_backup:
         yield concerns.DatabaseEmpty()
-    elif facts.restored_at is not None:
+    elif facts.restored_at is not None and not any(isinstance(one, concerns.DatabaseBehind) for one in facts.others):
         yield concerns.Restored(restored_at=facts.restored_at)
 
 

@@ -103,6 +103,39 @@ class Restored(Concern):
     restored_at: int
 
 
+class DatabaseBehind(Concern):
+    code = "database_behind"
+    words = "The server is read-only, because the nodes have changes up to {newer_at:minute} that its database lacks."
+    hint = "Return to the state on the nodes, or continue without those changes: cloudgrpc admin reconcile"
+    gravity = "critical"
+    newer_at: int
+
+
+class TimelineAbandoned(Concern):
+    code = "timeline_abandoned"
+    words = (
+        "Changes up to {made_at:minute} are missing from the database, except for payments and revocations."
+        " They will be deleted from the nodes on {expires_at:minute}."
+    )
+    hint = "[Until then, you can restore them from the restore point {name}. ]See: cloudgrpc admin backups"
+    made_at: int
+    expires_at: int
+    name: str
+
+
+class TimelineUnreadable(Concern):
+    code = "timeline_abandoned.unreadable"
+    words = (
+        "Changes up to {made_at:minute} are missing from the database. Their payments and revocations can't be read."
+        " They will be deleted from the nodes on {expires_at:minute}."
+    )
+    hint = "{error} Bring all nodes online, and check that the server has the newest recovery kit."
+    gravity = "critical"
+    made_at: int
+    expires_at: int
+    error: str
+
+
 class Moving(Concern):
     code = "moving"
     words = "The drive is read-only here, because it moves to another server."

@@ -110,6 +110,14 @@ class BuyerUnknown(Attention):
     words = "it is newer than the restored backup, and its account or tier is unknown: ask Campay again, or refund it"
 
 
+class UsedTwice(Attention):
+    code = "used_twice"
+    words = (
+        "its voucher or transaction was used again after the database went back, and only counts for payment {other_id}"
+    )
+    other_id: str
+
+
 class Overdue(Attention):
     code = "overdue"
     words = "Campay has reported no result for 72 hours"

@@ -27,6 +27,7 @@ do. A test checks that this file names every column that holds a moment. These n
     Plan.until_at, Plan.ended_at, Plan.settled_at are derived again at Plan.check_at.
     ChangeLog.tried_at          makes the next trial due
     ChangeLog.position_at, ChangeLog.behind_since_at are replaced by the next segment.
+    AbandonedTimeline.made_at, AbandonedTimeline.replayed_until_at repeat the times in the log on the nodes.
     Original.created_at         keeps its row for longer if the account has too many
     AccessKey.reminded_at       makes the next reminder due
     ConsoleSignOut.ended_at     keeps its row for longer
@@ -78,7 +79,7 @@ from cloudgrpc.meta.accounts.models import (
     Session,
     UsedChallenge,
 )
-from cloudgrpc.meta.database.models import Backup, ChangeLog, NodeBackup
+from cloudgrpc.meta.database.models import AbandonedTimeline, Backup, ChangeLog, NodeBackup
 from cloudgrpc.meta.files.models import Entry, Rewind, RewindHold
 from cloudgrpc.meta.jobs import queue
 from cloudgrpc.meta.jobs.models import Job
@@ -110,6 +111,7 @@ class Spans:
     upload_us: int
     resumable_upload_us: int
     closed_account_us: int
+    grace_us: int
 
 
 @dataclass(frozen=True, eq=False)
@@ -284,6 +286,8 @@ def _lifetimes(spans: Spans) -> list[Limit]:
         # This moment and the next would keep erased data in the backups on the nodes too long.
         Limit(NodeBackup.erased_at),
         Limit(ChangeLog.created_at),
+        # An abandoned timeline would keep erased data on the nodes too long.
+        Limit(AbandonedTimeline.expires_at, spans.grace_us),
         # A restored drive would keep waiting for its nodes.
         Limit(Cluster.restored_at),
         # This moment and the next would delay a scrub.

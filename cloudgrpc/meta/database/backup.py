@@ -27,7 +27,7 @@ from cloudgrpc.meta.accounts.models import (
     UsedChallenge,
 )
 from cloudgrpc.meta.clock.models import Clock
-from cloudgrpc.meta.database.models import Backup, ChangeLog, ChangeMark, NodeBackup
+from cloudgrpc.meta.database.models import AbandonedTimeline, Backup, ChangeLog, ChangeMark, NodeBackup
 from cloudgrpc.meta.db import is_postgres, lift_timeouts, now
 from cloudgrpc.meta.files.models import DisplacedEntry, DriveTotal, Entry, EntryChange, Rewind, RewindHold
 from cloudgrpc.meta.files.tree import below
@@ -87,6 +87,7 @@ LEFT_OUT: frozenset[type[Table]] = frozenset(
         Countdown,
         ChangeMark,
         ChangeLog,
+        AbandonedTimeline,
         Notice,
         ListedNotice,
         EntryChange,
@@ -101,6 +102,10 @@ KEPT = [table for table in TABLES if table not in LEFT_OUT]
 WITH_KEYS: list[type[Table]] = [*KEPT, AccessKey, Passkey]
 # Only the last backup before a move has these, too. Nothing can outdate them there.
 MOVED: list[type[Table]] = [Session, DeletingKey, MissingFile, Countdown, Notice, ListedNotice, Rewind, RewindHold]
+
+# These migrations change only tables in LEFT_OUT. Files don't name them, so that the release before them can still read
+# the backups and replay the change log after `upgrade --back`.
+STEPS_LEFT_OUT = frozenset({"0022_timelines"})
 
 
 @dataclass(frozen=True)
@@ -144,7 +149,7 @@ def write_rows(file: BinaryIO, program: str, sections: list[Section], steps: lis
     header = Header(
         cloudgrpc_backup=FORMAT,
         program=program,
-        schema=steps,
+        schema=[step for step in steps if step not in STEPS_LEFT_OUT],
         cluster_id=Cluster.get().cluster_id,
         made_at=now(),
         engine="postgres" if is_postgres() else "sqlite",

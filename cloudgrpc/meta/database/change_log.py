@@ -8,12 +8,15 @@ saw (compare and swap), so any gateway may write a segment.
 from __future__ import annotations
 
 import json
+from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
 from blake3 import blake3
+from peewee import fn
 
 from cloudgrpc.core.clock import SECOND_US
 from cloudgrpc.core.database.node_backups import next_name
+from cloudgrpc.core.database.timelines import ANY_WRITER, History, LogPoint, extended
 from cloudgrpc.meta import named_locks, prepared, schema
 from cloudgrpc.meta.database import change_marks, change_triggers
 from cloudgrpc.meta.database.models import ChangeLog, NodeBackup
@@ -24,6 +27,16 @@ if TYPE_CHECKING:
     from collections.abc import Collection
 
     from cloudgrpc.meta.database.change_marks import Written
+
+WRITER_DIGITS = 8
+
+
+@dataclass
+class Writer:
+    """A process's identity in the history of the log, and the last name that it was given. Both start empty."""
+
+    writer_id: str = ""
+    last_name: str = ""
 
 
 def state() -> ChangeLog:
@@ -86,12 +99,35 @@ def position_for_backup(name: str) -> str:
     return name
 
 
-def new_name(after: str = "") -> str:
-    """Return a name for a backup or a position that is greater than all earlier ones, and than `after`."""
+def history_of(log: ChangeLog) -> History:
+    if log.history:
+        history: History = json.loads(log.history)
+        return history
+    # Earlier releases kept no history, and those before 0.6.0 recorded names only with their backups.
+    last_name = max(log.last_name, NodeBackup.select(fn.MAX(NodeBackup.name)).scalar() or "")
+    # Without any name, the database is new, or was restored by one of them. All that is older leads up to it.
+    return {ANY_WRITER: last_name or next_name("", log.created_at // SECOND_US, "")}
+
+
+def adopt_history(point: LogPoint | None, made_at: int) -> None:
+    """Continue the history of a restored point. A backup file has none, so everything older than it counts."""
+    history = point.history if point else {ANY_WRITER: next_name("", min(made_at, now()) // SECOND_US, "")}
+    ChangeLog.update(history=json.dumps(history)).execute()
+
+
+def new_point(writer: Writer | None = None, after: str = "") -> LogPoint:
+    """Give a writer a name for a backup or a position that is greater than all earlier ones, and than `after`."""
     log = locked_state()
-    name = next_name(max(log.last_name, after), now() // SECOND_US, new_id())
-    ChangeLog.update(last_name=name, first_name=log.first_name or name).execute()
-    return name
+    writer = writer or Writer()
+    history = history_of(log)
+    # A database that lacks the writer's last name has gone back. The same ID would hide the names that it has lost.
+    if not writer.writer_id or history.get(writer.writer_id, "") < writer.last_name:
+        writer.writer_id = new_id()[:WRITER_DIGITS]
+    name = next_name(max(log.last_name, after, *history.values()), now() // SECOND_US, new_id())
+    writer.last_name = name
+    history = extended(history, writer.writer_id, name)
+    ChangeLog.update(last_name=name, first_name=log.first_name or name, history=json.dumps(history)).execute()
+    return LogPoint(name, writer.writer_id, history)
 
 
 def note_behind() -> None:

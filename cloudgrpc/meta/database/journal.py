@@ -13,13 +13,14 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from cloudgrpc.core.database.backup_format import Header, TableRows
+from cloudgrpc.core.database.backup_format import Header, Heading, TableRows
 from cloudgrpc.core.database.change_log import REMOVED
 from cloudgrpc.core.sharing.consent import BLOCKED
 from cloudgrpc.meta import schema
-from cloudgrpc.meta.accounts.models import Account, SiteSetting
+from cloudgrpc.meta.accounts.models import Account, AdminKey, SiteSetting
 from cloudgrpc.meta.database import backup, restoring
 from cloudgrpc.meta.database.models import Revocation
+from cloudgrpc.meta.db import rows
 from cloudgrpc.meta.links.models import Link, Report, TakenDown
 from cloudgrpc.meta.models import Cluster, fields_of
 from cloudgrpc.meta.nodes.models import Certificate
@@ -71,7 +72,14 @@ KEY_COLUMNS: dict[type[Table], tuple[str, ...]] = {
     IncomingTransaction: ("transaction_key",),
     IncomingReversal: ("reversal_id",),
     TransactionAlias: ("transaction_key",),
+    AdminKey: ("name",),
 }
+
+# A replay uses the rows of the other tables only to apply a change in one of these.
+REPLAYED_TABLES = (
+    *(Payment, Voucher, Revocation, SiteSetting),
+    *(IncomingTransaction, IncomingReversal, TransactionAlias, AdminKey),
+)
 
 
 # A segment of the change log with one of these tables outdates the journal.
@@ -85,6 +93,10 @@ class Records:
         self.cluster_id = ""
         self.rows: dict[type[Table], dict[str, Row]] = {table: {} for table in KEY_COLUMNS}
 
+    @property
+    def has_payments_or_revocations(self) -> bool:
+        return any(self.rows[table] for table in REPLAYED_TABLES)
+
     def add(self, file: BinaryIO) -> None:
         """Apply a journal, a backup or the next segment, whose digest the caller has checked. It needs no database.
 
@@ -97,9 +109,9 @@ class Records:
                 restoring.check_schema(part)
                 self.cluster_id = part.cluster_id
             elif table := tables_by_name.get(part.heading.table.removeprefix(REMOVED)):
-                self._add_rows(table, part)
+                self.add_rows(table, part)
 
-    def _add_rows(self, table: type[Table], part: TableRows) -> None:
+    def add_rows(self, table: type[Table], part: TableRows) -> None:
         for values in part.rows:
             row = dict(zip(part.heading.columns, values, strict=True))
             key = " ".join(str(row[column]) for column in KEY_COLUMNS[table])
@@ -107,6 +119,16 @@ class Records:
                 self.rows[table].pop(key, None)
             else:
                 self.rows[table][key] = row
+
+
+def read_database() -> Records:
+    """Return the rows that this database has in the journal's tables."""
+    records = Records()
+    records.cluster_id = Cluster.get().cluster_id
+    for table in KEY_COLUMNS:
+        heading = Heading(backup.name_of(table), backup.columns_of(table))
+        records.add_rows(table, TableRows(heading, rows(table.select())))
+    return records
 
 
 def is_changed_by(segment: backup.Made) -> bool:

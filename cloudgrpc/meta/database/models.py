@@ -96,6 +96,30 @@ class ChangeLog(Table):
     failure = TextField(default="")
     # The last trial of a restore began at this time.
     tried_at = BigIntegerField(null=True)
+    # A `core.database.timelines.History` as JSON, or "" if no name was given since the upgrade from 0.6.0 or earlier.
+    history = TextField(default="")
+
+
+class AbandonedTimeline(Table):
+    """A timeline on the nodes with changes that this database lacks."""
+
+    position = TextField(primary_key=True)
+    # Its last `core.database.timelines.LogPoint` as JSON.
+    point = TextField()
+    generation = BigIntegerField()
+    # The name of its newest restore point, or "" if none of its changes can be restored.
+    restore_name = TextField()
+    # The time of its last change.
+    made_at = BigIntegerField()
+    # The database has its payments and revocations up to this time, which is 0 if unknown.
+    replayed_until_at = BigIntegerField()
+    is_replayed = BooleanField(default=False)
+    # Admins are warned about it. They aren't if they left it by restoring an earlier point.
+    is_reported = BooleanField()
+    # Null while the server is read-only.
+    expires_at = BigIntegerField(null=True)
+    # The row in `Backup` that protects its chunks on full nodes.
+    hold_id = TextField(default="")
 
 
 class Revocation(Table):

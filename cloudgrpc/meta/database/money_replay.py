@@ -2,20 +2,25 @@
 
 The replay is a monotonic merge: it only moves a payment or voucher forward in its life. So it can be repeated, and the
 order of the files does not matter. In this module, `theirs` is a row of the file, and `ours` is the database's.
+
+The file may be from a timeline that turns up after this server has accepted writes. A voucher, a transaction ID or a
+receipt number may then have been used on both. The database's payment keeps it.
 """
 
 from __future__ import annotations
 
+import json
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.payments.offers import TRANSFER
 from cloudgrpc.core.payments.payment_states import OPEN, State
+from cloudgrpc.core.payments.reasons import UsedTwice
 from cloudgrpc.errors import BackupUnreadable
 from cloudgrpc.meta.accounts import accounts, overcommit
 from cloudgrpc.meta.accounts.models import Account, SiteSetting
 from cloudgrpc.meta.database import journal, restoring
-from cloudgrpc.meta.db import lift_timeouts, now
+from cloudgrpc.meta.db import lift_timeouts, now, rows
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.payments import places, plans, receipt_numbers
 from cloudgrpc.meta.payments.models import (
@@ -58,8 +63,9 @@ def replay(records: Records) -> None:
     if not journal.is_of_this_cluster(records):
         return
     try:
-        payments = _take_over_payments(records)
-        vouchers = _take_over_vouchers(records)
+        duplicates = _find_duplicates(records)
+        payments = _take_over_payments(records, duplicates)
+        vouchers = _take_over_vouchers(records, duplicates)
         _take_over_transactions(records)
     except restoring.UNFIT as error:
         raise BackupUnreadable(reason="its payments do not fit those of the restored backup") from error
@@ -67,17 +73,63 @@ def replay(records: Records) -> None:
     if setting := records.rows[SiteSetting].get(places.SETTING):
         places.replay(setting["value"])
 
-    # More receipts may have been issued after the file was written, so new numbers leave a gap above its highest.
-    highest_receipt = max((payment.get("receipt_number") or 0 for payment in payments), default=0)
-    receipt_numbers.skip_after(highest_receipt)
     if payments or vouchers:
         events.record(kinds.MoneyReplayed(payments=len(payments), vouchers=len(vouchers)))
 
 
-def _take_over_payments(records: Records) -> list[Row]:
+def _find_duplicates(records: Records) -> dict[str, str]:
+    """Map the file's payments whose voucher or transaction a different payment has used here to the ID of that one."""
+    duplicates = {}
+    for digest, our_id in rows(Voucher.select(Voucher.digest, Voucher.payment_id).where(Voucher.payment_id != "")):
+        theirs = records.rows[Voucher].get(digest)
+        if theirs and theirs["payment_id"] not in {"", our_id}:
+            duplicates[theirs["payment_id"]] = our_id
+
+    received = Payment.select(Payment.transaction_key, Payment.payment_id).where(Payment.received_amount.is_null(False))
+    used_keys = dict(rows(TransactionAlias.select()) + rows(received))
+    their_keys = {key: alias["payment_id"] for key, alias in records.rows[TransactionAlias].items()}
+    for payment_id, theirs in records.rows[Payment].items():
+        if theirs.get("received_amount") is not None:
+            their_keys[theirs["transaction_key"]] = payment_id
+    for key, their_id in their_keys.items():
+        if used_keys.get(key, their_id) != their_id:
+            duplicates[their_id] = used_keys[key]
+    return duplicates
+
+
+def _as_duplicate(theirs: Row, other_id: str, our_payments: dict[str, Row]) -> Row:
+    """Return a payment as cancelled. The admin is asked about it if a different customer has the storage."""
+    cancelled = {"state": State.CANCELLED, "completed_at": None, "refunded_at": None, "received_amount": None}
+    row = theirs | cancelled | {"receipt_number": None, "from_at": None, "until_at": None, "look_at": None}
+    if theirs["email"] != our_payments.get(other_id, {}).get("email"):
+        attention = UsedTwice(other_id=other_id)
+        row |= {"attention": str(attention), "attention_coded": json.dumps(attention.coded())}
+    return row
+
+
+def _take_over_payments(records: Records, duplicates: dict[str, str]) -> list[Row]:
     """Store the file's payments that are new or further along than ours, with their storage, and return them."""
     our_payments = _our_rows(Payment, "payment_id")
-    later = [theirs for key, theirs in records.rows[Payment].items() if _is_later(theirs, our_payments.get(key))]
+    receipt_owners = {row["receipt_number"]: key for key, row in our_payments.items() if row["receipt_number"]}
+    later = []
+    for payment_id, row in records.rows[Payment].items():
+        ours = our_payments.get(payment_id)
+        theirs = row
+        if payment_id in duplicates:
+            if ours and ours["state"] not in OPEN:
+                continue
+            theirs = _as_duplicate(row, duplicates[payment_id], our_payments)
+        elif (
+            ours and ours["receipt_number"] and receipt_owners.get(row.get("receipt_number"), payment_id) != payment_id
+        ):
+            # An earlier replay has given it a new number.
+            theirs = row | {"receipt_number": ours["receipt_number"]}
+        if _is_later(theirs, ours):
+            later.append(theirs)
+
+    # More receipts may have been issued after the file was written, so new numbers leave a gap above its highest.
+    if highest_receipt := max((payment.get("receipt_number") or 0 for payment in later), default=0):
+        receipt_numbers.skip_after(highest_receipt)
 
     # The open payments come last, because each of them cancels another open one of its buyer and tier.
     for theirs in sorted(later, key=lambda row: (row["state"] not in OPEN, _progress(row)), reverse=True):
@@ -85,7 +137,7 @@ def _take_over_payments(records: Records) -> list[Row]:
         account_id = _account_to_credit(theirs["account_id"], records)
         _store_payment(theirs, our_payments.get(payment_id), account_id)
         grant = records.rows[StorageGrant].get(payment_id)
-        if grant:
+        if grant and payment_id not in duplicates:
             _store_grant(grant, account_id)
         elif theirs.get("claimed_at") and theirs["days"]:
             # An open claim extends a plan that has ended, and a refused one no longer does.
@@ -128,6 +180,15 @@ def _store_payment(theirs: Row, ours: Row | None, account_id: str) -> None:
     row = {**theirs, "account_id": account_id}
     if ours and not row["reference"]:
         row["reference"] = ours["reference"]
+
+    others = Payment.select().where(Payment.payment_id != row["payment_id"])
+    if row.get("receipt_number") and others.where(Payment.receipt_number == row["receipt_number"]).exists():
+        row["receipt_number"] = receipt_numbers.last() + 1
+    if (
+        row["request_id"]
+        and others.where(Payment.account_id == account_id, Payment.request_id == row["request_id"]).exists()
+    ):
+        row["request_id"] = None
 
     if row["state"] in OPEN and row["mode"] != TRANSFER:
         # It may have been sent to Campay after the file was written, so the gateway must ask Campay about it.
@@ -205,12 +266,14 @@ def _lasting_bytes(grant: Row) -> int:
     return int(grant["storage_bytes"])
 
 
-def _take_over_vouchers(records: Records) -> list[Row]:
+def _take_over_vouchers(records: Records, duplicates: dict[str, str]) -> list[Row]:
     """Store the file's vouchers that we lack, or that only the file has as redeemed or revoked, and return them."""
     our_vouchers = _our_rows(Voucher, "digest")
     later = []
     for digest, theirs in records.rows[Voucher].items():
         ours = our_vouchers.get(digest)
+        if theirs.get("purchase_id") in duplicates:
+            continue
         if ours is None or (_is_spent(theirs) and not _is_spent(ours)):
             Voucher.delete().where(Voucher.digest == digest).execute()
             Voucher.create(**theirs)

@@ -133,7 +133,14 @@ def intact_names(age_us: int) -> list[str]:
     return [name for (name,) in rows(query.where(~Backup.is_broken, Backup.made_at > now() - age_us))]
 
 
-def begin(key_id: str = "", after: str = "", *, is_stopped: bool = False, is_last: bool = False) -> NodeBackup:
+def begin(
+    key_id: str = "",
+    after: str = "",
+    writer: change_log.Writer | None = None,
+    *,
+    is_stopped: bool = False,
+    is_last: bool = False,
+) -> NodeBackup:
     """Record an attempt at a whole backup, with a name beyond `after`. No log follows the last one of a move.
 
     A read-only drive is refused within this transaction, because its backup would become the newest on the nodes. That
@@ -144,7 +151,7 @@ def begin(key_id: str = "", after: str = "", *, is_stopped: bool = False, is_las
     if not is_stopped:
         restore_mode.check_writable()
     change_log.locked_state()
-    name = change_log.new_name(max([after, *(row.name for row in _newest_first())]))
+    name = change_log.new_point(writer, max([after, *(row.name for row in _newest_first())])).position
     if is_last:
         change_log.end_chain()
     log_start = "" if is_last else change_log.position_for_backup(name)

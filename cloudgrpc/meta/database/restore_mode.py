@@ -14,6 +14,7 @@ from cloudgrpc.core.payments.payment_states import CREDITABLE, State
 from cloudgrpc.errors import BackupAwaited, DriveMoving, DriveRestored, NotReconciled, NotRestored
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts.models import Account
+from cloudgrpc.meta.database import abandoned_timelines
 from cloudgrpc.meta.database.models import Backup
 from cloudgrpc.meta.db import locked, now, rows
 from cloudgrpc.meta.events import events
@@ -69,6 +70,8 @@ class Reconciliation:
     payments_unknown: list[str]
     # This many files on the nodes were stored after the backup.
     files_unknown: int
+    # The time of a newer state on the nodes, which the admin can restore instead.
+    newer_state_at: int | None
 
     def waiting(self) -> str:
         """Describe what must still be checked, or return "" if everything was checked."""
@@ -173,12 +176,12 @@ def reconciliation(*, sells: bool) -> Reconciliation:
     return _reconciliation(row, row.restored_at, sells=sells)
 
 
-def allow_writes(operator: str, *, sells: bool, force: bool) -> Reconciliation:
+def allow_writes(operator: str, grace_us: int, *, sells: bool, force: bool) -> Reconciliation:
     """Accept writes again. With `force`, this works even if checks are missing.
 
     The checks are an inventory of each node and the comparison of payments with Campay. `sells` says that the gateway
     has a Campay account. The drive gets a higher generation, so a former server that still runs stops when it sees it.
-    Raises: NotRestored, BackupAwaited, NotReconciled.
+    Other timelines on the nodes expire after `grace_us`. Raises: NotRestored, BackupAwaited, NotReconciled.
     """
     row = locked(Cluster.select()).get()
     if row.restored_at is None:
@@ -191,10 +194,9 @@ def allow_writes(operator: str, *, sells: bool, force: bool) -> Reconciliation:
         raise NotReconciled(waiting=waiting)
     Cluster.update(restored_at=None, generation=next_generation(row.generation, now())).execute()
     _start_grace_periods(row.restored_at)
-    # The files that were too many to be unknown have rows now. Compare again, so that the warning about them ends.
-    Node.update(inventory_at=None).where(~Node.is_collecting).execute()
     # This row stands for the restored backup and all later ones, which the operator may still want instead.
-    Backup.create(backup_id=new_id(), began_at=row.backup_made_at or 0, made_at=now())
+    hold = Backup.create(backup_id=new_id(), began_at=row.backup_made_at or 0, made_at=now())
+    abandoned_timelines.start_expiry(grace_us, hold.backup_id)
     reconciled = kinds.ClusterReconciled(
         not_waited_for=waiting,
         chunks_lost=found.lost.chunks,
@@ -208,8 +210,7 @@ def allow_writes(operator: str, *, sells: bool, force: bool) -> Reconciliation:
 def _start_grace_periods(restored_at: int) -> None:
     """Start the grace period of chunks that were stored after the backup.
 
-    By accepting writes, the operator confirms that these chunks belong to this cluster. Each one gets a row in the
-    database. Otherwise they would count as unknown files, and too many of those stop garbage collection.
+    By accepting writes, the operator confirms that these chunks belong to this cluster.
 
     The grace period starts only now. Until now, the operator could still have restored a later backup that needs these
     chunks. The same applies to the chunks of uploads that were running when the backup was made.
@@ -217,10 +218,18 @@ def _start_grace_periods(restored_at: int) -> None:
     moment = now()
     Stray.update(first_seen_at=moment).where(Stray.doomed_at.is_null()).execute()
     Chunk.update(unreferenced_at=moment).where(Chunk.unreferenced_at >= restored_at).execute()
+    adopt_unknown_files()
+
+
+def adopt_unknown_files() -> None:
+    """Give each unknown file on the nodes a row as an unused chunk, because too many stop garbage collection."""
+    moment = now()
     Chunk.insert_from(
         _unknown_strays().select(Stray.chunk_id, Value(0), Value(""), Value(moment), Value(moment)).distinct(),
         [Chunk.chunk_id, Chunk.length, Chunk.checksum, Chunk.created_at, Chunk.unreferenced_at],
     ).execute()
+    # Compare again, so that the warning about the unknown files ends.
+    Node.update(inventory_at=None).where(~Node.is_collecting).execute()
 
 
 def _unknown_strays() -> Any:
@@ -252,7 +261,8 @@ def payments_to_read(mode: str) -> list[str] | None:
 
 
 def was_restored_within(age_us: int) -> bool:
-    return Event.select().where((Event.kind == kinds.ClusterRestored.code) & (Event.at > now() - age_us)).exists()
+    is_restore = Event.kind.in_([kinds.ClusterRestored.code, kinds.DatabaseRolledBack.code])
+    return Event.select().where(is_restore & (Event.at > now() - age_us)).exists()
 
 
 def note_compared(transactions: Sequence[Listed], mode: str) -> list[str]:
@@ -290,6 +300,7 @@ def _reconciliation(row: Cluster, restored_at: int, *, sells: bool) -> Reconcili
     ]
     is_open = IS_OF_CAMPAY & (Payment.state == State.PROCESSING) & (Payment.attention == "")
     payments = Payment.select(fn.COUNT(Payment.payment_id)).where(is_open).scalar()
+    alternative = abandoned_timelines.alternative()
     return Reconciliation(
         restored_at=restored_at,
         backup_made_at=row.backup_made_at or 0,
@@ -302,6 +313,7 @@ def _reconciliation(row: Cluster, restored_at: int, *, sells: bool) -> Reconcili
         sells=sells,
         payments_unknown=unknown,
         files_unknown=_unknown_strays().count(),
+        newer_state_at=alternative.made_at if alternative else None,
     )
 
 

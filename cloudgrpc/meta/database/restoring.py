@@ -103,11 +103,11 @@ def restore(file: BinaryIO, operator: str, *, with_keys: bool = False, is_move: 
     # The log of an unchanged drive may have ended months ago, although nothing after its end was lost.
     age_us = now() - header.made_at
     lost_us = min(age_us, DAY_US) if with_keys and LOGGED_SINCE in header.schema else age_us
-    _skip_lost_numbers(lost_us, has_numbers=NUMBERED_SINCE in header.schema)
-    if not is_move:
-        receipt_numbers.skip_lost(lost_us)
-        # A new fingerprint tells the sync apps about the restore, so that they keep their newer files.
-        Cluster.update(fingerprint=new_id()).execute()
+    has_numbers = NUMBERED_SINCE in header.schema
+    if is_move:
+        _skip_lost_numbers(lost_us, has_numbers=has_numbers)
+    else:
+        skip_lost_changes(lost_us, has_numbers=has_numbers)
         # Otherwise admin keys that were revoked after the backup would be valid again.
         AdminKey.update(revoked_at=now()).where(
             AdminKey.revoked_at.is_null() & AdminKey.name.not_in(own_keys)
@@ -117,6 +117,13 @@ def restore(file: BinaryIO, operator: str, *, with_keys: bool = False, is_move: 
     restored = kinds.ClusterRestored(cluster_id=header.cluster_id, backup_made_at=header.made_at, rows=counts)
     events.record(restored, operator=operator)
     return Restored(cluster_id, header.made_at, counts)
+
+
+def skip_lost_changes(lost_us: int, *, has_numbers: bool = True) -> None:
+    """Make up for a period of lost changes: never reuse its numbers, and tell sync apps to keep their newer files."""
+    _skip_lost_numbers(lost_us, has_numbers=has_numbers)
+    receipt_numbers.skip_lost(lost_us)
+    Cluster.update(fingerprint=new_id()).execute()
 
 
 def _lock_tables() -> None:
@@ -204,9 +211,14 @@ def _begin_anew(header: Header) -> str:
         # The keys may have been rotated since the backup, so this gateway records its own.
         master_key_id="",
         digest_key_id="",
-        last_event_number=Cluster.last_event_number + NUMBERS_PASSED_OVER,
     ).execute()
     Node.update(is_online=False, is_unreachable=False, offline_since_at=moment, inventory_at=None).execute()
+    reset_unfinished_work(header.made_at)
+    return str(Cluster.get().cluster_id)
+
+
+def reset_unfinished_work(made_at: int) -> None:
+    """Stop trusting the deletions, uploads and payments that were under way at this time, as they may have finished."""
     # Copies that were about to be deleted may be gone by now, or may have been created again. They are marked as bad,
     # so that they only count after they have been read and verified.
     needed = Chunk.select(SQL("1")).where((Chunk.chunk_id == Copy.chunk) & Chunk.unreferenced_at.is_null())
@@ -216,8 +228,7 @@ def _begin_anew(header: Header) -> str:
     # A pending payment may have been sent to Campay after the backup.
     is_unsent = (Payment.state == State.PENDING) & restore_mode.IS_OF_CAMPAY
     Payment.update(state=State.PROCESSING, is_unclear=True).where(is_unsent).execute()
-    Payment.update(looks=0, look_at=moment).where(restore_mode.doubtful(header.made_at)).execute()
-    return str(Cluster.get().cluster_id)
+    Payment.update(looks=0, look_at=now()).where(restore_mode.doubtful(made_at)).execute()
 
 
 def _update_sequence_and_statistics() -> None:
@@ -240,6 +251,6 @@ def _skip_lost_numbers(age_us: int, *, has_numbers: bool) -> None:
     if not has_numbers:
         Entry.update(entry_number=Entry.entry_number + last).execute()
         last += highest
-    Cluster.update(last_entry_number=last).execute()
+    Cluster.update(last_entry_number=last, last_event_number=Cluster.last_event_number + NUMBERS_PASSED_OVER).execute()
     if is_postgres():
         DATABASE.execute_sql("SELECT setval('entry_number', %s)", (last,))

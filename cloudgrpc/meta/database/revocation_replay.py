@@ -14,6 +14,7 @@ import json
 from collections import Counter
 from contextlib import suppress
 from dataclasses import asdict, fields
+from functools import partial
 from typing import TYPE_CHECKING
 
 from cloudgrpc.core import event_kinds as kinds
@@ -23,7 +24,7 @@ from cloudgrpc.core.files.link_terms import LinkTerms
 from cloudgrpc.core.sharing.consent import BLOCKED, WAITING
 from cloudgrpc.errors import BackupUnreadable
 from cloudgrpc.meta.accounts import addresses, invitations, notices, overcommit, users
-from cloudgrpc.meta.accounts.models import AccessKey, Account, Passkey, Session, SiteSetting
+from cloudgrpc.meta.accounts.models import AccessKey, Account, AdminKey, Passkey, Session, SiteSetting
 from cloudgrpc.meta.database import journal, restored_access, restoring, revocations
 from cloudgrpc.meta.database.models import Revocation
 from cloudgrpc.meta.db import lift_timeouts, now, rows
@@ -47,8 +48,12 @@ REMOVED = "it was removed after the backup that was restored"
 MOVED = "its address was changed after the backup that was restored"
 
 
-def replay(records: Records) -> None:
-    """Apply the revocations that are later than this database's. Raises: BackupUnreadable."""
+def replay(records: Records, *, unseen_after_at: int = 0) -> None:
+    """Apply the revocations that are later than this database's. Raises: BackupUnreadable.
+
+    `unseen_after_at`: the time at which the file's timeline and this database went separate ways, or 0. Anyone who has
+    changed a subject here since then didn't know of the file's later revocations, so their change can't undo one.
+    """
     lift_timeouts()
     overcommit.lock_quotas()
     if not journal.is_of_this_cluster(records):
@@ -61,11 +66,16 @@ def replay(records: Records) -> None:
         for row in sorted(records.rows[Revocation].values(), key=_order):
             kind = Kind(row["kind"])
             subject = row["subject"]
-            if row["recorded_at"] <= max(oldest_at, revocations.recorded_at(kind, subject)):
-                continue
-            if APPLY[kind](subject, records):
+            ours_at = revocations.recorded_at(kind, subject)
+            if row["recorded_at"] > max(oldest_at, ours_at):
+                has_changed = APPLY[kind](subject, records)
+                revocations.store(kind, subject, row["recorded_at"])
+            else:
+                is_unseen = 0 < unseen_after_at < row["recorded_at"] < ours_at
+                has_changed = is_unseen and kind in RESTRICT and RESTRICT[kind](subject, records)
+            if has_changed:
                 changed[kind.value] += 1
-            revocations.store(kind, subject, row["recorded_at"])
+        _revoke_admin_keys(records)
     except restoring.UNFIT as error:
         raise BackupUnreadable(reason="its revocations do not fit the restored backup") from error
     if changed:
@@ -115,6 +125,11 @@ def _apply_to_takedown(link_id: str, records: Records) -> bool:
     return bool(was_taken_down or later["is_taken_down"])
 
 
+def _restrict_by_takedown(link_id: str, records: Records) -> bool:
+    later = records.rows[Report].get(link_id)
+    return bool(later and later["is_taken_down"]) and _apply_to_takedown(link_id, records)
+
+
 def _apply_to_account(account_id: str, records: Records) -> bool:
     """Close, disable or move an account as the file says, or undo that. `later` is its row in the file.
 
@@ -138,6 +153,25 @@ def _apply_to_account(account_id: str, records: Records) -> bool:
         Account.update(disabled_at=None, disabled_reason="").where(Account.account_id == account_id).execute()
     if later["email"] != account.email:
         _move(account, later["email"])
+    return _access_columns(account_id) != before
+
+
+def _restrict_account(account_id: str, records: Records) -> bool:
+    """Disable, close or suspend an account as the file says, but lift nothing and keep its email address."""
+    account = Account.get_or_none(Account.account_id == account_id, users.IS_NOT_REMOVED)
+    if account is None:
+        return False
+    before = _access_columns(account_id)
+    later = records.rows[Account].get(account_id)
+    if later is None or not later["root_id"]:
+        _disable(account, REMOVED)
+        return True
+    Account.update(
+        closes_at=account.closes_at or later["closes_at"],
+        are_links_suspended=account.are_links_suspended or later["are_links_suspended"],
+    ).where(Account.account_id == account_id).execute()
+    if later["disabled_at"] is not None:
+        _disable(account, later["disabled_reason"])
     return _access_columns(account_id) != before
 
 
@@ -226,8 +260,8 @@ def _report_shared_file(subject: str, _records: Records) -> bool:
     return True
 
 
-def _apply_to_block_list(account_id: str, records: Records) -> bool:
-    """Block exactly the people whom the account blocks in the file. An unblocked person waits to be accepted again."""
+def _apply_to_block_list(account_id: str, records: Records, *, may_unblock: bool = True) -> bool:
+    """Block the people whom the account blocks in the file. An unblocked person waits to be accepted again."""
     account = Account.get_or_none(Account.account_id == account_id, users.IS_NOT_REMOVED)
     later = records.rows[Account].get(account_id)
     if account is None or later is None or not later["root_id"]:
@@ -235,6 +269,8 @@ def _apply_to_block_list(account_id: str, records: Records) -> bool:
     answers = [row for row in records.rows[Contact].values() if row["email"] == later["email"]]
     later_emails = {row["other_email"] for row in answers if row["consent"] == BLOCKED}
     restored_emails = set(contacts.blocked(account.email))
+    if not may_unblock:
+        later_emails |= restored_emails
     for email in later_emails - restored_emails:
         contacts.set_consent(account.email, email, BLOCKED)
     for email in restored_emails - later_emails:
@@ -268,6 +304,11 @@ def _revoke_certificate(serial: str, records: Records) -> bool:
     return True
 
 
+def _revoke_admin_keys(records: Records) -> None:
+    digests = [row["digest"] for row in records.rows[AdminKey].values() if row["revoked_at"] is not None]
+    AdminKey.update(revoked_at=now()).where(AdminKey.digest.in_(digests), AdminKey.revoked_at.is_null()).execute()
+
+
 def _withdraw_invitation(email: str, _records: Records) -> bool:
     return invitations.discard(email)
 
@@ -285,4 +326,14 @@ APPLY: dict[Kind, Callable[[str, Records], bool]] = {
     Kind.PASSKEY: _remove_passkey,
     Kind.CERTIFICATE: _revoke_certificate,
     Kind.INVITATION: _withdraw_invitation,
+}
+
+# The part of a revocation that still applies if this database has a later change of the same subject. With the other
+# kinds, that later change has ended the same thing again.
+RESTRICT: dict[Kind, Callable[[str, Records], bool]] = {
+    Kind.TAKEDOWN: _restrict_by_takedown,
+    Kind.ACCOUNT: _restrict_account,
+    Kind.LINK: _apply_to_link,
+    Kind.SHARE: _apply_to_share,
+    Kind.BLOCK_LIST: partial(_apply_to_block_list, may_unblock=False),
 }

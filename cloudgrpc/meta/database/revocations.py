@@ -4,7 +4,7 @@ A revocation is a tombstone with a time. It only names its subject, such as a li
 carries it together with the subject's present row. If that row is missing, the subject has ended. `revocation_replay`
 applies both after a restore.
 
-Sessions and named admin keys need no revocation, because every restore ends them all.
+Sessions need no revocation, because every restore ends them all. A named admin key keeps its row when it's revoked.
 """
 
 from __future__ import annotations

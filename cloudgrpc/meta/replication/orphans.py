@@ -21,6 +21,7 @@ from cloudgrpc.core.replication.placement import wanted_copies
 from cloudgrpc.errors import NodeUnknown
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.clock.confirmed import confirmed_now
+from cloudgrpc.meta.database.abandoned_timelines import deletable_before
 from cloudgrpc.meta.database.restore_mode import is_read_only
 from cloudgrpc.meta.db import locked, now, rows
 from cloudgrpc.meta.events import events
@@ -91,7 +92,7 @@ def doom_orphans(grace_us: int, limit: int) -> int:
         chunk.chunk_id
         for chunk in locked(
             Chunk.select(Chunk.chunk_id)
-            .where(Chunk.unreferenced_at < confirmed_now() - grace_us)
+            .where(Chunk.unreferenced_at < deletable_before(grace_us))
             .where(fn.EXISTS(Copy.select().where((Copy.chunk == Chunk.chunk_id) & (Copy.state != "doomed"))))
             .limit(limit)
         )
@@ -238,7 +239,7 @@ def due_strays(node_id: str, grace_us: int, factor: int, limit: int) -> list[Due
     keepers_count = Copy.select(fn.COUNT(Copy.node)).where((Copy.chunk == Stray.chunk_id) & (Copy.state == "good"))
     query = (
         Stray.select(Stray.chunk_id, is_needed)
-        .where((Stray.node == node_id) & Stray.doomed_at.is_null() & (Stray.first_seen_at < confirmed_now() - grace_us))
+        .where((Stray.node == node_id) & Stray.doomed_at.is_null() & (Stray.first_seen_at < deletable_before(grace_us)))
         .where(~is_needed | (keepers_count >= wanted))
     )
     due = []
@@ -264,7 +265,7 @@ def doom_stray(node_id: str, chunk_id: str, grace_us: int, verified: Iterable[st
     if (
         stray is None
         or stray.doomed_at is not None
-        or stray.first_seen_at >= confirmed_now() - grace_us
+        or stray.first_seen_at >= deletable_before(grace_us)
         or is_read_only()
     ):
         return False

@@ -35,6 +35,7 @@ from cloudgrpc.actions.database.node_backups import NodeBackups
 from cloudgrpc.actions.database.piece_scrub import PieceScrub
 from cloudgrpc.actions.database.recovery import Recovery
 from cloudgrpc.actions.database.restore_mode import RestoreMode
+from cloudgrpc.actions.database.timelines import Timelines
 from cloudgrpc.actions.encryption.master_keys import MasterKeys
 from cloudgrpc.actions.events.audit import Audit
 from cloudgrpc.actions.events.event_feed import EventFeed
@@ -127,6 +128,7 @@ from cloudgrpc.core.accounts.device_links import DeviceLinks
 from cloudgrpc.core.accounts.mail_order import MailBudget
 from cloudgrpc.core.accounts.shared_quotas import has_shared_quotas, is_unnamed
 from cloudgrpc.core.accounts.site import configured
+from cloudgrpc.core.clock import SECOND_US
 from cloudgrpc.core.files.link_secrets import LinkKey
 from cloudgrpc.core.nodes.node_registration import INBOUND
 from cloudgrpc.errors import DatabaseUnavailable
@@ -193,7 +195,7 @@ class GatewayComponents:
         self.jobs = Jobs(database)
         self.limiter = PeerLimiter(config.limits.peer_calls_per_second)
         self.overload = Overload(database)
-        self.restore_mode = RestoreMode(database, sells=sells)
+        self.restore_mode = RestoreMode(database, sells=sells, grace_us=int(config.upkeep.grace_s * SECOND_US))
         self.overcommit = OvercommitPolicy(
             config.drive.new_account_mb * MIB,
             config.cluster.replication_factor,
@@ -255,6 +257,7 @@ class GatewayComponents:
         await self.photos.videos.close()
         await self.audit.close()
         await self.database.log_shipper.close()
+        await self.database.timelines.close()
         await self.cluster.nodes.close()
         await self.cluster.tunnels.close()
 
@@ -509,8 +512,13 @@ class DatabaseComponents:
         store = BackupStore(nodes, keys, built.cluster.is_here, config.data_folder)
         way_back_at = upgrade_backups.way_back_at
         is_on_trial = (config.data_folder / ON_TRIAL).exists()
-        self.log_shipper = LogShipper(database, store, nodes, config.upkeep, way_back_at, is_on_trial=is_on_trial)
-        self.log_keeper = LogKeeper(database, store, self.log_shipper, nodes, config.upkeep, way_back_at=way_back_at)
+        self.timelines = Timelines(database, store, nodes, built.restore_mode, config.upkeep, keys=keys)
+        self.log_shipper = LogShipper(
+            database, store, nodes, config.upkeep, way_back_at, timelines=self.timelines, is_on_trial=is_on_trial
+        )
+        self.log_keeper = LogKeeper(
+            database, store, self.log_shipper, nodes, config.upkeep, timelines=self.timelines, way_back_at=way_back_at
+        )
         self.piece_scrub = PieceScrub(store, nodes, keys, on_loss=self.log_keeper.compare_soon)
         self.damage_watch = DamageWatch(database, config.data_folder)
         self.key_repair = LiveKeyRepair(database, store)
@@ -523,10 +531,16 @@ class DatabaseComponents:
             shipper=self.log_shipper,
             keeper=self.log_keeper,
             key_repair=self.key_repair,
+            timelines=self.timelines,
             trial=partial(self_backup.try_restore, config, base.config_file),
         )
         self.moving = Moving(database, nodes, self.node_backups, built.restore_mode, keys)
-        self.recovery = Recovery(database, self.backups, store, nodes)
+        self.recovery = Recovery(database, self.backups, store, nodes, self.timelines)
+
+    async def is_paused(self) -> bool:
+        """Return whether maintenance must not create or delete anything, once the database is known to be current."""
+        await self.timelines.wait_for_first_check()
+        return await self.moving.is_paused()
 
 
 class MonitoringComponents:
@@ -568,6 +582,7 @@ class MonitoringComponents:
                 built.database.damage_watch.concerns,
                 built.database.key_repair.concerns,
                 built.database.node_backups.concerns,
+                built.database.timelines.concerns,
                 built.overload.concerns,
             ],
         )

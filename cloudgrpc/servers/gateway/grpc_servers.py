@@ -87,6 +87,7 @@ def build_calls(components: GatewayComponents) -> Calls:
         components.restore_mode,
         components.audit.refused,
         adapt_advice=components.people.site.adapt_advice,
+        wait_for_first_check=components.database.timelines.wait_for_first_check,
     )
 
 
@@ -147,6 +148,7 @@ def build_admin_service(components: GatewayComponents) -> list[GuardedRpc]:
         node_backups=components.database.node_backups,
         moving=components.database.moving,
         recovery=components.database.recovery,
+        timelines=components.database.timelines,
         checking=components.replication.checking,
         restore_mode=components.restore_mode,
         joining=components.cluster.joining,

@@ -55,7 +55,7 @@ def build_upkeep(built: GatewayComponents) -> Upkeep:
         tasks["node watch"] = replace(node_watch, lease=LEASE)
         tasks["alerts"] = periodic(partial(_alert, built.monitoring.alerts, leases))
         tasks |= _of_nodes(built) | _of_files(built) | _of_people(built) | _of_database(built)
-    return Upkeep(tasks, built.activity, leases, round_s=round_s, paused=built.database.moving.is_paused)
+    return Upkeep(tasks, built.activity, leases, round_s=round_s, paused=built.database.is_paused)
 
 
 def _of_every_process(built: GatewayComponents) -> dict[str, Task]:
@@ -151,9 +151,11 @@ def _of_people(built: GatewayComponents) -> dict[str, Task]:
 def _of_database(built: GatewayComponents) -> dict[str, Task]:
     config = built.base.config
     database = built.base.database
+    timelines = built.database.timelines
     return {
         # This runs on every gateway, so that no change waits for the lease of a dead one.
         "change log": periodic(built.database.log_shipper.round),
+        "timelines": Task(timelines.round, lease=None, is_pausable=False, wanted=timelines.replay_wanted),
         "backups": Task(built.database.node_backups.round),
         "backup copies": Task(built.database.log_keeper.round),
         "database damage": periodic(built.database.damage_watch.round),

@@ -137,7 +137,7 @@ def test_a_payment_that_campay_lists_only_after_the_drive_has_opened_is_credited
     with another(request, "postgres" if database.is_postgres else "sqlite", tmp_path) as meta:
         restore(meta, data)
         catch_up(meta, campay.settings())
-        meta.run(restore_mode.allow_writes, "boss", sells=True, force=True)
+        meta.run(restore_mode.allow_writes, "boss", grace_us=0, sells=True, force=True)
         assert meta.run(Account.get_by_id, alice.account_id).quota_bytes == 100
         campay.sandbox.transactions[paid.reference] = unlisted
         catch_up(meta, campay.settings())

@@ -344,7 +344,7 @@ def test_a_restore_keeps_used_ids_open_claims_and_the_new_number(database, reque
             assert restored.read(places.current) == (new_till,)
         checked = restored.read(restore_mode.reconciliation, sells=False)
         assert (checked.is_compared, checked.payments_waiting) == (True, 0), "no transfer waits for Campay"
-        restored.run(restore_mode.allow_writes, "boss", sells=False, force=True)
+        restored.run(restore_mode.allow_writes, "boss", grace_us=0, sells=False, force=True)
         with pytest.raises(TransactionUsed):
             confirm(restored, false_id)
         assert not faults_of(restored)

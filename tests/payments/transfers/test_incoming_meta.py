@@ -392,7 +392,7 @@ def test_going_back_to_a_backup_keeps_used_ids_reversals_and_the_end_of_the_key(
         for data in (later, earlier):
             restored.run(revocation_replay.replay, records_in(io.BytesIO(data)))
             restored.run(money_replay.replay, records_in(io.BytesIO(data)))
-        restored.run(restore_mode.allow_writes, "boss", sells=False, force=True)
+        restored.run(restore_mode.allow_writes, "boss", grace_us=0, sells=False, force=True)
         shop.database = restored
         for used_id in (A, AIRTEL_ID):
             with pytest.raises(TransactionUsed):

@@ -98,6 +98,11 @@ class Postgres:
         self._sql(f"CREATE DATABASE {name} TEMPLATE {template.name if template else 'DEFAULT'}")
         return Database(self.host, self.port, name, self.user)
 
+    def replace(self, database: Database, template: Database) -> None:
+        """Replace a database by a copy of `template`, and end the connections to it."""
+        self.drop(database)
+        self._sql(f"CREATE DATABASE {database.name} TEMPLATE {template.name}")
+
     def drop(self, database: Database) -> None:
         """Delete a database. End connections to it, which a killed program may have left open."""
         self._sql(f"DROP DATABASE IF EXISTS {database.name} WITH (FORCE)")

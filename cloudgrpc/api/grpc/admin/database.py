@@ -6,6 +6,7 @@ from contextlib import suppress
 from dataclasses import asdict, dataclass
 from typing import TYPE_CHECKING, Any
 
+from cloudgrpc.core.clock import SECOND_US
 from cloudgrpc.core.units import minute, rfc3339
 from cloudgrpc.errors import BackupUnreadable, InvalidField
 from cloudgrpc.meta.database.restored_access import Selection
@@ -21,9 +22,11 @@ if TYPE_CHECKING:
     from cloudgrpc.actions.database.node_backups import NodeBackups
     from cloudgrpc.actions.database.recovery import Recovery
     from cloudgrpc.actions.database.restore_mode import RestoreMode
+    from cloudgrpc.actions.database.timelines import Timelines
     from cloudgrpc.actions.replication.consistency import ConsistencyCheck, Finding
     from cloudgrpc.core.accounts.operators import Operator
     from cloudgrpc.meta.database.restore_mode import Reconciliation
+    from cloudgrpc.meta.database.restoring import Restored
 
     Context = grpc.aio.ServicerContext[Any, Any]
 
@@ -39,6 +42,7 @@ class AdminCare:
     backups: Backups
     node_backups: NodeBackups
     recovery: Recovery
+    timelines: Timelines
     checking: ConsistencyCheck
     restore_mode: RestoreMode
     moving: Moving
@@ -68,8 +72,9 @@ class AdminCare:
         listed = found.backups
         if made := found.by_name.get(made_name):
             # Scripts take the first name for that of their backup, although a busy drive's log has gone on by now.
-            listed = [one for one in listed if one.position <= made.position]
+            listed = [one for one in listed if one.is_abandoned or one.position <= made.position]
         whole = await self.node_backups.intact(found)
+        expiries = await self.timelines.expiries(found)
         backups = [
             pb.NodeBackupInfo(
                 name=one.name,
@@ -78,6 +83,8 @@ class AdminCare:
                 node_ids=one.node_ids,
                 is_whole=one.name in whole,
                 gap_until=rfc3339(one.after_gap[-1].manifest.made_at) if one.after_gap else "",
+                is_abandoned=one.is_abandoned or one.name in expiries,
+                expires_at=rfc3339(expiries.get(one.name)),
             )
             for one in listed
         ]
@@ -110,13 +117,12 @@ class AdminCare:
             restored = await self.recovery.restore(operator, first.node_backup, lost_ids=first.lost_node_ids)
         else:
             restored = await self.recovery.restore_file(operator, _data(first, messages))
-        return pb.RestoreMetadataResponse(
-            success=True,
-            message=f"The drive was restored to {minute(restored.made_at)} and is read-only. {SECRETS_APART}",
-            made_at=rfc3339(restored.made_at),
-            cluster_id=restored.cluster_id,
-            rows=restored.rows,
-        )
+        return _restored(restored)
+
+    async def RestoreNewerState(
+        self, _request: pb.RestoreNewerStateRequest, operator: Operator
+    ) -> pb.RestoreMetadataResponse:
+        return _restored(await self.recovery.restore_newer_state(operator))
 
     async def MoveDrive(self, request: pb.MoveDriveRequest, operator: Operator) -> pb.MoveDriveResponse:
         """Take one step of moving the drive to another server.
@@ -162,6 +168,7 @@ class AdminCare:
 
         `force` opens the drive even if something was not checked yet.
         """
+        await self.timelines.wait_for_first_check()
         # The replay takes over what the change log recorded after the backup. An unreadable log fails only a
         # call that would open the drive without `force`.
         with suppress(*[] if request.open and not request.force else [BackupUnreadable]):
@@ -184,6 +191,8 @@ class AdminCare:
             payments_unknown=found.payments_unknown,
             payments_attention=found.payments_attention,
             are_payments_unchecked=not found.is_compared,
+            newer_state_at=rfc3339(found.newer_state_at),
+            grace_s=self.restore_mode.grace_us // SECOND_US,
         )
 
 
@@ -193,6 +202,16 @@ async def _data(
     yield first.data
     async for message in others:
         yield message.data
+
+
+def _restored(restored: Restored) -> pb.RestoreMetadataResponse:
+    return pb.RestoreMetadataResponse(
+        success=True,
+        message=f"The drive was restored to {minute(restored.made_at)} and is read-only. {SECRETS_APART}",
+        made_at=rfc3339(restored.made_at),
+        cluster_id=restored.cluster_id,
+        rows=restored.rows,
+    )
 
 
 def _finding(finding: Finding) -> pb.CheckClusterResponse:

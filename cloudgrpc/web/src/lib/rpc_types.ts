@@ -2899,6 +2899,8 @@ export interface NodeBackupInfo {
   nodeIds?: string[];
   isWhole?: boolean;
   gapUntil?: string;
+  isAbandoned?: boolean;
+  expiresAt?: string;
 }
 
 export interface RestoreMetadataRequest {
@@ -2955,7 +2957,11 @@ export interface ReconcileClusterResponse {
   paymentsAttention?: string;
   laterChunks?: string;
   arePaymentsUnchecked?: boolean;
+  newerStateAt?: string;
+  graceS?: string;
 }
+
+export type RestoreNewerStateRequest = object;
 
 export interface ReviewRestoredAccessRequest {
   action?: string;
@@ -3399,6 +3405,7 @@ export interface AdminCalls {
   RestoreMetadata: [RestoreMetadataRequest, RestoreMetadataResponse];
   MoveDrive: [MoveDriveRequest, MoveDriveResponse];
   ReconcileCluster: [ReconcileClusterRequest, ReconcileClusterResponse];
+  RestoreNewerState: [RestoreNewerStateRequest, RestoreMetadataResponse];
   ReviewRestoredAccess: [ReviewRestoredAccessRequest, ReviewRestoredAccessResponse];
   AddAdminKey: [AddAdminKeyRequest, AddAdminKeyResponse];
   ListAdminKeys: [ListAdminKeysRequest, ListAdminKeysResponse];
@@ -3503,6 +3510,9 @@ export interface Concerns {
   "no_writes": { node_id: string; takers: number; quorum: number };
   "database_empty": { node_id: string };
   "restored": { node_id: string; restored_at: number };
+  "database_behind": { node_id: string; newer_at: number };
+  "timeline_abandoned": { node_id: string; made_at: number; expires_at: number; name: string };
+  "timeline_abandoned.unreadable": { node_id: string; made_at: number; expires_at: number; error: string };
   "moving": { node_id: string };
   "replaced": { node_id: string };
   "former_name": { node_id: string };
@@ -4011,6 +4021,8 @@ export interface Events {
   "cluster.resumed": object;
   "cluster.replaced": object;
   "cluster.restored": { cluster_id: string; backup_made_at: number; rows: Record<string, number> };
+  "cluster.rolled_back": { state_at: number; newer_at: number };
+  "backup.abandoned": { made_at: number; expires_at: number };
   "cluster.reconciled": { not_waited_for: string; chunks_lost: number; files_lost: number; files_unknown: number };
   "payment.unknown": { transaction: string; reference: string; payment_id: string };
   "webhook.called": { payment_id: string; is_refused: boolean; method: string; field_names: (string)[] };
@@ -4046,6 +4058,7 @@ export interface PaymentFailures {
 export interface PaymentAttentions {
   "account_gone": object;
   "buyer_unknown": object;
+  "used_twice": { other_id: string };
   "overdue": object;
   "unknown": object;
   "other_mode": { mode: string };

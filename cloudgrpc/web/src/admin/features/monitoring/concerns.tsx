@@ -10,7 +10,7 @@ import { Bar } from "../../ui/charts.tsx";
 import { Item } from "../../ui/parts.tsx";
 import { ActionButton } from "../../ui/questions.tsx";
 import { addNode, repair, timeLeft } from "../nodes/index.ts";
-import { checkCluster, ClockItem, reclaim, reconcile } from "../upkeep/index.ts";
+import { checkCluster, ClockItem, reclaim, reconcile, restoreNewerState } from "../upkeep/index.ts";
 
 const add = () => <ActionButton name={t("Add a node")} run={addNode} />;
 /** In English, a button takes the place of the gateway's advice, which names commands. */
@@ -18,6 +18,12 @@ const REMEDIES: { [Code in keyof Catalogue]?: () => JSX.Element } = {
   lost: () => <ActionButton needs="view" name={t("Check")} run={checkCluster} />,
   no_writes: add,
   restored: () => <ActionButton name={t("Accept writes")} run={reconcile} />,
+  database_behind: () => (
+    <>
+      <ActionButton name={t("Return to the nodes' state")} run={restoreNewerState} />
+      <ActionButton name={t("Continue from here")} run={reconcile} />
+    </>
+  ),
   few_nodes: add,
   missing: () => <ActionButton name={t("Repair")} run={repair} />,
   pool_full: () => (

@@ -1,6 +1,6 @@
 /** Work on the whole cluster: repair, scrub, check, disk space, backups and the clock. */
 import type { JSX } from "preact";
-import { day, size, time } from "../../../lib/format.ts";
+import { day, duration, size, time } from "../../../lib/format.ts";
 import { t } from "../../../lib/language.ts";
 import { go } from "../../../lib/router.ts";
 import { toast } from "../../../ui/dialogs.tsx";
@@ -144,12 +144,42 @@ function restore(): Promise<unknown> {
   });
 }
 
+export async function restoreNewerState(): Promise<unknown> {
+  const found = await call("ReconcileCluster", {});
+  return question({
+    title: t("Return to the state on the nodes?"),
+    lines: [
+      t("The database will be replaced with the newer state on the nodes, and everyone will be signed out."),
+      t("Of the changes that only this database has, just the payments and revocations are kept."),
+    ],
+    fields: (
+      <Pairs
+        of={[
+          [t("This database"), dated(found.backupMadeAt)],
+          [t("State on the nodes"), dated(found.newerStateAt)],
+        ]}
+      />
+    ),
+    button: t("Return to the nodes' state"),
+    isLoss: true,
+    submit: () => call("RestoreNewerState", {}),
+  });
+}
+
 export async function reconcile(): Promise<unknown> {
   const found = await call("ReconcileCluster", {});
   return question({
     title: t("Accept writes again?"),
     lines: [
-      t("Data on the nodes that is newer than the backup will be deleted."),
+      found.newerStateAt
+        ? t(
+          "The changes up to {time} will be deleted from the nodes after {period}, except for payments and revocations.",
+          {
+            time: dated(found.newerStateAt),
+            period: duration(num(found.graceS)),
+          },
+        )
+        : t("Data on the nodes that is newer than the backup will be deleted."),
       t("Links, shares and accounts that were ended after the backup work again. To suspend them: {command}", {
         command: "cloudgrpc admin restored-access --suspend",
       }),

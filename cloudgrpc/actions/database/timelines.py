@@ -1,0 +1,364 @@
+"""Compare the database with the change log on the nodes, so that an outdated database never passes for the newest.
+
+There are two levels. A probe asks each node for any segment or generation mark beyond the database's own, which costs
+one small request. It runs before the gateway serves its first user, and before each segment is shipped. A full
+comparison reads the manifests. It runs when a probe finds something, when a node returns, and before anything is
+deleted from the log. `meta.database.rollback` decides what a difference means.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextvars
+import logging
+import math
+from contextlib import suppress
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from cloudgrpc.core.clock import SECOND_US
+from cloudgrpc.core.database.node_backups import SEGMENTS, generation_of, next_name, retention_s, serial_of
+from cloudgrpc.core.database.timelines import Divergence, LogPoint, is_brief_loss
+from cloudgrpc.core.monitoring.concerns import DatabaseBehind, TimelineAbandoned, TimelineUnreadable
+from cloudgrpc.errors import BackupUnreadable, CloudError
+from cloudgrpc.meta.database import abandoned_timelines, change_log, moving, node_backups, restore_mode, rollback
+from cloudgrpc.meta.db import now
+from cloudgrpc.system import clock
+
+if TYPE_CHECKING:
+    from cloudgrpc.actions.database.backup_reader import Found, Timeline
+    from cloudgrpc.actions.database.backup_store import BackupStore
+    from cloudgrpc.actions.database.restore_mode import RestoreMode
+    from cloudgrpc.actions.database.sealed_files import Keys, SealedFile
+    from cloudgrpc.actions.nodes.nodes import Nodes
+    from cloudgrpc.config import Upkeep
+    from cloudgrpc.core.monitoring.concerns import Concern
+    from cloudgrpc.meta.database.models import AbandonedTimeline, ChangeLog
+    from cloudgrpc.meta.db import Database
+    from cloudgrpc.meta.nodes.nodes import NodeState
+
+log = logging.getLogger(__name__)
+
+# After a start, requests wait at most this long for a node that has the log. Remote nodes need seconds to reconnect.
+START_PATIENCE_S = 10.0
+START_RETRY_S = 0.2
+
+# A probe waits this long for the remaining nodes once the first has answered. Later answers count for the next probe.
+STRAGGLER_S = 0.5
+
+# A probe's page holds the segments after the database's last one, followed by the marks. Each restore adds one.
+PROBE_IDS = 100
+
+# A timeline that couldn't be read is tried again after this long, or when a node returns.
+RETRY_S = 600.0
+
+# Stands in for the writer of files that are sealed with a master key which this gateway lacks.
+UNKNOWN_WRITER = "unknown"
+
+
+@dataclass(frozen=True)
+class Protection:
+    """The names of the files that other timelines need, and of those that belong only to expired timelines."""
+
+    kept: set[str]
+    expired: set[str]
+
+
+class Timelines:
+    def __init__(
+        self, database: Database, store: BackupStore, nodes: Nodes, mode: RestoreMode, settings: Upkeep, *, keys: Keys
+    ) -> None:
+        # Set when a timeline was found, so that `round` replays it immediately.
+        self.replay_wanted = asyncio.Event()
+        self._db = database
+        self._store = store
+        self._nodes = nodes
+        self._mode = mode
+        self._keys = keys
+        self._is_on = bool(settings.backup_s)
+        self._grace_us = int(settings.grace_s * SECOND_US)
+        self._retention_us = int(retention_s(settings.backup_s, settings.grace_s) * SECOND_US)
+        self._started_at = clock.wall_us()
+        self._first_check: asyncio.Task[None] | None = None
+        self._probes: dict[str, asyncio.Task[bool]] = {}
+        # Unknown segments that probes have seen. Each causes one comparison, so a node can't cause more with a fake.
+        self._unknown_ids: dict[str, set[str]] = {}
+        # How often a probe has found something, and how many of those findings a finished comparison has covered.
+        self._finding_count = 0
+        self._covered_count = 0
+        self._replaying = asyncio.Lock()
+        # Why a timeline couldn't be replayed, by its position.
+        self._replay_failures: dict[str, BackupUnreadable] = {}
+        # The nodes that answered the last comparison in `round`, and have stayed online since.
+        self._compared_ids: set[str] = set()
+        # The database's last name as of the last run of `round`.
+        self._last_name = ""
+        self._replay_at_s = 0.0
+
+    @property
+    def _is_comparison_due(self) -> bool:
+        return self._finding_count > self._covered_count
+
+    async def wait_for_first_check(self) -> None:
+        """Wait until the database was checked against the nodes once, or until they have had their time to answer.
+
+        Reads wait too: a sync app that saw an older database would delete its newer files.
+        """
+        if not self._is_on:
+            return
+        if self._first_check is None:
+            # The check must not inherit the account or the preconditions of the request that happens to come first.
+            self._first_check = asyncio.create_task(self._check_at_start(), context=contextvars.Context())
+        if not self._first_check.done():
+            await asyncio.wait([self._first_check])
+
+    async def check(self) -> set[str]:
+        """Probe the nodes, and compare in full if any is ahead. Return the IDs of the nodes that answered."""
+        view = await self._nodes.view()
+        self._probes = {node_id: probe for node_id, probe in self._probes.items() if not probe.done()}
+        asked = [node for node in view.values() if node.is_online and node.node_id not in self._probes]
+        probes = {node.node_id: asyncio.create_task(self._probe(node)) for node in asked}
+        self._probes |= probes
+
+        waiting = set(probes.values() or self._probes.values())
+        while waiting:
+            done, waiting = await asyncio.wait(waiting, return_when=asyncio.FIRST_COMPLETED)
+            if waiting and any(probe.result() for probe in done):
+                await asyncio.wait(waiting, timeout=STRAGGLER_S)
+                break
+        if self._is_comparison_due:
+            await self.compare()
+        return {node_id for node_id, probe in probes.items() if probe.done() and probe.result()}
+
+    async def round(self) -> None:
+        """Compare and replay if a node has returned, the database has gone back, or something is left to do."""
+        if not self._is_on:
+            return
+        await self.wait_for_first_check()
+        online = [node for node in (await self._nodes.view()).values() if node.is_online]
+        self._compared_ids &= {node.node_id for node in online}
+        answers = await asyncio.gather(
+            *(self._probe(node) for node in online if node.node_id not in self._compared_ids)
+        )
+        last_name = (await self._db.read(change_log.state)).last_name
+        has_news = any(answers) or last_name < self._last_name or self._is_comparison_due
+        if online and (has_news or clock.monotonic() >= self._replay_at_s):
+            found = await self.compare()
+            await self.replay(found)
+            self._compared_ids = set(found.answered)
+        self._last_name = last_name
+
+    async def compare(self) -> Found:
+        """Search the nodes, record each timeline that this database doesn't follow, and return what was found."""
+        finding_count = self._finding_count
+        found = await self._store.find(is_quick=True)
+        await self.record(found)
+        self._covered_count = max(self._covered_count, finding_count)
+        return found
+
+    async def record(self, found: Found) -> None:
+        # The database is read after the nodes, so its history includes every file that its gateways have written.
+        divergences = await self._db.read(_new_divergences, found, self._started_at)
+        # Nothing proves that a file is genuine unless it opens, so one node among several can't claim to have any.
+        if found.unreadable and len(found.answered) >= min(2, len(await self._nodes.view())):
+            divergences += await self._db.read(_sealed_with_newer_key, max(found.unreadable))
+        for divergence in divergences:
+            if await self._db.run(rollback.record, divergence, self._grace_us, self._retention_us):
+                log.warning("the nodes have changes that this database lacks, up to %s", divergence.point.position)
+            self._mode.forget()
+            self._replay_at_s = 0.0
+            self.replay_wanted.set()
+
+    async def replay(self, found: Found) -> dict[str, BackupUnreadable]:
+        """Take over the payments and revocations of the recorded timelines. Return the failures by position."""
+        async with self._replaying:
+            # If this is interrupted, or a further timeline is recorded meanwhile, another replay is due immediately.
+            began_s = clock.monotonic()
+            self._replay_at_s = began_s
+            pending = {row.position: row for row in await self._db.read(_unreplayed)}
+            failures = {}
+            for timeline in found.timelines:
+                row = pending.get(timeline.point.position)
+                try:
+                    if row is not None:
+                        await self._replay(timeline, row)
+                except BackupUnreadable as error:
+                    log.warning("couldn't replay the timeline up to %s: %s", timeline.point.position, error)
+                    failures[timeline.point.position] = error
+            self._replay_failures = failures
+            # A timeline whose nodes are offline waits for their return.
+            if self._replay_at_s == began_s:
+                self._replay_at_s = clock.monotonic() + RETRY_S if failures else math.inf
+            return failures
+
+    async def expiries(self, found: Found) -> dict[str, int]:
+        """Return when each restore point of an abandoned timeline will be deleted, by its name."""
+        return await self._db.read(_expiries, found)
+
+    async def protection(self, found: Found) -> Protection:
+        return await self._db.read(_protection, found)
+
+    async def concerns(self) -> list[Concern]:
+        reported = await self._db.read(_reported)
+        if not reported:
+            return []
+        newest = reported[0]
+        if undecided := [row for row in reported if row.expires_at is None]:
+            return [DatabaseBehind(newer_at=max(row.made_at for row in undecided))]
+        for row in reported:
+            if abandoned_timelines.point_of(row).writer == UNKNOWN_WRITER:
+                locked = BackupUnreadable(reason="it was sealed with a master key that this gateway lacks")
+                return [TimelineUnreadable(made_at=row.made_at, expires_at=row.expires_at or 0, error=str(locked))]
+            if error := self._replay_failures.get(row.position):
+                return [TimelineUnreadable(made_at=row.made_at, expires_at=row.expires_at or 0, error=str(error))]
+        return [TimelineAbandoned(made_at=newest.made_at, expires_at=newest.expires_at or 0, name=newest.restore_name)]
+
+    async def close(self) -> None:
+        tasks = [*self._probes.values(), *filter(None, [self._first_check])]
+        for task in tasks:
+            task.cancel()
+        await asyncio.gather(*tasks, return_exceptions=True)
+
+    async def _check_at_start(self) -> None:
+        deadline_s = clock.monotonic() + START_PATIENCE_S
+        # The database reports its own failures, and `round` compares as soon as it can.
+        with suppress(CloudError):
+            series = await self._db.read(node_backups.series)
+            node_ids = set(await self._nodes.view())
+            holder_ids = (series.node_ids & node_ids) or node_ids
+            while holder_ids and not await self._db.read(restore_mode.is_restored):
+                checking = asyncio.create_task(self.check())
+                try:
+                    await asyncio.wait([checking], timeout=max(0, deadline_s - clock.monotonic()))
+                    # Once a node has shown that it's ahead, the comparison may take as long as it needs.
+                    answered_ids = await checking if checking.done() or any(self._unknown_ids.values()) else set()
+                finally:
+                    checking.cancel()
+                if answered_ids & holder_ids or clock.monotonic() >= deadline_s:
+                    break
+                await asyncio.sleep(START_RETRY_S)
+            if any(self._unknown_ids.values()):
+                await self.replay(await self.compare())
+
+    async def _probe(self, node: NodeState) -> bool:
+        """Look for a later generation or later segments on a node. Return whether it answered."""
+        try:
+            own_serial = serial_of((await self._db.look(change_log.state)).last_name)
+            after = f"{SEGMENTS}{own_serial or '0' * 8}".ljust(32, "f")
+            chunk_ids = (await self._nodes.store(node).page(after, PROBE_IDS))[:PROBE_IDS]
+            state = await self._db.look(restore_mode.state)
+            generation = generation_of(chunk_ids, state.cluster_id, self._keys())
+            if generation > state.generation and not state.is_replaced:
+                await self._db.run(moving.hear, generation)
+                self._mode.forget()
+        except CloudError as error:
+            log.debug("%s didn't answer the probe of its change log: %s", node.node_id, error)
+            return False
+        unknown_ids = {chunk_id for chunk_id in chunk_ids if chunk_id.startswith(SEGMENTS)}
+        if not unknown_ids <= self._unknown_ids.get(node.node_id, set()):
+            self._finding_count += 1
+        self._unknown_ids[node.node_id] = unknown_ids
+        return True
+
+    async def _replay(self, timeline: Timeline, row: AbandonedTimeline) -> None:
+        history = await self._db.read(change_log.history_of, await self._db.read(change_log.state))
+        lost = timeline.files_outside(history)
+        # A replay reads a full backup, which takes minutes on a large server. Few failovers need one.
+        if row.replayed_until_at and all(file.is_segment for file in lost):
+            lost_records = await self._store.read_records(lost)
+            if not lost_records.has_payments_or_revocations:
+                await self._db.run(abandoned_timelines.note_replayed, row.position)
+                return
+        records = await self._store.read_last_records(timeline)
+        # A restored database may have taken over these revocations before, and its admin may have lifted them since.
+        unseen_after_at = row.replayed_until_at if row.is_reported else 0
+        await self._db.run(rollback.replay, row.position, records, unseen_after_at)
+
+
+def _new_divergences(found: Found, running_since_at: int) -> list[Divergence]:
+    """Describe the timelines that have changes which this database lacks, and that aren't recorded yet."""
+    if restore_mode.awaits_backup():
+        return []
+    state = change_log.state()
+    history = change_log.history_of(state)
+    recorded = abandoned_timelines.newest_first()
+    divergences = []
+    for timeline in found.timelines:
+        lost = timeline.files_outside(history)
+        if lost and not abandoned_timelines.including(timeline.point, recorded):
+            shared = [file for file in timeline.files if file.point.is_in(history)]
+            divergences.append(_describe(timeline, lost, shared, state, running_since_at))
+    return divergences
+
+
+def _sealed_with_newer_key(name: str) -> list[Divergence]:
+    """Describe a file that doesn't open and is later than the database, as after a rollback across a key rotation."""
+    state = change_log.state()
+    point = LogPoint(name, UNKNOWN_WRITER, {UNKNOWN_WRITER: name})
+    is_later = name > max(state.last_name, next_name("", state.created_at // SECOND_US, ""))
+    if (
+        not is_later
+        or restore_mode.awaits_backup()
+        or abandoned_timelines.including(point, abandoned_timelines.newest_first())
+    ):
+        return []
+    # A name begins with the second in which it was given.
+    made_at = min(int(serial_of(name), 16) * SECOND_US, now())
+    return [Divergence(point, restore_mode.state().generation, made_at, restore_name="", forked_at=0, is_brief=False)]
+
+
+def _describe(
+    timeline: Timeline, lost: list[SealedFile], shared: list[SealedFile], state: ChangeLog, running_since_at: int
+) -> Divergence:
+    end = timeline.end
+    generation = timeline.generation
+    # Release 0.6.0 didn't record generations, but each restore began a new series of backups.
+    if not timeline.point.writer and end and state.first_name and end.base.name >= state.first_name:
+        generation = restore_mode.state().generation
+    known_positions = {state.position, *(file.point.position for file in shared)}
+    return Divergence(
+        point=timeline.point,
+        generation=generation,
+        made_at=timeline.made_at,
+        restore_name=end.name if end and end.files[-1] in lost else "",
+        forked_at=max((file.made_at for file in shared), default=0),
+        is_brief=bool(shared) and is_brief_loss(lost, known_positions, running_since_at),
+    )
+
+
+def _protection(found: Found) -> Protection:
+    history = change_log.history_of(change_log.state())
+    recorded = abandoned_timelines.newest_first()
+    kept = set[str]()
+    expired = set[str]()
+    for timeline in found.timelines:
+        lost = timeline.files_outside(history)
+        row = abandoned_timelines.including(timeline.point, recorded)
+        if row and abandoned_timelines.has_expired(row):
+            expired.update(file.name for file in lost)
+        elif lost:
+            kept.update(file.name for file in (*lost, *timeline.replayable_files))
+    return Protection(kept, expired - kept)
+
+
+def _expiries(found: Found) -> dict[str, int]:
+    history = change_log.history_of(change_log.state())
+    recorded = abandoned_timelines.newest_first()
+    expiries = {}
+    for backup in found.backups:
+        row = abandoned_timelines.including(backup.point, recorded)
+        if row and row.expires_at and not backup.point.is_in(history):
+            expiries[backup.name] = row.expires_at
+    return expiries
+
+
+def _unreplayed() -> list[AbandonedTimeline]:
+    return [row for row in abandoned_timelines.newest_first() if not row.is_replayed]
+
+
+def _reported() -> list[AbandonedTimeline]:
+    return [
+        row
+        for row in abandoned_timelines.newest_first()
+        if row.is_reported and not abandoned_timelines.has_expired(row)
+    ]

@@ -1,0 +1,131 @@
+"""Record the timelines on the nodes that this database doesn't follow, and when each of them expires.
+
+Nothing expires while the server is read-only, because the admin may still choose that timeline.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+import msgspec
+from peewee import fn
+
+from cloudgrpc.core import event_kinds as kinds
+from cloudgrpc.core.database.timelines import LogPoint
+from cloudgrpc.meta import prepared
+from cloudgrpc.meta.clock.confirmed import confirmed_now
+from cloudgrpc.meta.database import revocations
+from cloudgrpc.meta.database.models import AbandonedTimeline, Backup
+from cloudgrpc.meta.db import now, rows
+from cloudgrpc.meta.events import events
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
+
+    from cloudgrpc.core.database.timelines import Divergence
+
+_POINT_DECODER = msgspec.json.Decoder(LogPoint)
+
+
+@prepared.rows(AbandonedTimeline)
+def newest_first() -> Any:
+    return AbandonedTimeline.select().order_by(AbandonedTimeline.generation.desc(), AbandonedTimeline.position.desc())
+
+
+def point_of(row: AbandonedTimeline) -> LogPoint:
+    return _POINT_DECODER.decode(row.point)
+
+
+def including(point: LogPoint, recorded: Iterable[AbandonedTimeline]) -> AbandonedTimeline | None:
+    """Return the recorded timeline that a point belongs to."""
+    return next((row for row in recorded if point_of(row).includes(point)), None)
+
+
+def add(divergence: Divergence, *, is_reported: bool, expires_at: int | None = None, hold_id: str = "") -> None:
+    """Record a timeline. It replaces the rows for its own earlier parts, which other nodes may have shown before."""
+    earlier = [row for row in newest_first() if divergence.point.includes(point_of(row))]
+    AbandonedTimeline.delete().where(AbandonedTimeline.position.in_([row.position for row in earlier])).execute()
+    AbandonedTimeline.create(
+        position=divergence.point.position,
+        point=msgspec.json.encode(divergence.point).decode(),
+        generation=divergence.generation,
+        restore_name=divergence.restore_name,
+        made_at=divergence.made_at,
+        replayed_until_at=max([divergence.forked_at, *(row.replayed_until_at for row in earlier)]),
+        is_reported=is_reported or any(row.is_reported for row in earlier),
+        expires_at=expires_at,
+        hold_id=hold_id,
+    )
+    if expires_at is not None:
+        events.record(kinds.TimelineAbandoned(made_at=divergence.made_at, expires_at=expires_at))
+
+
+def note_replayed(position: str) -> None:
+    change = AbandonedTimeline.update(is_replayed=True, replayed_until_at=AbandonedTimeline.made_at)
+    change.where(AbandonedTimeline.position == position).execute()
+
+
+def undecided() -> list[AbandonedTimeline]:
+    """Return the timelines that were found since the server became read-only, newest first."""
+    return [row for row in newest_first() if row.expires_at is None]
+
+
+def alternative() -> AbandonedTimeline | None:
+    """Return the timeline that the admin of a read-only server can restore in place of its database."""
+    return next((row for row in undecided() if row.restore_name), None)
+
+
+def report_undecided() -> None:
+    AbandonedTimeline.update(is_reported=True).where(AbandonedTimeline.expires_at.is_null()).execute()
+
+
+def start_expiry(grace_us: int, hold_id: str) -> None:
+    """Abandon the undecided timelines, because the server accepts writes again. `hold_id` protects their chunks."""
+    expires_at = now() + grace_us
+    for row in undecided():
+        events.record(kinds.TimelineAbandoned(made_at=row.made_at, expires_at=expires_at))
+    change = AbandonedTimeline.update(expires_at=expires_at, hold_id=hold_id)
+    change.where(AbandonedTimeline.expires_at.is_null()).execute()
+
+
+def has_expired(row: AbandonedTimeline) -> bool:
+    return row.expires_at is not None and row.expires_at <= confirmed_now()
+
+
+def expired_positions() -> set[str]:
+    return {row.position for row in newest_first() if has_expired(row)}
+
+
+def end_reports() -> bool:
+    """Stop warning about expired timelines, and return whether there were any.
+
+    Their rows stay as long as revocations do, so that a node that was offline doesn't give them a new lease of life.
+    """
+    AbandonedTimeline.delete().where(AbandonedTimeline.expires_at < revocations.oldest_kept_at()).execute()
+    is_over = AbandonedTimeline.is_reported & (AbandonedTimeline.expires_at <= confirmed_now())
+    return bool(AbandonedTimeline.update(is_reported=False).where(is_over).execute())
+
+
+def intact_names() -> list[str]:
+    """Return the restore points of abandoned timelines that still have all their chunks."""
+    intact_holds = Backup.select(Backup.backup_id).where(~Backup.is_broken)
+    is_held = AbandonedTimeline.hold_id.in_(intact_holds) & (AbandonedTimeline.expires_at > now())
+    is_awaiting_admin = AbandonedTimeline.is_reported & AbandonedTimeline.expires_at.is_null()
+    query = AbandonedTimeline.select(AbandonedTimeline.restore_name).where(is_held | is_awaiting_admin)
+    return [name for (name,) in rows(query)]
+
+
+def deletable_before(grace_us: int) -> int:
+    """Return the time before which a chunk must have become unused to be deleted.
+
+    A chunk that became unused after an abandoned timeline ended may be part of it, so it stays until that expires.
+    """
+    moment = confirmed_now()
+    held_since_at = _earliest_end(moment)
+    return min(moment - grace_us, held_since_at or moment)
+
+
+@prepared.number
+def _earliest_end(moment: int) -> Any:
+    query = AbandonedTimeline.select(fn.COALESCE(fn.MIN(AbandonedTimeline.made_at), 0))
+    return query.where(AbandonedTimeline.expires_at > moment)

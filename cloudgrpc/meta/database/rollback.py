@@ -1,0 +1,175 @@
+"""React when the nodes have changes that this database lacks, as after a host's snapshot was put back or a failover.
+
+    the timeline on the nodes is                   this server
+    of a higher generation                         stops, because another server has taken over
+    of this generation, and well ahead             becomes read-only as after a restore, until an admin has chosen
+    of this generation, and a few seconds ahead    continues
+    of a lower generation                          continues, because an admin has already chosen this database
+
+In every case the timeline is recorded, so that it's kept and its payments and revocations are replayed.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from cloudgrpc.core import event_kinds as kinds
+from cloudgrpc.core.clock import DAY_US
+from cloudgrpc.core.database.timelines import FAILOVER_US, expiry
+from cloudgrpc.errors import NoNewerState
+from cloudgrpc.meta.accounts.models import (
+    AdminKey,
+    ConsoleSignOut,
+    MailedCode,
+    OperatorLink,
+    OtpChallenge,
+    Proof,
+    Session,
+)
+from cloudgrpc.meta.clock.models import Clock
+from cloudgrpc.meta.database import (
+    abandoned_timelines,
+    change_log,
+    journal,
+    money_replay,
+    moving,
+    restore_mode,
+    restoring,
+    revocation_replay,
+)
+from cloudgrpc.meta.database.backup import name_of
+from cloudgrpc.meta.database.models import Backup, ChangeLog
+from cloudgrpc.meta.db import is_postgres, lift_timeouts, locked, now, require_temp_files
+from cloudgrpc.meta.events import events
+from cloudgrpc.meta.models import DATABASE, Cluster, Lease, NamedLock, new_id
+from cloudgrpc.meta.monitoring.models import AlertLog
+from cloudgrpc.meta.nodes.models import Invite, Node
+from cloudgrpc.meta.payments.models import Countdown
+from cloudgrpc.meta.tables import TABLES
+
+if TYPE_CHECKING:
+    from cloudgrpc.core.database.timelines import Divergence
+    from cloudgrpc.meta.database.journal import Records
+
+# The change log doesn't cover these, so nobody knows which were used up or ended since. A restore drops them too.
+UNLOGGED_CREDENTIALS = (Session, OtpChallenge, Proof, MailedCode, OperatorLink, Invite)
+
+# What describes the running gateways and their admins, and so outlasts the replacement of the data.
+KEPT_ON_REPLACEMENT = frozenset({Cluster, ChangeLog, Clock, Lease, NamedLock, AlertLog, AdminKey, ConsoleSignOut})
+
+
+def record(divergence: Divergence, grace_us: int, retention_us: int) -> bool:
+    """Record a timeline, and protect the server against what it lacks. Return False if that was already done."""
+    cluster = locked(Cluster.select()).get()
+    log = change_log.locked_state()
+    point = divergence.point
+    is_known = abandoned_timelines.including(point, abandoned_timelines.newest_first()) is not None
+    if is_known or point.is_in(change_log.history_of(log)):
+        return False
+
+    moving.hear(divergence.generation)
+    is_same_generation = divergence.generation == cluster.generation
+    if restore_mode.is_read_only():
+        abandoned_timelines.add(divergence, is_reported=False)
+    elif is_same_generation and not divergence.is_brief:
+        _wait_for_admin(divergence, log.position_at or cluster.created_at)
+    else:
+        if is_same_generation:
+            restoring.skip_lost_changes(FAILOVER_US)
+            # This database's next segment must outrank the lost ones.
+            change_log.new_point(after=point.position)
+        _abandon(divergence, max(divergence.made_at, log.created_at), grace_us, retention_us)
+    return True
+
+
+def resume(operator: str, grace_us: int, *, force: bool) -> None:
+    """Do as `moving.resume`, and abandon the changes that another server has made meanwhile."""
+    cluster = locked(Cluster.select()).get()
+    moving.resume(operator, force=force)
+    if cluster.replaced_by or abandoned_timelines.undecided():
+        restoring.skip_lost_changes(DAY_US)
+        hold = Backup.create(backup_id=new_id(), began_at=change_log.state().position_at, made_at=now())
+        abandoned_timelines.report_undecided()
+        abandoned_timelines.start_expiry(grace_us, hold.backup_id)
+
+
+def replay(position: str, records: Records, unseen_after_at: int) -> None:
+    """Apply the revocations and payments of a recorded timeline, see `revocation_replay`. Raises: BackupUnreadable."""
+    # Revocations come first, because a customer is found by an email address that one of them may have changed.
+    revocation_replay.replay(records, unseen_after_at=unseen_after_at)
+    money_replay.replay(records)
+    abandoned_timelines.note_replayed(position)
+
+
+def expire_timelines() -> None:
+    """End the warnings about expired timelines, and let garbage collection delete the chunks that only they used."""
+    if abandoned_timelines.end_reports():
+        restore_mode.adopt_unknown_files()
+
+
+def clear_for_restore() -> Records:
+    """Delete the data of a read-only server, in the transaction that restores a newer state.
+
+    Return its payments and revocations, some of which may be newer still. Raises: NoNewerState.
+    """
+    # The restore would otherwise ask for this later, and have the deletion run twice.
+    require_temp_files()
+    lift_timeouts()
+    locked(Cluster.select()).get()
+    if not restore_mode.is_read_only() or abandoned_timelines.alternative() is None:
+        raise NoNewerState
+    records = journal.read_database()
+    names = [name_of(table) for table in reversed(TABLES) if table not in KEPT_ON_REPLACEMENT]
+    if is_postgres():
+        DATABASE.execute_sql(f"TRUNCATE {', '.join(names)}")
+    else:
+        _empty_sqlite_tables(names)
+    Cluster.update(restored_at=now(), backup_made_at=None).execute()
+    return records
+
+
+def _empty_sqlite_tables(names: list[str]) -> None:
+    """Delete all rows without firing triggers, like PostgreSQL's TRUNCATE."""
+    triggers = DATABASE.execute_sql(
+        "SELECT name, sql FROM sqlite_master WHERE type = 'trigger' ORDER BY rowid"
+    ).fetchall()
+    for name, _ in triggers:
+        DATABASE.execute_sql(f"DROP TRIGGER {name}")
+    # Otherwise a folder couldn't be deleted before its contents.
+    DATABASE.execute_sql("PRAGMA defer_foreign_keys = ON")
+    try:
+        for name in names:
+            DATABASE.execute_sql(f"DELETE FROM {name}")  # noqa: S608 - our own tables
+    finally:
+        DATABASE.execute_sql("PRAGMA defer_foreign_keys = OFF")
+    for _, statement in triggers:
+        DATABASE.execute_sql(statement)
+
+
+def _wait_for_admin(divergence: Divergence, state_at: int) -> None:
+    """Treat the database as a backup from `state_at` that was just restored."""
+    lift_timeouts()
+    Cluster.update(restored_at=now(), backup_made_at=state_at).execute()
+    Node.update(inventory_at=None).execute()
+    change_log.begin_after_restore()
+    # A day's worth of numbers is ample, and the replay continues the receipts above the last one that was issued.
+    restoring.skip_lost_changes(min(now() - state_at, DAY_US))
+    restoring.reset_unfinished_work(state_at)
+    # A customer may have paid since a countdown to deletion began.
+    for table in (*UNLOGGED_CREDENTIALS, Countdown):
+        table.delete().execute()
+    abandoned_timelines.add(divergence, is_reported=True)
+    events.record(kinds.DatabaseRolledBack(state_at=state_at, newer_at=divergence.made_at))
+
+
+def _abandon(divergence: Divergence, abandoned_at: int, grace_us: int, retention_us: int) -> None:
+    moment = now()
+    hold = Backup.create(
+        backup_id=new_id(),
+        began_at=divergence.made_at,
+        made_at=moment,
+        # Garbage collection has had time to delete chunks that only the timeline uses.
+        is_broken=moment - abandoned_at > grace_us,
+    )
+    expires_at = expiry(abandoned_at, moment, grace_us, retention_us)
+    abandoned_timelines.add(divergence, is_reported=True, expires_at=expires_at, hold_id=hold.backup_id)

@@ -1,0 +1,128 @@
+"""How files are grouped into timelines, which timeline is the newest, and when a database may continue by itself."""
+
+from __future__ import annotations
+
+import asyncio
+from dataclasses import replace
+
+import pytest
+
+from cloudgrpc.actions.database.backup_reader import BackupReader
+from cloudgrpc.actions.database.sealed_files import Listing, SealedFile
+from cloudgrpc.core.clock import DAY_US, SECOND_US
+from cloudgrpc.core.database.node_backups import BACKUPS, SEGMENTS, Manifest, Piece
+from cloudgrpc.core.database.timelines import MAX_WRITERS, LogPoint, expiry, extended, is_brief_loss
+
+pytestmark = pytest.mark.quick
+
+
+def name(number):
+    return f"{number:08x}0000"
+
+
+def log_file(prefix, start, end, writer, generation, earlier):
+    """Return a file that was written `end` seconds after 1970. Without a writer, it's one of 0.6.0."""
+    history = {one: name(last) for one, last in {**earlier, writer: end}.items()} if writer else {}
+    manifest = Manifest(end * SECOND_US, 1, [], log_start=name(start), log_end=name(end))
+    manifest.generation, manifest.writer, manifest.history = generation, writer, history
+    return SealedFile(name(end), manifest, {Piece(prefix, name(end), 1, 0): []})
+
+
+def base(number, writer="", generation=0, **earlier):
+    """Return a full backup that starts a chain, and was made while the segment up to `number + 1` was written."""
+    file = log_file(BACKUPS, number, number, writer, generation, earlier)
+    file.manifest.log_end = name(number + 1)
+    return file
+
+
+def segment(start, end, writer="", generation=0, **earlier):
+    return log_file(SEGMENTS, start, end, writer, generation, earlier)
+
+
+class ListedFiles:
+    def __init__(self, files):
+        self._files = sorted(files, key=lambda file: file.name, reverse=True)
+
+    async def find(self, *, is_quick):
+        return Listing(self._files, [], set(), set())
+
+
+def find(*files):
+    reader = BackupReader(None, None)
+    reader.bases = ListedFiles(file for file in files if not file.is_segment)
+    reader.segments = ListedFiles(file for file in files if file.is_segment)
+    return asyncio.run(reader.find())
+
+
+def listed(found):
+    """Return the restore points in order, with the abandoned ones negated."""
+    return [int(one.position[:8], 16) * (-1 if one.is_abandoned else 1) for one in found.backups]
+
+
+def test_higher_generation_beats_later_name():
+    old_server = [base(1, "a"), segment(1, 2, "a"), segment(2, 9, "revived", a=2)]
+    new_server = [base(5, "b", 1, a=2), segment(5, 6, "b", 1, a=2)]
+    assert listed(find(*old_server, *new_server)) == [6, 2, -9]
+
+
+def test_segment_that_lost_a_race_is_not_a_timeline():
+    found = find(base(1, "a"), segment(1, 2, "a"), segment(1, 3, "b", a=2), segment(2, 4, "a", b=3))
+    assert len(found.timelines) == 1
+    assert listed(found) == [4, 2]
+
+
+def test_gap_in_abandoned_timeline_is_not_a_gap_in_the_newest():
+    found = find(base(1, "a"), segment(8, 9, "a"), base(5, "b", 1, a=1))
+    assert (found.backups[0].position, found.backups[0].gap) == (name(5), "")
+    assert [file.name for file in found.timelines[1].replayable_files] == [name(1), name(9)]
+
+
+def test_new_timeline_without_its_first_backup_ends_at_the_restored_point():
+    found = find(base(1, "a"), segment(1, 2, "a"), segment(2, 3, "a"), segment(5, 6, "b", 1, a=2))
+    assert listed(found) == [2, -3]
+    assert found.backups[0].gap
+
+
+@pytest.mark.parametrize("new_writer", ["", "b"], ids=["recovered by 0.6.0", "recovered by this release"])
+def test_revived_server_of_0_6_0_does_not_win(new_writer):
+    old_server = [base(1), segment(1, 2), segment(2, 9)]
+    inherited = {"": 2}
+    generation = 1 if new_writer else 0
+    new_server = [base(5, new_writer, generation, **inherited), segment(5, 6, new_writer, generation, **inherited)]
+    newest = find(*old_server, *new_server).backups[0]
+    assert (newest.position, newest.gap) == (name(6), "")
+
+
+def test_0_6_0_wins_after_going_back_to_it():
+    assert listed(find(base(1), base(3, "a", 7, **{"": 1}), base(5), segment(5, 6)))[0] == 6
+
+
+def test_history_stays_bounded_and_still_includes_its_oldest_writer():
+    history = {}
+    for number in range(1, 2 * MAX_WRITERS):
+        history = extended(history, f"writer {number}", name(number))
+    assert len(history) == MAX_WRITERS + 1
+    assert LogPoint(name(1), "writer 1", {}).is_in(history)
+    assert not LogPoint(name(2 * MAX_WRITERS - 2), "unknown", {}).is_in(history)
+
+
+@pytest.mark.parametrize(
+    ("lost", "running_since_s", "is_brief"),
+    [
+        ([segment(1, 9000, "a")], 10_000, True),
+        ([segment(1, 100, "a"), segment(100, 105, "a")], 10_000, False),
+        ([segment(1, 100, "a"), segment(100, 105, "a")], 0, True),
+        ([segment(1, 100, "a"), segment(100, 200, "a")], 0, False),
+        ([segment(50, 100, "a")], 0, False),
+        ([replace(segment(1, 100, "a"), name="00000064abcd")], 0, False),
+        ([base(100, "a")], 0, False),
+    ],
+    ids=["one segment", "after a restart", "failover", "minutes", "after a gap", "merged", "full backup"],
+)
+def test_only_a_brief_loss_continues_without_admin(lost, running_since_s, is_brief):
+    assert is_brief_loss(lost, {name(1)}, running_since_s * SECOND_US) == is_brief
+
+
+@pytest.mark.parametrize(("noticed_day", "expiry_day"), [(0, 3), (4, 7), (6, 8), (30, 31)])
+def test_abandoned_timeline_expires_within_retention_period_if_possible(noticed_day, expiry_day):
+    assert expiry(0, noticed_day * DAY_US, grace_us=3 * DAY_US, retention_us=8 * DAY_US) == expiry_day * DAY_US

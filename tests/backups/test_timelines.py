@@ -1,0 +1,389 @@
+"""Put an older database back, revive a replaced server, and let a node with the newest log return late."""
+
+from __future__ import annotations
+
+import shutil
+from contextlib import ExitStack, closing
+
+import pytest
+
+from backups.test_change_log import check_out, compare_nodes, pass_hours, recover, recovered_names, save, stored
+from backups.test_change_log_bad_days import use_new_master_key
+from backups.test_lost_money import redeem
+from backups.test_node_backups import SETTINGS as ROUNDS_BY_THEMSELVES
+from backups.test_node_backups import lose_database, pieces, reopen
+from cloudgrpc.core.database.change_log import MAX_SEGMENTS
+from cloudgrpc.core.database.node_backups import SEGMENTS
+from cloudgrpc.errors import BackupUnreadable, Exit
+from support.clients.admin_cli import admin, admin_json, exit_code_of, warning_codes
+from support.clients.grpc_user import refused
+from support.database_snapshot import DatabaseSnapshot
+from support.executable import RELEASE_0_6_0
+from support.exports import export, tree
+from support.program import ROOT
+from support.settings import CALM
+
+pytestmark = pytest.mark.slow
+
+# The tests run the rounds themselves.
+SETTINGS = CALM | {"cluster_heartbeat_s": 0.5, "web_public_url": "https://drive.example.org"}
+BEHIND = "database_behind"
+ABANDONED = "timeline_abandoned"
+
+
+@pytest.fixture
+def start(make_cluster, request):
+    """Return a function that starts a cluster with a first file and a backup, and returns it with a snapshot maker."""
+    with ExitStack() as stack:
+
+        def start_cluster(engine="sqlite", nodes=1, **settings):
+            is_postgres = engine == "postgres"
+            postgres = request.getfixturevalue("postgres") if is_postgres else None
+            database = request.getfixturevalue("postgres_database") if is_postgres else None
+            cluster = make_cluster(nodes=nodes, capacity_gb=500, database=database, **SETTINGS, **settings)
+            alice = cluster.enroll("alice@example.org")
+            cluster.run_round("backups")
+            save(alice, "old")
+
+            def take_snapshot():
+                cluster.stop_gateway()
+                snapshot = stack.enter_context(closing(DatabaseSnapshot(cluster, postgres)))
+                cluster.start_gateway()
+                return snapshot
+
+            return cluster, alice, take_snapshot
+
+        yield start_cluster
+
+
+def boot_from(cluster, snapshot):
+    cluster.kill_gateway()
+    snapshot.put_back()
+    cluster.start_gateway()
+
+
+def open_server(cluster, *flags):
+    def is_compared():
+        cluster.run_round("inventories")
+        return set(admin_json(cluster, "reconcile")["nodes_waiting"]).isdisjoint(running_nodes(cluster))
+
+    cluster.wait(is_compared, what="the nodes to be compared")
+    admin(cluster, "reconcile", "--open", "--yes", *flags)
+    cluster.run_round("backups")
+
+
+def running_nodes(cluster):
+    return [name for name, program in cluster.programs.items() if name != "gateway" and program.is_running]
+
+
+def add_vouchers(cluster, count):
+    return [one["code"] for one in admin_json(cluster, "voucher", "add", "starter", "--count", count, "--yes")]
+
+
+def folders(cluster):
+    return sorted(folder.folder_name for folder in cluster.login("alice@example.org").ls().folders)
+
+
+def fingerprint(cluster):
+    return cluster.rows("SELECT fingerprint FROM cluster")
+
+
+def abandoned_points(cluster):
+    return [one for one in admin_json(cluster, "backups")["backups"] if one["is_abandoned"]]
+
+
+@pytest.mark.parametrize("engine", ["sqlite", "postgres"])
+def test_older_database_is_read_only_until_admin_returns_to_state_on_nodes(start, engine):
+    cluster, alice, take_snapshot = start(engine)
+    snapshot = take_snapshot()
+    save(alice, "a", "b", "c")
+    segments = stored(cluster, SEGMENTS).keys()
+    known_to_sync_apps = fingerprint(cluster)
+
+    boot_from(cluster, snapshot)
+    with refused("UNAVAILABLE", "drive_restored"):
+        alice.mkdir("the very first request")
+    assert fingerprint(cluster) != known_to_sync_apps
+    assert BEHIND in warning_codes(cluster)
+    cluster.run_round("change log", "backups")
+    compare_nodes(cluster)
+    assert stored(cluster, SEGMENTS).keys() == segments
+    assert "--use-nodes" in admin(cluster, "reconcile")
+
+    admin(cluster, "reconcile", "--use-nodes", "--yes")
+    open_server(cluster)
+    alice = cluster.login(alice.email)
+    assert sorted(alice.names()) == ["a", "b", "c", "old"]
+    assert not warning_codes(cluster) & {BEHIND, ABANDONED}
+    admin(cluster, "check")
+    assert "no newer state" in admin(cluster, "reconcile", "--use-nodes", "--yes", exit_code=Exit.NOT_NOW)
+    save(alice, "d")
+    assert recovered_names(cluster) == ["a", "b", "c", "d", "old"]
+
+
+@pytest.mark.parametrize("engine", ["sqlite", "postgres"])
+def test_continuing_from_older_database_keeps_payments_revocations_and_abandoned_files(start, engine):
+    cluster, alice, take_snapshot = start(engine)
+    bob = cluster.enroll("bob@example.org")
+    link = alice.link(alice.mkdir("public"))
+    first_code, second_code = add_vouchers(cluster, 2)
+    admin(cluster, "key", "add", "helper", "--role", "view", "--yes")
+    snapshot = take_snapshot()
+    save(alice, "a")
+    receipt = redeem(alice, first_code)
+    alice.end_link(link.link_id)
+    admin(cluster, "key", "revoke", "helper", "--yes")
+    lost_id = alice.upload("b", b"b").file_id
+    cluster.run_round("change log")
+    paid_quota = alice.quota()
+
+    boot_from(cluster, snapshot)
+    with refused("UNAUTHENTICATED"):  # The session may have been ended since.
+        alice.names()
+    assert not cluster.rows("SELECT 1 FROM link")
+    assert not cluster.rows("SELECT 1 FROM admin_key WHERE revoked_at IS NULL")
+    open_server(cluster)
+    alice, bob = cluster.login(alice.email), cluster.login(bob.email)
+    assert alice.quota() == paid_quota
+    with refused("FAILED_PRECONDITION", "voucher_used"):
+        redeem(bob, first_code)
+    assert redeem(bob, second_code).receipt_number != receipt.receipt_number
+    assert ABANDONED in warning_codes(cluster)
+
+    save(alice, "later")
+    compare_nodes(cluster)
+    abandoned, *_ = abandoned_points(cluster)
+    assert abandoned["is_whole"]
+    assert abandoned["expires_at"]
+    assert abandoned["name"] in admin(cluster, "--status", exit_code=Exit.MISSING)
+    assert recovered_names(cluster) == ["later", "old"]
+    assert recovered_names(cluster, abandoned["name"]) == ["a", "b", "old"]
+    cluster.wait(cluster.online)
+    assert cluster.login(alice.email).download(lost_id) == b"b"
+
+
+def test_failover_that_loses_seconds_continues_and_keeps_lost_segments_through_merges(start):
+    cluster, alice, take_snapshot = start("postgres")
+    (code,) = add_vouchers(cluster, 1)
+    standby = take_snapshot()
+    save(alice, "lost")
+    redeem(alice, code)
+    paid_quota = alice.quota()
+    known_to_sync_apps = fingerprint(cluster)
+
+    standby.put_back()
+    cluster.wait(lambda: exit_code_of(cluster, "--nodes") == Exit.OK, what="the new connection")
+    later = [f"{number:03}" for number in range(MAX_SEGMENTS)]
+    save(alice, *later)
+    compare_nodes(cluster)
+    assert len(stored(cluster, SEGMENTS)) < MAX_SEGMENTS / 2
+    cluster.wait(lambda: alice.quota() == paid_quota, what="the voucher's storage")
+    assert fingerprint(cluster) != known_to_sync_apps
+    assert warning_codes(cluster) & {BEHIND, ABANDONED} == {ABANDONED}
+    (abandoned,) = abandoned_points(cluster)
+    assert recovered_names(cluster) == [*later, "old"]
+    assert recovered_names(cluster, abandoned["name"]) == ["lost", "old"]
+
+
+def test_restart_one_segment_behind_continues_without_admin(start):
+    cluster, alice, take_snapshot = start()
+    snapshot = take_snapshot()
+    save(alice, "lost")
+    boot_from(cluster, snapshot)
+    save(alice, "later")
+    assert warning_codes(cluster) & {BEHIND, ABANDONED} == {ABANDONED}
+    assert recovered_names(cluster) == ["later", "old"]
+
+
+def test_snapshot_from_before_a_key_rotation_is_read_only_although_it_cannot_open_the_newer_log(start, tmp_path):
+    cluster, alice, take_snapshot = start()
+    snapshot = take_snapshot()
+    shutil.copytree(cluster.data / "secrets", tmp_path / "secrets")
+    use_new_master_key(cluster)
+    cluster.run_round("backups")
+    save(alice, "new")
+    cluster.kill_gateway()
+    shutil.copytree(tmp_path / "secrets", cluster.data / "secrets", dirs_exist_ok=True)
+    boot_from(cluster, snapshot)
+    with refused("UNAVAILABLE", "drive_restored"):
+        alice.mkdir("too early")
+    assert "newer recovery kit" in admin(cluster, "reconcile", "--open", "--yes", exit_code=BackupUnreadable.exit_code)
+
+
+def test_snapshot_from_before_a_recovery_can_return_to_state_on_nodes(start):
+    cluster, alice, take_snapshot = start()
+    snapshot = take_snapshot()
+    recover(cluster)
+    open_server(cluster)
+    save(cluster.login(alice.email), "new")
+    boot_from(cluster, snapshot)
+    with refused("UNAVAILABLE", "drive_moving"):
+        alice.mkdir("too early")
+    admin(cluster, "reconcile", "--use-nodes", "--yes")
+    open_server(cluster)
+    assert sorted(cluster.login(alice.email).names()) == ["new", "old"]
+
+
+def test_restart_continues_without_offline_node_and_compares_it_when_it_returns(start):
+    cluster, alice, take_snapshot = start(nodes=2)
+    snapshot = take_snapshot()
+    cluster.kill("node1")
+    alice.mkdir("a")
+    cluster.run_round("change log")
+    alice.mkdir("b")
+    cluster.run_round("change log")
+    cluster.kill("node2")
+    cluster.kill_gateway()
+    snapshot.put_back()
+    cluster.start_gateway()
+    cluster.start_node("node1")
+    (code,) = add_vouchers(cluster, 1)
+    redeem(alice, code)
+    paid_quota = alice.quota()
+    cluster.run_round("timelines")
+    assert BEHIND not in warning_codes(cluster)
+
+    cluster.start_node("node2")
+    cluster.wait(lambda: cluster.run_round("timelines") or BEHIND in warning_codes(cluster), what="the warning")
+    admin(cluster, "reconcile", "--use-nodes", "--yes")
+    alice = cluster.login(alice.email)
+    assert folders(cluster) == ["a", "b"]
+    assert alice.quota() == paid_quota
+
+
+def test_revived_server_ships_nothing_to_marked_nodes_and_never_wins_a_recovery(start, tmp_path):
+    cluster, alice, _ = start(nodes=2)
+    alice.mkdir("unsent")
+    cluster.kill_gateway()
+    with closing(DatabaseSnapshot(cluster)) as old_server:
+        recover(cluster)
+        cluster.kill("node2")
+        open_server(cluster, "--force")
+        cluster.login(alice.email).mkdir("after the recovery")
+        cluster.run_round("change log")
+        segments = stored(cluster, SEGMENTS).keys()
+
+        boot_from(cluster, old_server)
+        cluster.run_round("change log")
+        assert stored(cluster, SEGMENTS).keys() == segments
+        assert warning_codes(cluster) == {"replaced"}
+
+        # The node that missed the recovery can't tell the old server about it.
+        cluster.kill("node1")
+        boot_from(cluster, old_server)
+    cluster.start_node("node2")
+    while max(stored(cluster, SEGMENTS, "node2")) <= max(segments):
+        alice.mkdir(f"old branch {len(stored(cluster, SEGMENTS, 'node2'))}")
+        cluster.run_round("change log")
+    cluster.kill_gateway()
+    export(cluster, tmp_path / "export", "--from", cluster.data)
+    assert [path.name for path in (tmp_path / "export" / alice.email).iterdir() if path.is_dir()] == [
+        "after the recovery"
+    ]
+    cluster.start_node("node1", ready=False)
+    recover(cluster)
+    assert folders(cluster) == ["after the recovery"]
+
+
+def test_late_node_brings_back_payments_and_revocations_after_forced_opening(start):
+    cluster, alice, _ = start(nodes=2)
+    bob = cluster.enroll("bob@example.org")
+    link = alice.link(alice.mkdir("public"))
+    once, twice = add_vouchers(cluster, 2)
+    compare_nodes(cluster)
+    cluster.kill("node1")
+    redeem(alice, once)
+    redeem(bob, twice)
+    alice.end_link(link.link_id)
+    cluster.run_round("change log")
+    paid_quota = alice.quota()
+
+    cluster.kill("node2")
+    cluster.kill_gateway()
+    cluster.start_node("node1", ready=False)
+    lose_database(cluster)
+    admin(cluster, "backups", "--restore", admin_json(cluster, "backups")["backups"][0]["name"], "--yes")
+    open_server(cluster, "--force")
+    alice, bob = cluster.login(alice.email), cluster.login(bob.email)
+    assert alice.quota() < paid_quota
+    redeem(bob, twice)
+
+    cluster.start_node("node2")
+    cluster.wait(lambda: cluster.run_round("timelines") or ABANDONED in warning_codes(cluster), what="the warning")
+    assert alice.quota() == bob.quota() == paid_quota
+    assert not alice.links()
+    alice.mkdir("still open")
+
+
+def test_abandoned_timeline_and_its_chunks_expire_when_the_warning_says(start):
+    cluster, alice, take_snapshot = start(movable=True)
+    snapshot = take_snapshot()
+    save(alice, "a", "b")
+    (chunk_id,) = cluster.chunks_of(alice.upload("c", b"c").file_id)
+    cluster.run_round("change log")
+    earlier = stored(cluster, SEGMENTS).keys()
+    boot_from(cluster, snapshot)
+    cluster.run_round("timelines")
+    open_server(cluster)
+
+    def wait_hours(hours):
+        pass_hours(cluster, hours)
+        cluster.run_round("inventories", "garbage collection")
+
+    wait_hours(70)
+    assert earlier <= pieces(cluster, "node1").keys()
+    assert chunk_id in cluster.chunk_files("node1")
+    assert ABANDONED in warning_codes(cluster)
+    wait_hours(3)
+    assert not abandoned_points(cluster)
+    assert chunk_id not in cluster.chunk_files("node1")
+    assert ABANDONED not in warning_codes(cluster)
+    assert recovered_names(cluster) == ["old"]
+
+
+def test_upgrade_from_0_6_0_going_back_and_upgrading_again_keep_the_log_usable(make_cluster, tmp_path):
+    released = check_out(RELEASE_0_6_0, tmp_path / "released")
+    cluster = make_cluster(nodes=0, start=False, **ROUNDS_BY_THEMSELVES)
+
+    def start_release(checkout):
+        cluster.checkout = checkout
+        cluster.start_gateway()
+
+    # The node stays on 0.6.0 throughout.
+    start_release(released)
+    cluster.start_node("node1", capacity_gb=500)
+    alice = cluster.enroll("alice@example.org")
+    link = alice.link(alice.mkdir("public"))
+    admin(cluster, "backups", "--now")
+    (code,) = add_vouchers(cluster, 1)
+    alice.upload("under 0.6.0", b"old")
+    # `upgrade` leaves this file in the gateway's working folder.
+    way_back = cluster.logs / "before-upgrade" / "0021_lasting.backup"
+    way_back.parent.mkdir()
+    admin(cluster, "backup", way_back)
+    cluster.stop_gateway()
+
+    start_release(ROOT)
+    alice.upload("upgraded", b"new")
+    admin(cluster, "backups", "--now")
+    redeem(alice, code)
+    alice.end_link(link.link_id)
+    paid_quota = alice.quota()
+    assert not warning_codes(cluster) & {BEHIND, ABANDONED}
+    cluster.stop_gateway()
+
+    cluster.checkout = released
+    lose_database(cluster)
+    admin(cluster, "restore", way_back, "--yes")
+    reopen(cluster)
+    alice = cluster.login(alice.email)
+    assert alice.quota() == paid_quota
+    assert not alice.links()
+    admin(cluster, "backups", "--now")
+    alice.upload("after going back", b"back")
+    cluster.stop_gateway()
+
+    cluster.checkout = ROOT
+    export(cluster, tmp_path / "export", "--from", cluster.node_folder("node1"))
+    assert sorted(tree(tmp_path / "export" / alice.email)) == ["after going back", "under 0.6.0"]
+    assert recovered_names(cluster) == ["after going back", "under 0.6.0"]

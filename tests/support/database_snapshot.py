@@ -1,0 +1,39 @@
+"""Copy a cluster's database and put it back later, as a host's snapshot, a `pg_dump` or a lagging standby does."""
+
+from __future__ import annotations
+
+import sqlite3
+from contextlib import closing
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from support.cluster import Cluster
+    from support.servers.postgres import Postgres
+
+
+class DatabaseSnapshot:
+    """The cluster's database as it is now. On PostgreSQL, the gateway must not be running when it's taken."""
+
+    def __init__(self, cluster: Cluster, postgres: Postgres | None = None) -> None:
+        self._cluster = cluster
+        self._postgres = postgres
+        if postgres:
+            self._copy = postgres.fresh_database(cluster.database)
+            return
+        self._memory = sqlite3.connect(":memory:")
+        with closing(sqlite3.connect(cluster.data / "metadata.sqlite3")) as live:
+            live.backup(self._memory)
+
+    def put_back(self) -> None:
+        """Replace the database. A gateway that is running experiences this as a failover."""
+        if self._postgres:
+            self._postgres.replace(self._cluster.database, self._copy)
+            return
+        with closing(sqlite3.connect(self._cluster.data / "metadata.sqlite3")) as live:
+            self._memory.backup(live)
+
+    def close(self) -> None:
+        if self._postgres:
+            self._postgres.drop(self._copy)
+        else:
+            self._memory.close()
