@@ -19,6 +19,7 @@ from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin_key
 from support.clients.grpc_user import CALL_S, User
 from support.cluster import Cluster
+from support.database_snapshot import DatabaseSnapshot
 from support.program import FAULTS, HOST, ROOT, free_port
 
 if TYPE_CHECKING:
@@ -112,8 +113,27 @@ class Drive:
             self.cluster.database = self._postgres.fresh_database()
             # This gives the new database the moved clock.
             self.cluster.jump(0)
+        self.start_gateway()
+
+    def take_snapshot(self) -> DatabaseSnapshot:
+        """Kill the gateway, and copy its database. `boot_from` or `start_gateway` must follow."""
+        self.cluster.kill_gateway()
+        return DatabaseSnapshot(self.cluster, self._postgres)
+
+    def boot_from(self, snapshot: DatabaseSnapshot) -> None:
+        """Kill the gateway, and start it with the database of a snapshot."""
+        self.cluster.kill_gateway()
+        snapshot.put_back()
+        # This gives the database the present moved clock.
+        self.cluster.jump(0)
+        self.start_gateway()
+
+    def start_gateway(self) -> None:
         self.cluster.start_gateway(self._launcher)
         self.advance()
+
+    def warning_codes(self) -> set[str]:
+        return {concern.coded.code for concern in self.operate("GetSystemStatus").concerns}
 
     def restart_gateway(self, **settings: object) -> None:
         """Restart the gateway with these settings beside the usual ones."""

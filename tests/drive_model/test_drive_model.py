@@ -13,6 +13,7 @@ from pathlib import Path
 import pytest
 
 from drive_model.runner import STEPS_PER_HISTORY, Runner, find_topics
+from drive_model.steps import timelines
 from support.program import ROOT
 
 SOAK_STEPS = 100_000
@@ -44,6 +45,13 @@ def test_a_history_with_damaged_backup_pieces_keeps_the_invariants_on_postgres(t
     runner.run(first_seed=sorted(runner.topics).index("worn_disks"), step_count=1)
     assert runner.taken["scrub_damaged_pieces"]
     assert runner.taken["lose_server_with_damaged_pieces"]
+
+
+@pytest.mark.slow
+def test_history_with_timelines_keeps_the_invariants_on_postgres(tmp_path: Path, postgres) -> None:
+    runner = Runner(tmp_path, ROOT, postgres)
+    runner.run(first_seed=sorted(runner.topics).index("timelines"), step_count=1)
+    assert runner.taken["fork_timeline"] >= len(timelines.SCENARIOS)
 
 
 @pytest.mark.release

@@ -53,7 +53,7 @@ def go_back(history: History) -> None:
     drive.replace_server()
     drive.operate("RestoreMetadata", node_backup=backup.name)
     drive.eventually(lambda: not _is_comparing(history), "the boxes and payments are compared")
-    _go_back(history, backup)
+    take_model_back(history, backup)
     # Strangers are served while the drive is still read-only.
     history.invariants.check_strangers(is_full=True)
     drive.operate("ReconcileCluster", open=True)
@@ -97,7 +97,7 @@ def _suspend_links(present: Model, past: Model) -> None:
                 link.is_suspended = True
 
 
-def _go_back(history: History, backup: Backup) -> None:
+def take_model_back(history: History, backup: Backup) -> None:
     model = history.model
     _suspend_links(model, backup.model)
     model.entries = backup.model.entries
