@@ -1,0 +1,25 @@
+"""When the shell asks before it deletes permanently, and which answers count as yes."""
+
+from __future__ import annotations
+
+import io
+import sys
+
+import pytest
+
+from cloudgrpc.shell.files.removal import agreed_to_delete
+
+pytestmark = pytest.mark.quick
+
+
+class Terminal(io.StringIO):
+    def isatty(self) -> bool:
+        return True
+
+
+@pytest.mark.parametrize("paths", [["/photos/"], ["/a.txt", "/b.txt"]], ids=["folder", "files"])
+def test_deleting_a_folder_or_several_files_permanently_needs_a_yes(monkeypatch, paths):
+    monkeypatch.setattr(sys, "stderr", Terminal())
+    for typed, is_confirmed in {"y\n": True, "n\n": False, "\n": False, "": False}.items():
+        monkeypatch.setattr(sys, "stdin", Terminal(typed))
+        assert agreed_to_delete(paths) is is_confirmed, typed
