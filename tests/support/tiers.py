@@ -32,8 +32,10 @@ CRITICAL_PATHS = (
     "tests/drive_model/",
     # Access control
     "tests/access/",
+    "tests/accounts/test_site.py",
     "tests/api/test_console_calls.py",
     "tests/api/test_session_cookie.py",
+    "tests/nodes/test_joining.py",
     "tests/sharing/test_grantees.py",
     # Payments
     "tests/payments/",
@@ -45,9 +47,11 @@ CRITICAL_PATHS = (
     "tests/page/files/test_freeing.py",
     "tests/page/phone_backup/test_safe_to_delete.py",
     "tests/replication/test_garbage_collection.py",
+    "tests/servers/test_wrong_clock.py",
     "tests/uploads/test_durability.py",
     # Backups
     "tests/backups/",
+    "tests/apps/test_restores.py",
     "tests/export/test_from_disks.py",
     "tests/export/test_from_log.py",
     "tests/trust/test_recovery_code.py",
