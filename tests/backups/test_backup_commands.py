@@ -31,8 +31,7 @@ FREE = "0" * 32
 @pytest.fixture(scope="module")
 def cluster(make_shared_cluster: Callable[..., Cluster]) -> Cluster:
     """Start a cluster that repairs nothing during the tests."""
-    settings = {**CALM, "cluster_node_timeout_s": 4}  # short, because one test waits for this timeout
-    return make_shared_cluster(nodes=2, capacity_gb=20, web_public_url="http://drive.example.org", **settings)
+    return make_shared_cluster(nodes=2, capacity_gb=20, web_public_url="http://drive.example.org", **CALM)
 
 
 @pytest.fixture(scope="module")
