@@ -28,6 +28,8 @@ if TYPE_CHECKING:
     from cloudgrpc.config import Config
 
 CHECK = "restore"
+# The gateway reads this name in the report, to tell damaged keys from a backup that can't be restored.
+KEYS_CHECK = "keys"
 
 # The modification time of this file is that of the last successful trial.
 RECORD = "restore-tried"
@@ -57,7 +59,7 @@ def attempt(config: Config, path: Path) -> Finding:
         with scratch_folder(config.data_folder) as folder:
             rows, damaged_keys = _restore(config, path, folder)
         if damaged_keys:
-            return judge_damaged_keys(CHECK, damaged_keys)
+            return judge_damaged_keys(KEYS_CHECK, damaged_keys)
         words = trn(
             "{path} of {time} can be restored with the keys of this machine: {n} row",
             "{path} of {time} can be restored with the keys of this machine: {n} rows",

@@ -193,9 +193,45 @@ def test_doctor_finds_a_damaged_key_and_the_gateway_repairs_it(make_cluster, req
     assert "backup.failed" not in warning_codes(cluster)
 
 
-def test_key_without_a_good_copy_raises_a_warning(make_cluster):
-    cluster = make_cluster(nodes=1, **SETTINGS)
+def test_key_without_a_good_copy_warns_but_lets_backups_pass_and_expire(make_cluster):
+    cluster = make_cluster(nodes=1, movable=True, **SETTINGS)
     cluster.enroll(ALICE).upload("photo", b"photo")
-    flip_bit(cluster, "account")
-    assert "encryption key is damaged" in admin(cluster, "backups", "--now", exit_code=Exit.NOT_NOW)
+    flip_bit(cluster, "version")
+    back_up(cluster)
     assert "keys_damaged" in warning_codes(cluster)
+    assert "backup.failed" not in warning_codes(cluster)
+
+    back_up(cluster)
+    untested = max(stored(cluster, BACKUPS))
+    for _ in range(3):
+        back_up(cluster)
+    pass_hours(cluster, 0.2)
+    assert not cluster.rows("SELECT 1 FROM event WHERE kind = 'backup.failed'")
+    assert untested not in stored(cluster, BACKUPS)
+
+    cluster.stop_gateway()
+    restart(cluster)
+    pass_hours(cluster, 0.2)
+    assert "keys_damaged" in warning_codes(cluster)
+
+
+def test_backup_with_a_good_key_stays_while_its_node_is_offline(make_cluster):
+    cluster = make_cluster(nodes=1, movable=True, **SETTINGS)
+    alice = cluster.enroll(ALICE)
+    file_id = alice.upload("photo", b"photo").file_id
+    back_up(cluster)
+    cluster.kill("node1")
+    cluster.change("UPDATE node SET is_online = FALSE")
+    cluster.start_nodes("node2")
+    flip_bit(cluster, "version")
+    for _ in range(4):
+        back_up(cluster)
+    cluster.pass_time(11 * 60)
+    with suppress(AssertionError):
+        cluster.run_round("backups")
+    assert cluster.rows("SELECT 1 FROM event WHERE kind = 'backup.failed'")
+
+    cluster.start_nodes("node1")
+    cluster.run_round("backup copies")
+    back_up(cluster)
+    assert cluster.login(ALICE).download(file_id) == b"photo"

@@ -19,7 +19,7 @@ from cloudgrpc.meta.database.restoring import PIECE_BYTES, parts_of
 from cloudgrpc.meta.encryption import stored_keys
 
 if TYPE_CHECKING:
-    from collections.abc import AsyncIterator
+    from collections.abc import AsyncIterator, Iterable
 
     from cloudgrpc.actions.database.backup_reader import BackupReader
     from cloudgrpc.core.database.key_check import StoredKey
@@ -64,9 +64,15 @@ class LiveKeyRepair:
         self._unrepaired: list[StoredKey] = []
         # The nodes that were searched for those keys in vain.
         self._searched_ids: set[str] = set()
+        self._has_run = False
 
-    async def run(self, *, with_files: bool) -> None:
-        """Check the keys of all accounts. `with_files` adds those of the files, which takes much longer."""
+    async def run(self, *, with_files: bool) -> int:
+        """Check the keys of all accounts, and return how many keys were replaced.
+
+        `with_files` adds those of the files, which takes much longer.
+        """
+        # The warning about a file's key must come back after a restart.
+        with_files = with_files or not self._has_run
         check = await self._db.read(stored_keys.check, with_files=with_files)
         if (check.unrepaired or self._unrepaired) and not with_files:
             # A replacement for an account's key is verified with the keys of its files.
@@ -80,6 +86,12 @@ class LiveKeyRepair:
             await self._db.run(stored_keys.replace, check.replacements)
             log.warning("replaced %d damaged encryption keys with good copies", len(check.replacements))
         self._unrepaired = check.unrepaired
+        self._has_run = True
+        return len(check.replacements)
+
+    def has_searched_in_vain(self, holders: Iterable[set[str]]) -> bool:
+        """Return whether keys are still damaged after a search of every backup. `holders` has each backup's nodes."""
+        return bool(self._unrepaired) and all(node_ids & self._searched_ids for node_ids in holders if node_ids)
 
     async def concerns(self) -> list[Concern]:
         return [KeysDamaged(count=len(self._unrepaired))] if self._unrepaired else []

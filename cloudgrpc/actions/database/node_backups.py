@@ -15,7 +15,7 @@ from cloudgrpc.core.monitoring.concerns import (
     ChangesUnsaved,
     Concern,
 )
-from cloudgrpc.errors import CloudError, DriveMoving, DriveRestored, NodesTooFew
+from cloudgrpc.errors import BackupUnreadable, CloudError, DriveMoving, DriveRestored, NodesTooFew
 from cloudgrpc.meta.database import abandoned_timelines, change_log, node_backups, recent_backups, restore_mode
 from cloudgrpc.system import clock
 
@@ -35,8 +35,8 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.database.node_backups import Series
     from cloudgrpc.meta.db import Database
 
-    # A trial raises BackupUnreadable if the backup cannot be restored.
-    Trial = Callable[[AsyncIterator[bytes]], Awaitable[None]]
+    # A trial raises BackupUnreadable if the backup cannot be restored. It returns a description of any damaged keys.
+    Trial = Callable[[AsyncIterator[bytes]], Awaitable[str]]
 
 # Exponential backoff: the pause after a failed backup doubles from the first of these to the second.
 FIRST_RETRY_S = 2.0
@@ -281,8 +281,24 @@ class NodeBackups:
             async with self._keeper.merging:
                 found = await self.find()
                 base = found.named(base_name).base
-                await self._trial(self._store.read(next(one for one in found.backups if one.base is base)))
+                newest = next(one for one in found.backups if one.base is base)
+                key_damage = await self._trial(self._store.read(newest))
+            if key_damage:
+                await self._check_beyond_repair(key_damage)
         except CloudError as error:
             await self._db.run(node_backups.fail, base_name, str(error))
             raise
         await self._db.run(node_backups.note_tried)
+
+    async def _check_beyond_repair(self, key_damage: str) -> None:
+        """Fail the test, unless the database has damaged keys of which no backup has a good copy.
+
+        Such keys have their own warning. Neither a new backup nor keeping the old ones would bring them back.
+        Raises: BackupUnreadable.
+        """
+        repaired_count = await self._key_repair.run(with_files=True)
+        series = await self._db.read(node_backups.series)
+        view = await self._nodes.view()
+        holders = [view.keys() & row.node_ids.split(",") for row in series.attempts]
+        if repaired_count or not self._key_repair.has_searched_in_vain(holders):
+            raise BackupUnreadable(reason=f"its trial failed: {key_damage}")

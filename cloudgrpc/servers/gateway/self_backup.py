@@ -36,8 +36,11 @@ def sealing_keys(config: Config) -> Callable[[], list[bytes]]:
     return keys
 
 
-async def try_restore(config: Config, config_file: Path | None, pieces: AsyncIterator[bytes]) -> None:
-    """Let `doctor` restore a backup, because one process opens one database. Raises: BackupUnreadable, LocalFile."""
+async def try_restore(config: Config, config_file: Path | None, pieces: AsyncIterator[bytes]) -> str:
+    """Let `doctor` restore a backup, because one process opens one database.
+
+    Return what it says about damaged keys in the restored backup, or "". Raises: BackupUnreadable, LocalFile.
+    """
     try:
         with tempfile.TemporaryFile(dir=config.data_folder) as file:
             async for piece in pieces:
@@ -56,6 +59,10 @@ async def try_restore(config: Config, config_file: Path | None, pieces: AsyncIte
                     doctor.terminate()
     except OSError as error:
         raise LocalFile(path=config.data_folder, reason=error.strerror or error) from error
-    if doctor.returncode:
-        faults = [one["words"] for one in json.loads(report or "{}").get("checks", ()) if one["standing"] == "wrong"]
-        raise BackupUnreadable(reason=f"its trial failed: {' '.join(faults) or f'exit code {doctor.returncode}'}")
+    if not doctor.returncode:
+        return ""
+    faults = [one for one in json.loads(report or "{}").get("checks", ()) if one["standing"] == "wrong"]
+    reason = " ".join(fault["words"] for fault in faults) or f"exit code {doctor.returncode}"
+    if [fault["check"] for fault in faults] == ["keys"]:
+        return reason
+    raise BackupUnreadable(reason=f"its trial failed: {reason}")
