@@ -12,6 +12,7 @@ import functools
 import itertools
 import logging
 import math
+import os
 import queue
 import sqlite3
 import threading
@@ -81,6 +82,7 @@ _CLOCK = Statement(f"SELECT {_CLOCK_US}")
 
 # A flipped bit in a text can cause this error of Python's sqlite3 module, which has no code.
 _NOT_UTF_8 = "Could not decode to UTF-8"
+_DISK_FULL = "database or disk is full"
 
 SQLITE_FILE = "metadata.sqlite3"
 
@@ -501,7 +503,20 @@ def _commit_together(
         engine.close()
     else:
         notifier.committed()
+    if temp_store == "FILE":
+        answers = [(call, result, _mention_temp_folder(failure)) for call, result, failure in answers]
     _deliver_answers(engine, notifier, answers)
+
+
+def _mention_temp_folder(failure: BaseException | None) -> BaseException | None:
+    """SQLite doesn't say which disk is full, and an admin would only look at the one with the database."""
+    if not isinstance(failure, DatabaseUnavailable) or str(failure.reason) != _DISK_FULL:
+        return failure
+    folder = os.environ.get("SQLITE_TMPDIR") or os.environ.get("TMPDIR") or "/var/tmp"  # noqa: S108 - SQLite's choice
+    return DatabaseUnavailable(
+        reason=f"{_DISK_FULL}; check the free space in the data folder and in {folder},"
+        " or choose another temporary folder with SQLITE_TMPDIR"
+    )
 
 
 def _deliver_answers(

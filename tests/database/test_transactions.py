@@ -112,6 +112,19 @@ def test_write_that_requires_temp_files_takes_effect_once_among_concurrent_write
     assert sqlite.run(names) == ["a", "b", "large"]
 
 
+def test_write_that_runs_out_of_temporary_space_names_the_folder(sqlite: Meta, monkeypatch: pytest.MonkeyPatch) -> None:
+    def large_write() -> None:
+        meta_db.require_temp_files()
+        note("large")
+        DATABASE.execute_sql("PRAGMA temp.max_page_count = 3")
+        DATABASE.execute_sql("CREATE TEMP TABLE unsorted AS SELECT zeroblob(100000)")
+
+    monkeypatch.setenv("SQLITE_TMPDIR", "/scratch")
+    with pytest.raises(DatabaseUnavailable, match=r"disk is full.*/scratch"):
+        sqlite.run(large_write)
+    assert sqlite.run(names) == []
+
+
 def test_a_statement_that_fails_undoes_its_callers_earlier_ones(database: Meta) -> None:
     def twice() -> None:
         note("first")
