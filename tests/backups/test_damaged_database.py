@@ -96,6 +96,35 @@ def test_torn_page_stops_full_backups_and_raises_a_warning_until_recovery(make_c
     assert "database_damaged" not in warning_codes(cluster)
 
 
+def test_no_chunk_is_deleted_until_the_damaged_database_is_repaired(make_cluster):
+    cluster = make_cluster(nodes=1, movable=True, **SETTINGS | {"upkeep_grace_s": 3600, "upkeep_backup_s": 0})
+    alice = cluster.enroll(ALICE)
+    file_id = alice.upload("photo", b"photo" * 1000).file_id
+    (chunk_id,) = cluster.chunks_of(file_id)
+    cluster.run_round("inventories")
+    alice.delete(file_id, permanent=True)
+    cluster.run_round("purged trash")
+    cluster.stop_gateway()
+    pages = read_pages(cluster, "tbl_name = 'album' AND type = 'table'")
+    write_pages(cluster, {offset: bytes(len(page)) for offset, page in pages.items()})
+    cluster.start_gateway()
+    admin(cluster, "backup", cluster.folder / "backup", exit_code=Exit.UNAVAILABLE)
+
+    cluster.pass_time(2 * 3600)
+    cluster.pass_heartbeat()
+    cluster.run_round("database damage", "garbage collection")
+    assert cluster.rows("SELECT state FROM copy") == [("good",)]
+    admin(cluster, "reclaim", "--yes", exit_code=Exit.UNAVAILABLE)
+    assert cluster.holders(chunk_id)
+
+    cluster.stop_gateway()
+    write_pages(cluster, pages)
+    cluster.start_gateway()
+    cluster.pass_heartbeat()
+    cluster.run_round("database damage", "garbage collection")
+    assert not cluster.holders(chunk_id)
+
+
 def test_first_error_from_a_damaged_page_sends_an_alert(make_cluster, httpserver):
     httpserver.expect_request("/alerts").respond_with_data("")
     alerts = {"alerts_webhook_url": httpserver.url_for("/alerts"), "alerts_delay_s": 0.5}

@@ -9,6 +9,7 @@ from cloudgrpc.actions.nodes.nodes import VIEW_S
 from cloudgrpc.actions.replication.garbage_collection import DELETES, GarbageCollector
 from cloudgrpc.core.accounts.items import DELETED_CHUNKS
 from cloudgrpc.core.replication.pool import excess_bytes, pool_excess_bytes, unused_limit_bytes
+from cloudgrpc.errors import DatabaseDamaged
 from cloudgrpc.meta.database import recent_backups
 from cloudgrpc.meta.files import versions
 from cloudgrpc.meta.files.tree import batches
@@ -65,6 +66,9 @@ class Reclaiming:
 
     async def relieve(self) -> None:
         """Delete the oldest unused chunks from nodes that are nearly full. Upkeep calls this every round."""
+        # In a damaged database, a chunk that a file still needs can look unused.
+        if self._db.damage:
+            return
         await self._db.run(recent_backups.forget_old, self._holds.backup_us)
         await self._drop_extra_versions()
         for node in (await self._nodes.view()).values():
@@ -86,6 +90,9 @@ class Reclaiming:
 
     async def trim(self, account_id: str, quota_bytes: int) -> bool:
         """Delete an account's unused chunks and their rows beyond its limits. Return False if some must stay."""
+        if self._db.damage:
+            # Nothing may be deleted, but that's no reason to reject the account's uploads.
+            return True
         await self._trash.sweep(account_id)
         if not await self._trim_rows(account_id, DELETED_CHUNKS.of(quota_bytes)):
             return False
@@ -109,7 +116,12 @@ class Reclaiming:
         return await self._db.read(reclaiming.price, until_at, self._holds.backup_us)
 
     async def reclaim(self, operator: Operator, until_at: int) -> int:
-        """Delete all chunks that were unused by `until_at`. Return the bytes that absent nodes will delete later."""
+        """Delete all chunks that were unused by `until_at`. Return the bytes that absent nodes will delete later.
+
+        Raises: DatabaseDamaged.
+        """
+        if self._db.damage:
+            raise DatabaseDamaged(reason=self._db.damage)
         while await self._db.run(reclaiming.reclaim, until_at, operator.name, DELETES):
             pass
         await self._delete_doomed()
