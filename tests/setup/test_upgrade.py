@@ -8,7 +8,7 @@ import pytest
 
 from cloudgrpc import __version__
 from cloudgrpc.meta import schema_steps
-from support.executable import RELEASE_0_4_0
+from support.executable import RELEASE_0_4_0, RELEASE_0_6_0
 from support.installed import installed
 from support.servers.drive import EMAIL, RELEASED, Drive
 from support.servers.family import type_at_terminal
@@ -18,7 +18,6 @@ from support.servers.world import DOMAIN
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(1500)]
 
 HOME = "/var/lib/cloudgrpc"
-RELEASE_0_6_0 = "0e1ede37"
 ITS_STATE, NEW_STATE = ("0.3.0", "0017_office_and_scale"), (__version__, schema_steps.known()[-1])
 STORES_NOTHING = """
 if sys.argv[1:] == ["gateway"]:
@@ -90,6 +89,22 @@ def test_going_back_to_a_released_drive_names_the_loss_and_keeps_the_keys(world,
     drive.stored = stored
     check(drive, ITS_STATE)
     assert "401" in drive.customer.sh(f"{drive.curl(stolen)} {drive.url('first')}", exit_code=22)
+
+
+@pytest.mark.release
+def test_upgrade_from_0_6_0_can_go_back_and_upgrade_again(world):
+    drive = open_drive(world, RELEASE_0_6_0)
+    server = drive.server
+    stored = list(drive.stored)
+    server.sh("sudo /opt/venv/cloudgrpc upgrade --yes")
+    check(drive, NEW_STATE)
+
+    assert "uploaded files: 1;" in server.sh("cloudgrpc upgrade --back --yes")
+    drive.stored = stored
+    check(drive, ("0.6.0", "0021_lasting"))
+
+    server.sh("sudo /opt/venv/cloudgrpc upgrade --yes")
+    check(drive, NEW_STATE)
 
 
 @pytest.mark.release
