@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.actions.database import spool
 from cloudgrpc.actions.database.key_repair import BackupKeyRepair
+from cloudgrpc.actions.database.name_repair import rename_duplicates
 from cloudgrpc.errors import BackupUnreadable, ExportFailed
 from cloudgrpc.export.source import Gap
 from cloudgrpc.meta.export.snapshot import loaded
@@ -139,7 +140,14 @@ class MetadataLoader:
         """Load a backup in place of the last one. Raises: BackupUnreadable."""
         self._open_snapshot.close()
         await spool.receive(self._file, self._key_repair.repaired(pieces))
-        return self._open_snapshot.enter_context(loaded(self._file))
+        snapshot = self._open_snapshot.enter_context(loaded(self._file))
+        if not snapshot.has_duplicate_names():
+            return snapshot
+        # One file would overwrite the other.
+        self._open_snapshot.close()
+        with spool.opened(self._reader.folder) as renamed:
+            await spool.receive(renamed, rename_duplicates(self._file))
+            return self._open_snapshot.enter_context(loaded(renamed))
 
 
 def no_backup_words(*, has_unreadable: bool) -> str:

@@ -96,6 +96,22 @@ def test_torn_page_stops_full_backups_and_raises_a_warning_until_recovery(make_c
     assert "database_damaged" not in warning_codes(cluster)
 
 
+def test_recovery_and_export_keep_both_files_that_a_damaged_index_let_share_a_name(make_cluster, tmp_path):
+    cluster = make_cluster(nodes=1, **SETTINGS)
+    store_files_and_lose_a_write(cluster)
+    alice = cluster.login(ALICE)
+    # The stored files are invisible now, so a sync app would send them again.
+    alice.upload("a", b"again")
+    other_id = alice.upload("a (2)", b"other").file_id
+    cluster.run_round("change log")
+
+    assert recovered_names(cluster) == ["a", "a (2)", "a (3)", "b", "c"]
+    assert cluster.rows(f"SELECT name FROM entry WHERE entry_id = '{other_id}'") == [("a (2)",)]
+    assert not cluster.rows("SELECT 1 FROM entry WHERE name <> '' AND sort_key = ''")
+    export(cluster, tmp_path / "out", "--from", cluster.node_folder("node1"))
+    assert sorted(tree(tmp_path / "out" / ALICE).values()) == [b"a", b"again", b"b", b"c", b"other"]
+
+
 def test_no_chunk_is_deleted_until_the_damaged_database_is_repaired(make_cluster):
     cluster = make_cluster(nodes=1, movable=True, **SETTINGS | {"upkeep_grace_s": 3600, "upkeep_backup_s": 0})
     alice = cluster.enroll(ALICE)

@@ -89,6 +89,23 @@ def test_export_saves_files_whose_folder_was_in_a_damaged_segment(make_cluster, 
     assert [(one["path"], one["code"]) for one in result["failures"]] == [(f"{HERS}/renamed", "backup_unreadable")]
 
 
+def test_export_saves_a_replacement_file_although_the_deletion_before_it_is_lost(make_cluster, tmp_path):
+    cluster = make_cluster(nodes=1, **CALM)
+    alice = cluster.enroll(HERS)
+    old_id = alice.upload("report", b"old").file_id
+    cluster.run_round("backups")
+    alice.delete(old_id)
+    cluster.run_round("change log")
+    lost_segment = max(stored(cluster, SEGMENTS).values())
+    alice.upload("report", b"new")
+    cluster.run_round("change log")
+    cluster.close()
+    os.truncate(lost_segment, 100)
+
+    export(cluster, tmp_path / "out", "--from", cluster.data, exit_code=Exit.FAILED)
+    assert sorted(tree(tmp_path / "out" / HERS).values()) == [b"new", b"old"]
+
+
 def test_a_stale_disk_warns_before_it_sets_a_newer_copys_files_aside(drive, disk, tmp_path):
     export(drive, tmp_path / "out")
     assert not export(drive, tmp_path / "out", "--from", disk, "--dry-run")["warnings"]

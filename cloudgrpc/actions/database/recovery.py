@@ -12,7 +12,9 @@ from contextlib import suppress
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+from cloudgrpc.actions.database import spool
 from cloudgrpc.actions.database.key_repair import BackupKeyRepair
+from cloudgrpc.actions.database.name_repair import rename_duplicates
 from cloudgrpc.core.clock import SECOND_US
 from cloudgrpc.core.database.node_backups import next_name
 from cloudgrpc.errors import BackupUnreadable, MoveOutdated, NoNewerState
@@ -109,16 +111,23 @@ class Recovery:
     async def _restore_by_any_way(
         self, operator: Operator, backup: StoredBackup, later: list[Records], **options: bool
     ) -> Restored:
-        while True:
-            try:
-                pieces = self._store.read(backup)
-                return await self._restore_with_good_keys(operator, pieces, later, backup.point, **options)
-            except BackupUnreadable as error:
-                # The full backup may be damaged on the nodes, or have been made from a damaged database.
-                if backup.fallback is None:
-                    raise
-                log.warning("trying the backup before %s with its change log: %s", backup.base.name, error)
-                backup = backup.fallback
+        """Try each full backup that leads to this restore point, first as it is and then with unique names."""
+        errors = []
+        for read in (self._store.read, self._read_with_unique_names):
+            for way in backup.ways:
+                try:
+                    return await self._restore_with_good_keys(operator, read(way), later, way.point, **options)
+                except BackupUnreadable as error:
+                    # The full backup may be damaged on the nodes, or have been made from a damaged database.
+                    log.warning("could not restore the backup %s with its change log: %s", way.base.name, error)
+                    errors.append(error)
+        raise errors[0]
+
+    async def _read_with_unique_names(self, backup: StoredBackup) -> AsyncIterator[bytes]:
+        with spool.opened(self._store.folder) as file:
+            await spool.receive(file, self._store.read(backup))
+            async for piece in rename_duplicates(file):
+                yield piece
 
     async def _restore_with_good_keys(
         self,

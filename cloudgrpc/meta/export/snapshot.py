@@ -157,6 +157,10 @@ class Snapshot:
     def is_consistent(self) -> bool:
         return not any(self._db.execute(query).fetchone() for query in DANGLING)
 
+    def has_duplicate_names(self) -> bool:
+        query = "SELECT 1 FROM entry WHERE parent_id IS NOT NULL GROUP BY parent_id, name HAVING COUNT(*) > 1"
+        return self._db.execute(query).fetchone() is not None
+
     def adopt_orphans(self, folder_name: str) -> None:
         """Move the entries whose folder is unknown into a folder with this name, at the top of their account.
 

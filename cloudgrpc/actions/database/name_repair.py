@@ -1,0 +1,29 @@
+"""Give unique names to the entries of a backup on its way to a restore or an export."""
+
+from __future__ import annotations
+
+import logging
+from typing import TYPE_CHECKING
+
+from cloudgrpc.actions.database.backup_reader import in_thread
+from cloudgrpc.core.database import backup_format
+from cloudgrpc.core.database.duplicate_names import DuplicateNames
+from cloudgrpc.errors import BackupUnreadable
+from cloudgrpc.meta.database.restoring import parts_of
+
+if TYPE_CHECKING:
+    from collections.abc import AsyncIterator
+    from typing import BinaryIO
+
+log = logging.getLogger(__name__)
+
+
+async def rename_duplicates(file: BinaryIO) -> AsyncIterator[bytes]:
+    """Yield the backup in `file` with unique names. Raises: BackupUnreadable, even if there is nothing to rename."""
+    duplicates = await in_thread(lambda: DuplicateNames(parts_of(file)))
+    if not duplicates.entry_ids:
+        raise BackupUnreadable(reason="it has no duplicate names to fix")
+    log.warning("files or folders with a duplicate name, which get a number: %d", len(duplicates.entry_ids))
+    pieces = backup_format.write(duplicates.rename(parts_of(file, with_empty=True)))
+    while (piece := await in_thread(lambda: next(pieces, None))) is not None:
+        yield piece

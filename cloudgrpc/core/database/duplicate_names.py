@@ -1,0 +1,57 @@
+"""Rename the entries of a backup that have the same name as another one in their folder.
+
+A damaged index can hide a file, so that its app uploads it again. The change log then has both entries, which no intact
+database accepts. An export that reads past a damaged segment can also see a deleted file next to its replacement.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+from cloudgrpc.core.database.backup_format import TableRows
+from cloudgrpc.core.files.paths import free_name, name_key
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator
+
+    from cloudgrpc.core.database.backup_format import Header
+
+
+class DuplicateNames:
+    """Reads a backup once to find the duplicates. The first entry keeps its name, and the others get a number."""
+
+    def __init__(self, parts: Iterable[Header | TableRows]) -> None:
+        # Hashes take far less memory than a million names. A collision would only cause a needless rename.
+        self._taken = set[int]()
+        self.entry_ids = set[str]()
+        for part in parts:
+            for entry, _ in _live_entries(part):
+                path_hash = hash((entry["parent_id"], entry["name_key"]))
+                if path_hash in self._taken:
+                    self.entry_ids.add(entry["entry_id"])
+                self._taken.add(path_hash)
+
+    def rename(self, parts: Iterable[Header | TableRows]) -> Iterator[Header | TableRows]:
+        """Yield the parts of the same backup with unique names."""
+        for part in parts:
+            for entry, row in _live_entries(part):
+                if entry["entry_id"] in self.entry_ids:
+                    name = self._take_free_name(entry["parent_id"], entry["name"])
+                    # A restore fills in the empty sort keys.
+                    changes = {"name": name, "name_key": name_key(name), "sort_key": ""}
+                    row[:] = [changes.get(column, value) for column, value in entry.items()]
+            yield part
+
+    def _take_free_name(self, parent_id: str, name: str) -> str:
+        free = free_name(name, lambda other: hash((parent_id, name_key(other))) in self._taken)
+        self._taken.add(hash((parent_id, name_key(free))))
+        return free
+
+
+def _live_entries(part: Header | TableRows) -> Iterator[tuple[dict[str, Any], list[Any]]]:
+    """Yield each entry that is in a folder, by column name and as its row."""
+    if isinstance(part, TableRows) and part.heading.table == "entry":
+        for row in part.rows:
+            entry = dict(zip(part.heading.columns, row, strict=True))
+            if entry["parent_id"] is not None:
+                yield entry, row
