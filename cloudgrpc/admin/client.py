@@ -233,7 +233,7 @@ class AdminClient:
 
     def restore_newer_state(self) -> pb.RestoreMetadataResponse:
         request = pb.RestoreNewerStateRequest(admin_key=self._key)
-        return self._gateway.call(self._admin.RestoreNewerState, request, RESTORE_TIMEOUT_S)
+        return self._gateway.call(self._admin.RestoreNewerState, request, RESTORE_TIMEOUT_S).restored
 
     # Accounts
 

@@ -14151,6 +14151,26 @@ class RestoreNewerStateRequest(_message.Message):
 Global___RestoreNewerStateRequest: _TypeAlias = RestoreNewerStateRequest  # noqa: Y015
 
 @_typing.final
+class RestoreNewerStateResponse(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    RESTORED_FIELD_NUMBER: _builtins.int
+    @_builtins.property
+    def restored(self) -> Global___RestoreMetadataResponse: ...
+    def __init__(
+        self,
+        *,
+        restored: Global___RestoreMetadataResponse | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["restored", b"restored"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["restored", b"restored"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___RestoreNewerStateResponse: _TypeAlias = RestoreNewerStateResponse  # noqa: Y015
+
+@_typing.final
 class AddAdminKeyRequest(_message.Message):
     DESCRIPTOR: _descriptor.Descriptor
 

@@ -6699,7 +6699,7 @@ class AdminServiceStub:
         self.RestoreNewerState = channel.unary_unary(
                 '/cloudstorage.AdminService/RestoreNewerState',
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.RestoreNewerStateRequest.SerializeToString,
-                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.RestoreMetadataResponse.FromString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.RestoreNewerStateResponse.FromString,
                 _registered_method=True)
         self.ReviewRestoredAccess = channel.unary_unary(
                 '/cloudstorage.AdminService/ReviewRestoredAccess',
@@ -7619,7 +7619,7 @@ def add_AdminServiceServicer_to_server(servicer, server):
             'RestoreNewerState': grpc.unary_unary_rpc_method_handler(
                     servicer.RestoreNewerState,
                     request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.RestoreNewerStateRequest.FromString,
-                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.RestoreMetadataResponse.SerializeToString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.RestoreNewerStateResponse.SerializeToString,
             ),
             'ReviewRestoredAccess': grpc.unary_unary_rpc_method_handler(
                     servicer.ReviewRestoredAccess,
@@ -9445,7 +9445,7 @@ class AdminService:
             target,
             '/cloudstorage.AdminService/RestoreNewerState',
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.RestoreNewerStateRequest.SerializeToString,
-            cloudgrpc_dot_pb_dot_cloud__storage__pb2.RestoreMetadataResponse.FromString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.RestoreNewerStateResponse.FromString,
             options,
             channel_credentials,
             insecure,

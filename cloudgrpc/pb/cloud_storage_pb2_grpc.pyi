@@ -2240,7 +2240,7 @@ class AdminServiceStub:
     """Move the drive to another server, or call that off."""
     ReconcileCluster: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ReconcileClusterRequest, _cloud_storage_pb2.ReconcileClusterResponse]
     """After a restore: report which nodes and payments were checked. With `open`, the gateway accepts writes again."""
-    RestoreNewerState: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.RestoreNewerStateRequest, _cloud_storage_pb2.RestoreMetadataResponse]
+    RestoreNewerState: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.RestoreNewerStateRequest, _cloud_storage_pb2.RestoreNewerStateResponse]
     """Replace the database of a read-only gateway with the newer state on its nodes. ReconcileCluster then opens it."""
     ReviewRestoredAccess: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ReviewRestoredAccessRequest, _cloud_storage_pb2.ReviewRestoredAccessResponse]
     """List, suspend or resume the links, shares and accounts that a restore brought back."""
@@ -2429,7 +2429,7 @@ class AdminServiceAsyncStub(AdminServiceStub):
     """Move the drive to another server, or call that off."""
     ReconcileCluster: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ReconcileClusterRequest, _cloud_storage_pb2.ReconcileClusterResponse]  # type: ignore[assignment]
     """After a restore: report which nodes and payments were checked. With `open`, the gateway accepts writes again."""
-    RestoreNewerState: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.RestoreNewerStateRequest, _cloud_storage_pb2.RestoreMetadataResponse]  # type: ignore[assignment]
+    RestoreNewerState: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.RestoreNewerStateRequest, _cloud_storage_pb2.RestoreNewerStateResponse]  # type: ignore[assignment]
     """Replace the database of a read-only gateway with the newer state on its nodes. ReconcileCluster then opens it."""
     ReviewRestoredAccess: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ReviewRestoredAccessRequest, _cloud_storage_pb2.ReviewRestoredAccessResponse]  # type: ignore[assignment]
     """List, suspend or resume the links, shares and accounts that a restore brought back."""
@@ -3011,7 +3011,7 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         self,
         request: _cloud_storage_pb2.RestoreNewerStateRequest,
         context: _ServicerContext,
-    ) -> _typing.Union[_cloud_storage_pb2.RestoreMetadataResponse, _abc.Awaitable[_cloud_storage_pb2.RestoreMetadataResponse]]:
+    ) -> _typing.Union[_cloud_storage_pb2.RestoreNewerStateResponse, _abc.Awaitable[_cloud_storage_pb2.RestoreNewerStateResponse]]:
         """Replace the database of a read-only gateway with the newer state on its nodes. ReconcileCluster then opens it."""
 
     @_abc_1.abstractmethod

@@ -121,8 +121,9 @@ class AdminCare:
 
     async def RestoreNewerState(
         self, _request: pb.RestoreNewerStateRequest, operator: Operator
-    ) -> pb.RestoreMetadataResponse:
-        return _restored(await self.recovery.restore_newer_state(operator))
+    ) -> pb.RestoreNewerStateResponse:
+        restored = await self.recovery.restore_newer_state(operator)
+        return pb.RestoreNewerStateResponse(restored=_restored(restored))
 
     async def MoveDrive(self, request: pb.MoveDriveRequest, operator: Operator) -> pb.MoveDriveResponse:
         """Take one step of moving the drive to another server.

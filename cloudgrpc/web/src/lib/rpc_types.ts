@@ -2963,6 +2963,10 @@ export interface ReconcileClusterResponse {
 
 export type RestoreNewerStateRequest = object;
 
+export interface RestoreNewerStateResponse {
+  restored?: RestoreMetadataResponse;
+}
+
 export interface ReviewRestoredAccessRequest {
   action?: string;
   user?: string;
@@ -3405,7 +3409,7 @@ export interface AdminCalls {
   RestoreMetadata: [RestoreMetadataRequest, RestoreMetadataResponse];
   MoveDrive: [MoveDriveRequest, MoveDriveResponse];
   ReconcileCluster: [ReconcileClusterRequest, ReconcileClusterResponse];
-  RestoreNewerState: [RestoreNewerStateRequest, RestoreMetadataResponse];
+  RestoreNewerState: [RestoreNewerStateRequest, RestoreNewerStateResponse];
   ReviewRestoredAccess: [ReviewRestoredAccessRequest, ReviewRestoredAccessResponse];
   AddAdminKey: [AddAdminKeyRequest, AddAdminKeyResponse];
   ListAdminKeys: [ListAdminKeysRequest, ListAdminKeysResponse];
