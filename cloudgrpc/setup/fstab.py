@@ -22,8 +22,8 @@ OPTIONS = "defaults,nofail,x-systemd.device-timeout=0"
 # exFAT and NTFS have no owners or modes, so this keeps out everyone but the user that `uid=` names.
 PRIVATE = "umask=077"
 
-# Release 0.6.0 wrote the spaces in a mount point as they were.
-UNESCAPED_LINE = re.compile(rf"(UUID=\S+) (/.* .*) (\S+ {re.escape(OPTIONS)}(?:,{PRIVATE})? 0 [02])")
+# Release 0.6.0 wrote the spaces in a mount point as they were. Spaces that only align the columns are valid.
+UNESCAPED_LINE = re.compile(rf"(UUID=\S+) (/\S* +\S.*) (\S+ {re.escape(OPTIONS)}(?:,{PRIVATE})? 0 [02])")
 
 
 def plan_mount(plan: machine.Plan, mount: Mount, owner: tuple[int, int] | None = None) -> bool:

@@ -57,6 +57,13 @@ def test_fstab_repair_keeps_the_admins_own_lines():
     assert fstab.repaired(LINE_OF_0_6_0 + own) == f"{own}\n"
 
 
+@pytest.mark.parametrize("gap", ["  ", "     ", " \t "])
+def test_fstab_repair_keeps_a_valid_line_whose_columns_are_aligned(table, gap):
+    aligned = f"UUID=bb /mnt/disk1{gap}ext4 {fstab.OPTIONS} 0 2\n"
+    assert parse(table, aligned)[0]["target"] == "/mnt/disk1"
+    assert fstab.repaired(aligned) == aligned
+
+
 def test_ntfs_disk_is_opened_to_the_exports_owner(table):
     text = fstab.with_owner(fstab.repaired(LINE_OF_0_6_0), Path(PASSPORT), (1000, 1001))
     assert parse(table, text)[0]["options"].endswith("umask=077,uid=1000,gid=1001")
