@@ -35,8 +35,8 @@ if TYPE_CHECKING:
 STATE = schedule.STATE_FOLDER
 INDEX = f"{STATE}/index.sqlite3"
 PARTIAL = f"{STATE}/partial"
-EARLIER = "earlier"
-INCOMPLETE = "incomplete"
+EARLIER = schedule.EARLIER_FOLDER
+INCOMPLETE = schedule.INCOMPLETE_FOLDER
 
 FOLDER_FLAGS = os.O_RDONLY | os.O_DIRECTORY | os.O_NOFOLLOW
 

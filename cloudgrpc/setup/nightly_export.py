@@ -142,7 +142,7 @@ def add_steps(plan: machine.Plan, config: Config, destination: Destination | Non
         plan.file(OWNER_RECORD, owner.pw_name)
         fstab.plan_owner(plan, point, owner_ids)
         if is_mounted and mount.kind not in disks.FOREIGN_TYPES:
-            _plan_owner(plan, folder, owner)
+            plan_handover(plan, folder, owner)
     template = Template(machine.read(machine.FILES / SERVICE))
     plan.file(machine.UNITS / SERVICE, template.substitute(destination._asdict(), uid=owner.pw_uid, gid=owner.pw_gid))
     plan.unit(TIMER)
@@ -208,18 +208,28 @@ def _choose_owner(*, is_new: bool) -> pwd.struct_passwd:
     return pwd.getpwuid(0)
 
 
-def _plan_owner(plan: machine.Plan, folder: Path, owner: pwd.struct_passwd) -> None:
+def plan_handover(plan: machine.Plan, folder: Path, owner: pwd.struct_passwd) -> None:
     """Plan to hand over a folder that belongs to root. The export itself hands over all that it creates."""
     try:
         is_roots = folder.lstat().st_uid == 0
     except OSError:
         return
     if is_roots:
-        # chown changes the folder itself last, so an interrupted run is repeated.
-        options = ["--from=0", "-RhP" if _has_export(folder) else "-h"]
         words = tr("give {folder} to {user}", folder=folder, user=owner.pw_name)
-        plan.add(words, partial(machine.attempt, "chown", *options, f"{owner.pw_uid}:{owner.pw_gid}", str(folder)))
+        plan.add(words, partial(_hand_over, folder, owner))
         plan.announce(words)
+
+
+def _hand_over(folder: Path, owner: pwd.struct_passwd) -> None:
+    """Change only what an export has written, because the folder may be a whole disk with other backups on it."""
+    chown = ("chown", "--from=0", "-h", f"{owner.pw_uid}:{owner.pw_gid}")
+    if _has_export(folder):
+        accounts = [file for file in folder.glob("*@*.json") if os.path.lexists(file.with_suffix(""))]
+        own_folders = (schedule.STATE_FOLDER, schedule.EARLIER_FOLDER, schedule.INCOMPLETE_FOLDER)
+        for entry in [*accounts, *(file.with_suffix("") for file in accounts), *map(folder.joinpath, own_folders)]:
+            machine.attempt(*chown, "-RP", str(entry))
+    # The folder itself comes last, so an interrupted run is repeated.
+    machine.attempt(*chown, str(folder))
 
 
 def _plan_ntfs_driver(plan: machine.Plan, config: Config, destination: Destination | None) -> None:

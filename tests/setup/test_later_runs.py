@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import os
+import pwd
 from pathlib import Path
 
 import pytest
 
-from cloudgrpc.setup import nightly_export, topics
+from cloudgrpc.setup import machine, nightly_export, topics
 from cloudgrpc.setup.recovery import MissingNodes
 from cloudgrpc.setup.settings_file import SettingsFile
 from cloudgrpc.setup.topics import Topic
@@ -51,3 +53,19 @@ def test_export_folder_in_dotenv_leaves_the_settings_alone():
     assert "/mnt/usb" not in second
     assert SettingsFile("", second).load() == SettingsFile("", own).load()
     assert nightly_export.with_folder(second, None) == own
+
+
+@pytest.mark.skipif(os.geteuid() != 0, reason="only root can give files away")
+def test_export_handover_leaves_other_files_on_the_disk_to_root(tmp_path):
+    exported = ["a@example.org/photo", "a@example.org.json", "earlier/2026-01-01/old", ".cloudgrpc-export/index"]
+    others = ["system-backup/etc/shadow", "home@monday/notes"]
+    for name in [*exported, *others]:
+        (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
+        (tmp_path / name).touch()
+    (tmp_path / "a@example.org/link").symlink_to(tmp_path / "system-backup")
+
+    plan = machine.Plan()
+    nightly_export.plan_handover(plan, tmp_path, pwd.getpwnam("nobody"))
+    plan.apply()
+    assert {(tmp_path / name).owner() for name in [".", "a@example.org", *exported]} == {"nobody"}
+    assert {(tmp_path / name).owner() for name in ["system-backup", *others]} == {"root"}

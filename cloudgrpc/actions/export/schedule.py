@@ -21,6 +21,8 @@ if TYPE_CHECKING:
 RECORD = "nightly-export.json"
 # An export keeps its index in this subfolder, which also marks a folder as an export.
 STATE_FOLDER = ".cloudgrpc-export"
+EARLIER_FOLDER = "earlier"
+INCOMPLETE_FOLDER = "incomplete"
 
 # A disk that leaves its drawer once a week causes no warning.
 OVERDUE_US = 8 * DAY_US
