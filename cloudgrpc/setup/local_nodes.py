@@ -95,6 +95,22 @@ def replaced() -> dict[str, Path]:
     }
 
 
+def check_not_swapped(stores: Sequence[Path]) -> None:
+    """Check that no disk is mounted in place of another. `stores`: the nodes' folders. Raises: SetupFailed.
+
+    It would pass for a new disk, so the gateway would count the copies on it as lost.
+    """
+    for store, other in itertools.permutations(filter(_lacks_identity, stores), 2):
+        if os.path.isfile(store.parent / other.name / "identity.json"):  # noqa: PTH113 - never raises
+            raise SetupFailed(
+                reason=tr(
+                    "the disk at {folder} belongs at {right_folder}; unmount it, and mount it there",
+                    folder=store.parent,
+                    right_folder=other.parent,
+                )
+            )
+
+
 def empty_disks(export_point: Path | None) -> list[Disk]:
     """Return the mounted disks that have nothing on them, and so were probably prepared for a node."""
     free, _ = _free_disks(_folders(()), export_point)
@@ -166,6 +182,7 @@ def fit_settings(settings: SettingsFile, new: Sequence[NewNode], *, is_new_drive
 def add_steps(plan: machine.Plan, new: Sequence[NewNode]) -> None:
     """Plan the folders and services of the new nodes, and bring those of the earlier ones up to date."""
     known = node.installed()
+    check_not_swapped([store for store in map(node.disk_of, known) if store])
     replaced_folders = replaced()
     _announce_disks(plan, new, list(replaced_folders.values()))
     for node_id in installed():

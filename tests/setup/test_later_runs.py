@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import os
 import pwd
+from contextlib import nullcontext
 from pathlib import Path
 
 import pytest
 
-from cloudgrpc.setup import machine, nightly_export, topics
+from cloudgrpc.errors import SetupFailed
+from cloudgrpc.setup import local_nodes, machine, nightly_export, topics
 from cloudgrpc.setup.recovery import MissingNodes
 from cloudgrpc.setup.settings_file import SettingsFile
 from cloudgrpc.setup.topics import Topic
@@ -69,3 +71,22 @@ def test_export_handover_leaves_other_files_on_the_disk_to_root(tmp_path):
     plan.apply()
     assert {(tmp_path / name).owner() for name in [".", "a@example.org", *exported]} == {"nobody"}
     assert {(tmp_path / name).owner() for name in ["system-backup", *others]} == {"root"}
+
+
+@pytest.mark.parametrize(
+    ("mounted", "is_swapped"),
+    [
+        (["disk1/node_storage_local2", "disk2/node_storage_local1"], True),
+        (["disk2/node_storage_local1"], True),
+        (["disk1/node_storage_local1"], False),
+        (["disk1/node_storage_local1", "disk2/node_storage_local1"], False),
+    ],
+    ids=["both swapped", "one in the other's place", "new disk", "reused disk"],
+)
+def test_disk_at_another_nodes_folder_is_not_taken_for_a_new_one(tmp_path, mounted, is_swapped):
+    for name in mounted:
+        (tmp_path / name).mkdir(parents=True)
+        (tmp_path / name / "identity.json").touch()
+    stores = [tmp_path / "disk1/node_storage_local1", tmp_path / "disk2/node_storage_local2"]
+    with pytest.raises(SetupFailed, match=r"the disk at .* belongs at") if is_swapped else nullcontext():
+        local_nodes.check_not_swapped(stores)
