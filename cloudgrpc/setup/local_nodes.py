@@ -400,11 +400,22 @@ def _list(folders: dict[str, Path], free: Sequence[Disk], remarks: Sequence[str]
         print(render.printable(line))
 
 
+def _describe_replacement(folder: Path, *, has_other_disk: bool) -> str:
+    if has_other_disk:
+        return tr("The new disk at {folder} works. Your files are being copied to it in the background.", folder=folder)
+    return tr(
+        "The new disk at {folder} works, but no other disk in this machine has your earlier files."
+        " See what is missing with:  sudo cloudgrpc admin check",
+        folder=folder,
+    )
+
+
 def _announce_disks(plan: machine.Plan, new: Sequence[NewNode], replaced_folders: Sequence[Path]) -> None:
+    has_other_disk = len(installed()) > len(replaced_folders)
     for folder in replaced_folders:
         plan.announce(
             tr("use the new disk at {folder} in place of the old one", folder=folder),
-            tr("The new disk at {folder} works. Your files are being copied to it in the background.", folder=folder),
+            _describe_replacement(folder, has_other_disk=has_other_disk),
         )
     if added := [str(one.disk.folder) for one in new if not one.cluster_id]:
         plan.announce(

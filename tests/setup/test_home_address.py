@@ -77,6 +77,10 @@ def test_setup_fails_until_the_drive_stores_a_file_and_then_outlives_a_new_addre
         assert "stored and read back" in server.sh(f"{setup} --set node.disk_reserve_mb=1")
         assert "setup has not finished" not in server.sh("sudo cloudgrpc doctor || true")
 
+        # The only disk is replaced, so there is nothing to copy to the new one.
+        server.sh("systemctl stop cloudgrpc-node@local1.service; rm -r disk/node_storage_local1")
+        assert "no other disk in this machine has your earlier files" in server.sh(setup)
+
         # This join code names the address on the home network.
         code = server.sh("sudo cloudgrpc certs invite local1 2>/dev/null")
         server.sh("sudo cloudgrpc setup node --yes --join -", code)
