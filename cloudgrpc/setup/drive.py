@@ -120,7 +120,7 @@ def set_up(args: argparse.Namespace) -> None:
     _renew_kit(is_recovered=bool(args.recover) and not settings.changes())
     proxy.apply()
     machine.start("caddy.service", SITE, CADDYFILE, RESTART_FILE, again="reload-or-restart")
-    if local_nodes.check_drive(config):
+    if local_nodes.check_drive(config, is_recovery=outcome.is_recovery):
         outcome.results.append(tr("A test file was stored and read back."))
     outcome.results += plan.results
     sheet.offer(config, is_asking=not args.yes)

@@ -247,12 +247,16 @@ def _start_node(config: Config, node_id: str, values: dict[str, str], cluster_id
         raise SetupFailed(reason=fault)
 
 
-def check_drive(config: Config) -> bool:
+def check_drive(config: Config, *, is_recovery: bool) -> bool:
     """Store a file and read it back. Raises: SetupFailed.
 
     Return False without a check if the drive still needs more nodes for its copies.
     """
-    if len(installed()) < (config.cluster.accepted_copies or config.cluster.replication_factor):
+    needed_count = config.cluster.accepted_copies or config.cluster.replication_factor
+    if is_recovery and config.cluster.accepted_copies:
+        # A family may have recovered from the one disk that is left, and must be able to store files on it.
+        needed_count = 1
+    if len(installed()) < needed_count:
         return False
     status = recovery.status()
     try:

@@ -197,6 +197,7 @@ def recover_from_one_disk(family):
     assert sum("disk lost for good" in question for question in questions) == 1
     assert "The drive is back as of" in shown
     assert "ONE copy" in shown
+    assert "A test file was stored and read back" in shown
     # The phone still has its access key from before both recoveries.
     family.check_photos()
     family.store_photo()
