@@ -253,7 +253,10 @@ def _node(folder: Path) -> Iterator[Finding]:
         yield wrong(
             "node",
             tr("{place} cannot be found", place=place),
-            tr("Mount its disk. If that is a new one, then run cloudgrpc setup, or on a box: cloudgrpc setup node"),
+            tr(
+                "Mount its disk. If that is a new one, then run sudo cloudgrpc setup,"
+                " or on a box: sudo cloudgrpc setup node"
+            ),
         )
         return
     if not os.access(folder, os.R_OK | os.X_OK):

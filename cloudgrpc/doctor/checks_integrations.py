@@ -68,7 +68,7 @@ def _without_mail(config: Config) -> Finding:
     words = tr("none; people sign in with the operator's links")
     if not config.site.sells:
         return ok("mail", words)
-    advice = tr("Customers need mail to sign up. Add a mail server with: cloudgrpc setup")
+    advice = tr("Customers need mail to sign up. Add a mail server with: sudo cloudgrpc setup")
     return note("mail", words, advice)
 
 

@@ -133,7 +133,9 @@ def add_steps(plan: machine.Plan, config: Config, destination: Destination | Non
     mount = disks.mount_of(folder)
     is_mounted = mount.point == point
     if is_new:
-        words = tr("copy all files to {folder} every night, unencrypted, and tell their owners once", folder=folder)
+        words = tr(
+            "copy all files to {folder} every night, unencrypted, and notify the people who own them", folder=folder
+        )
         plan.add(words, partial(machine.write, RECORD, f"{folder}\n{point}\n".encode()))
         plan.announce(words, tr("All files will be copied to {folder} every night at 02:30.", folder=folder))
     if is_chosen and is_mounted:

@@ -101,7 +101,7 @@ def _way_without_proxy(config: Config) -> list[str]:
     ports = f"{config.program_port}, {config.gateway.port}, {config.cluster_place[1]}"
     return [
         f"That machine must reach the TCP ports {ports} of {host}.",
-        "For a name or VPN address that works from its home, first run: cloudgrpc setup --address-for-boxes HOST",
+        "For a name or VPN address that works from its home, first run: sudo cloudgrpc setup --address-for-boxes HOST",
     ]
 
 
