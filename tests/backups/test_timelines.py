@@ -387,3 +387,32 @@ def test_upgrade_from_0_6_0_going_back_and_upgrading_again_keep_the_log_usable(m
     export(cluster, tmp_path / "export", "--from", cluster.node_folder("node1"))
     assert sorted(tree(tmp_path / "export" / alice.email)) == ["after going back", "under 0.6.0"]
     assert recovered_names(cluster) == ["after going back", "under 0.6.0"]
+
+
+def test_late_node_that_fills_a_gap_brings_back_its_payment_and_the_files_after_it(start):
+    cluster, alice, _ = start(nodes=2)
+    (code,) = add_vouchers(cluster, 1)
+    cluster.run_round("change log")
+    earlier = stored(cluster, SEGMENTS)
+    redeem(alice, code)
+    cluster.run_round("change log")
+    missed = [path for name, path in stored(cluster, SEGMENTS).items() if name not in earlier]
+    paid_quota = alice.quota()
+    save(alice, "after the gap")
+    cluster.kill("node2")
+    for path in missed:
+        path.unlink()
+
+    lose_database(cluster)
+    admin(cluster, "backups", "--restore", admin_json(cluster, "backups")["backups"][0]["name"], "--yes")
+    cluster.wait(lambda: "node1" in cluster.online(), what="node1")
+    assert not admin_json(cluster, "reconcile")["newer_state_at"]
+    assert cluster.rows("SELECT 1 FROM abandoned_timeline")
+    alice = cluster.login(alice.email)
+    assert alice.quota() < paid_quota
+
+    cluster.start_node("node2")
+    cluster.wait(lambda: cluster.run_round("timelines") or alice.quota() == paid_quota, what="the voucher's storage")
+    cluster.wait(lambda: admin_json(cluster, "reconcile")["newer_state_at"], what="the newer state")
+    admin(cluster, "reconcile", "--use-nodes", "--yes")
+    assert sorted(cluster.login(alice.email).names()) == ["after the gap", "old"]

@@ -175,10 +175,10 @@ class Timelines:
             # If this is interrupted, or a further timeline is recorded meanwhile, another replay is due immediately.
             began_s = clock.monotonic()
             self._replay_at_s = began_s
-            pending = {row.position: row for row in await self._db.read(_unreplayed)}
+            pending = await self._db.read(_unreplayed)
             failures = {}
             for timeline in found.timelines:
-                row = pending.get(timeline.point.position)
+                row = abandoned_timelines.including(timeline.point, pending)
                 try:
                     if row is not None:
                         await self._replay(timeline, row)
@@ -263,16 +263,23 @@ class Timelines:
     async def _replay(self, timeline: Timeline, row: AbandonedTimeline) -> None:
         history = await self._db.read(change_log.history_of, await self._db.read(change_log.state))
         lost = timeline.files_outside(history)
+        if not lost:
+            return
         # A replay reads a full backup, which takes minutes on a large server. Few failovers need one.
+        is_needed = True
         if row.replayed_until_at and all(file.is_segment for file in lost):
-            lost_records = await self._store.read_records(lost)
-            if not lost_records.has_payments_or_revocations:
-                await self._db.run(abandoned_timelines.note_replayed, row.position)
-                return
-        records = await self._store.read_last_records(timeline)
-        # A restored database may have taken over these revocations before, and its admin may have lifted them since.
-        unseen_after_at = row.replayed_until_at if row.is_reported else 0
-        await self._db.run(rollback.replay, row.position, records, unseen_after_at)
+            is_needed = (await self._store.read_records(lost)).has_payments_or_revocations
+        if is_needed:
+            records = await self._store.read_last_records(timeline)
+            # A restored database may have replayed these revocations before, and its admin may have lifted them since.
+            unseen_after_at = row.replayed_until_at if row.is_reported else 0
+            await self._db.run(rollback.replay, records, unseen_after_at)
+
+        # An offline node may have the rest of the timeline, so it's replayed again whenever a node returns.
+        if timeline.point.position != row.position or not timeline.end or timeline.end.after_gap:
+            await self._db.run(abandoned_timelines.note_partly_replayed, row.position, timeline.made_at)
+        else:
+            await self._db.run(abandoned_timelines.note_replayed, row.position, _restore_name(timeline, lost))
 
 
 def _new_divergences(found: Found, running_since_at: int) -> list[Divergence]:
@@ -320,10 +327,15 @@ def _describe(
         point=timeline.point,
         generation=generation,
         made_at=timeline.made_at,
-        restore_name=end.name if end and end.files[-1] in lost else "",
+        restore_name=_restore_name(timeline, lost),
         forked_at=max((file.made_at for file in shared), default=0),
         is_brief=bool(shared) and is_brief_loss(lost, known_positions, running_since_at),
     )
+
+
+def _restore_name(timeline: Timeline, lost: list[SealedFile]) -> str:
+    end = timeline.end
+    return end.name if end and end.files[-1] in lost else ""
 
 
 def _protection(found: Found) -> Protection:

@@ -60,9 +60,17 @@ def add(divergence: Divergence, *, is_reported: bool, expires_at: int | None = N
         events.record(kinds.TimelineAbandoned(made_at=divergence.made_at, expires_at=expires_at))
 
 
-def note_replayed(position: str) -> None:
-    change = AbandonedTimeline.update(is_replayed=True, replayed_until_at=AbandonedTimeline.made_at)
+def note_replayed(position: str, restore_name: str) -> None:
+    """Record that all of a timeline was replayed. Its newest restore point changes when a late node fills a gap."""
+    change = AbandonedTimeline.update(
+        is_replayed=True, replayed_until_at=AbandonedTimeline.made_at, restore_name=restore_name
+    )
     change.where(AbandonedTimeline.position == position).execute()
+
+
+def note_partly_replayed(position: str, until_at: int) -> None:
+    change = AbandonedTimeline.update(replayed_until_at=until_at)
+    change.where(AbandonedTimeline.position == position, AbandonedTimeline.replayed_until_at < until_at).execute()
 
 
 def undecided() -> list[AbandonedTimeline]:

@@ -93,12 +93,11 @@ def resume(operator: str, grace_us: int, *, force: bool) -> None:
         abandoned_timelines.start_expiry(grace_us, hold.backup_id)
 
 
-def replay(position: str, records: Records, unseen_after_at: int) -> None:
+def replay(records: Records, unseen_after_at: int) -> None:
     """Apply the revocations and payments of a recorded timeline, see `revocation_replay`. Raises: BackupUnreadable."""
     # Revocations come first, because a customer is found by an email address that one of them may have changed.
     revocation_replay.replay(records, unseen_after_at=unseen_after_at)
     money_replay.replay(records)
-    abandoned_timelines.note_replayed(position)
 
 
 def expire_timelines() -> None:
