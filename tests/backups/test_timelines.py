@@ -88,6 +88,15 @@ def fingerprint(cluster):
     return cluster.rows("SELECT fingerprint FROM cluster")
 
 
+def offered_state(cluster):
+    """Return the time of the state that `--use-nodes` would restore, once the server has found another timeline."""
+    cluster.wait(
+        lambda: cluster.run_round("timelines") or cluster.rows("SELECT 1 FROM abandoned_timeline"),
+        what="another timeline",
+    )
+    return admin_json(cluster, "reconcile")["newer_state_at"]
+
+
 def abandoned_points(cluster):
     return [one for one in admin_json(cluster, "backups")["backups"] if one["is_abandoned"]]
 
@@ -157,7 +166,9 @@ def test_continuing_from_older_database_keeps_payments_revocations_and_abandoned
     assert abandoned["expires_at"]
     assert abandoned["name"] in admin(cluster, "--status", exit_code=Exit.MISSING)
     assert recovered_names(cluster) == ["later", "old"]
+    assert not offered_state(cluster)
     assert recovered_names(cluster, abandoned["name"]) == ["a", "b", "old"]
+    assert offered_state(cluster)
     cluster.wait(cluster.online)
     assert cluster.login(alice.email).download(lost_id) == b"b"
 
@@ -193,6 +204,7 @@ def test_restart_one_segment_behind_continues_without_admin(start):
     save(alice, "later")
     assert warning_codes(cluster) & {BEHIND, ABANDONED} == {ABANDONED}
     assert recovered_names(cluster) == ["later", "old"]
+    assert not offered_state(cluster)
 
 
 def test_snapshot_from_before_a_key_rotation_is_read_only_although_it_cannot_open_the_newer_log(start, tmp_path):
@@ -283,6 +295,7 @@ def test_revived_server_ships_nothing_to_marked_nodes_and_never_wins_a_recovery(
     cluster.start_node("node1", ready=False)
     recover(cluster)
     assert folders(cluster) == ["after the recovery"]
+    assert not offered_state(cluster)
 
 
 def test_late_node_brings_back_payments_and_revocations_after_forced_opening(start):
@@ -405,9 +418,7 @@ def test_late_node_that_fills_a_gap_brings_back_its_payment_and_the_files_after_
 
     lose_database(cluster)
     admin(cluster, "backups", "--restore", admin_json(cluster, "backups")["backups"][0]["name"], "--yes")
-    cluster.wait(lambda: "node1" in cluster.online(), what="node1")
-    assert not admin_json(cluster, "reconcile")["newer_state_at"]
-    assert cluster.rows("SELECT 1 FROM abandoned_timeline")
+    assert not offered_state(cluster)
     alice = cluster.login(alice.email)
     assert alice.quota() < paid_quota
 

@@ -14,10 +14,11 @@ from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.database.timelines import LogPoint
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.clock.confirmed import confirmed_now
-from cloudgrpc.meta.database import revocations
+from cloudgrpc.meta.database import change_log, revocations
 from cloudgrpc.meta.database.models import AbandonedTimeline, Backup
 from cloudgrpc.meta.db import now, rows
 from cloudgrpc.meta.events import events
+from cloudgrpc.meta.models import Cluster
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -80,7 +81,16 @@ def undecided() -> list[AbandonedTimeline]:
 
 def alternative() -> AbandonedTimeline | None:
     """Return the timeline that the admin of a read-only server can restore in place of its database."""
-    return next((row for row in undecided() if row.restore_name), None)
+    return next((row for row in undecided() if row.restore_name and (row.is_reported or _is_newer(row))), None)
+
+
+def _is_newer(row: AbandonedTimeline) -> bool:
+    """Return whether a timeline outranks the database. A recovery also finds those that were abandoned before it."""
+    generation = Cluster.get().generation
+    # The files of 0.6.0 have neither a writer nor a generation.
+    if point_of(row).writer and row.generation != generation:
+        return bool(row.generation > generation)
+    return bool(row.position > max(change_log.history_of(change_log.state()).values()))
 
 
 def report_undecided() -> None:
