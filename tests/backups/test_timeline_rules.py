@@ -11,7 +11,7 @@ from cloudgrpc.actions.database.backup_reader import BackupReader
 from cloudgrpc.actions.database.sealed_files import Listing, SealedFile
 from cloudgrpc.core.clock import DAY_US, SECOND_US
 from cloudgrpc.core.database.node_backups import BACKUPS, SEGMENTS, Manifest, Piece
-from cloudgrpc.core.database.timelines import MAX_WRITERS, LogPoint, expiry, extended, is_brief_loss
+from cloudgrpc.core.database.timelines import MAX_WRITERS, LogPoint, expiry, extended, is_brief_failover, is_brief_loss
 
 pytestmark = pytest.mark.quick
 
@@ -121,6 +121,22 @@ def test_history_stays_bounded_and_still_includes_its_oldest_writer():
 )
 def test_only_a_brief_loss_continues_without_admin(lost, running_since_s, is_brief):
     assert is_brief_loss(lost, {name(1)}, running_since_s * SECOND_US) == is_brief
+
+
+@pytest.mark.parametrize(
+    ("history", "shipped_s", "running_since_s", "is_brief"),
+    [
+        ({"a": 95}, 95, 0, True),
+        ({"a": 50}, 50, 0, False),
+        ({"a": 95}, 95, 200, False),
+        ({"a": 10, "b": 95}, 95, 0, False),
+    ],
+    ids=["seconds", "a minute", "after a restart", "forked earlier"],
+)
+def test_failover_right_after_a_merge_continues_without_admin(history, shipped_s, running_since_s, is_brief):
+    merged = replace(segment(1, 100, "a"), name="00000064abcd")
+    names = {writer: name(last) for writer, last in history.items()}
+    assert is_brief_failover(merged, names, shipped_s * SECOND_US, running_since_s * SECOND_US) == is_brief
 
 
 @pytest.mark.parametrize(("noticed_day", "expiry_day"), [(0, 3), (4, 7), (6, 8), (30, 31)])

@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.core.clock import SECOND_US
 from cloudgrpc.core.database.node_backups import SEGMENTS, generation_of, next_name, retention_s, serial_of
-from cloudgrpc.core.database.timelines import Divergence, LogPoint, is_brief_loss
+from cloudgrpc.core.database.timelines import Divergence, LogPoint, is_brief_failover, is_brief_loss
 from cloudgrpc.core.monitoring.concerns import DatabaseBehind, TimelineAbandoned, TimelineUnreadable
 from cloudgrpc.errors import BackupUnreadable, CloudError
 from cloudgrpc.meta.database import abandoned_timelines, change_log, moving, node_backups, restore_mode, rollback
@@ -323,13 +323,14 @@ def _describe(
     if not timeline.point.writer and end and state.first_name and end.base.name >= state.first_name:
         generation = restore_mode.state().generation
     known_positions = {state.position, *(file.point.position for file in shared)}
+    is_failover = is_brief_failover(lost[-1], change_log.history_of(state), state.position_at, running_since_at)
     return Divergence(
         point=timeline.point,
         generation=generation,
         made_at=timeline.made_at,
         restore_name=_restore_name(timeline, lost),
         forked_at=max((file.made_at for file in shared), default=0),
-        is_brief=bool(shared) and is_brief_loss(lost, known_positions, running_since_at),
+        is_brief=bool(shared) and (is_failover or is_brief_loss(lost, known_positions, running_since_at)),
     )
 
 

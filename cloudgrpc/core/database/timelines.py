@@ -127,6 +127,16 @@ def is_brief_loss(lost: Sequence[LogFile], known_positions: set[str], running_si
     return len(lost) == 1 or (min(times) >= running_since_at and max(times) - min(times) <= FAILOVER_US)
 
 
+def is_brief_failover(last: LogFile, history: History, shipped_at: int, running_since_at: int) -> bool:
+    """Return whether a timeline continues a database's history, and ends seconds after that database's last segment.
+
+    Unlike `is_brief_loss`, this also works if the lost segments have already been merged with earlier ones.
+    `last`: the timeline's last file. `shipped_at`: the time of the database's last segment.
+    """
+    is_continuation = all(LogPoint(name, writer, {}).is_in(last.point.history) for writer, name in history.items())
+    return is_continuation and running_since_at <= shipped_at <= last.made_at <= shipped_at + FAILOVER_US
+
+
 def expiry(abandoned_at: int, noticed_at: int, grace_us: int, retention_us: int) -> int:
     """Return when an abandoned timeline is deleted.
 
