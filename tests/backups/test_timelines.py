@@ -9,11 +9,12 @@ import pytest
 
 from backups.test_change_log import check_out, compare_nodes, pass_hours, recover, recovered_names, save, stored
 from backups.test_change_log_bad_days import use_new_master_key
+from backups.test_damaged_copies import flip_last_bit
 from backups.test_lost_money import redeem
 from backups.test_node_backups import SETTINGS as ROUNDS_BY_THEMSELVES
-from backups.test_node_backups import lose_database, pieces, reopen
+from backups.test_node_backups import back_up, lose_database, pieces, reopen
 from cloudgrpc.core.database.change_log import MAX_SEGMENTS
-from cloudgrpc.core.database.node_backups import SEGMENTS
+from cloudgrpc.core.database.node_backups import BACKUPS, SEGMENTS
 from cloudgrpc.errors import BackupUnreadable, Exit
 from support.clients.admin_cli import admin, admin_json, exit_code_of, warning_codes
 from support.clients.grpc_user import refused
@@ -427,3 +428,22 @@ def test_late_node_that_fills_a_gap_brings_back_its_payment_and_the_files_after_
     cluster.wait(lambda: admin_json(cluster, "reconcile")["newer_state_at"], what="the newer state")
     admin(cluster, "reconcile", "--use-nodes", "--yes")
     assert sorted(cluster.login(alice.email).names()) == ["after the gap", "old"]
+
+
+def test_restore_applies_later_revocations_and_payments_although_newest_backup_is_damaged(start):
+    cluster, alice, _ = start()
+    link = alice.link(alice.mkdir("public"))
+    (code,) = add_vouchers(cluster, 1)
+    earlier = back_up(cluster)
+    back_up(cluster)
+    alice.end_link(link.link_id)
+    redeem(alice, code)
+    cluster.run_round("change log")
+    paid_quota = alice.quota()
+    flip_last_bit(max(stored(cluster, BACKUPS).values()))
+
+    recover(cluster, earlier)
+    # Visitors can already download, so the link can't wait for the nodes to reconnect.
+    assert not cluster.rows("SELECT 1 FROM link")
+    alice = cluster.login(alice.email)
+    cluster.wait(lambda: cluster.run_round("timelines") or alice.quota() == paid_quota, what="the voucher's storage")

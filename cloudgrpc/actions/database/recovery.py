@@ -10,6 +10,7 @@ import asyncio
 import logging
 from contextlib import suppress
 from dataclasses import dataclass
+from functools import partial
 from typing import TYPE_CHECKING
 
 from cloudgrpc.actions.database import spool
@@ -172,17 +173,15 @@ class Recovery:
         A restore marks all nodes as offline, so `replay` could reach them only some seconds later. What cannot be read
         now is left to `replay`, which reports it.
         """
-        sources = [
-            [file] for file in _journals(await self._store.journals.find(), restored.moment if restored else None)
-        ]
-        sources += [
-            one.replayable_files for one in found.timelines if not (restored and restored.point.includes(one.point))
-        ]
+        journals = _journals(await self._store.journals.find(), restored.moment if restored else None)
+        timelines = [one for one in found.timelines if not (restored and restored.point.includes(one.point))]
+        sources = [(file.made_at, partial(self._store.read_records, [file])) for file in journals]
+        sources += [(one.made_at, partial(self._store.read_last_records, one)) for one in timelines]
         records = []
         # The latest is first, as it may have removed a customer.
-        for files in sorted(sources, key=lambda files: files[-1].made_at, reverse=True):
+        for _, read in sorted(sources, key=lambda source: source[0], reverse=True):
             with suppress(BackupUnreadable):
-                records.append(await self._store.read_records(files))
+                records.append(await read())
         return records
 
     async def _replay(self, restored_moment: int) -> set[str]:
