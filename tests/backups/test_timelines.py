@@ -400,7 +400,12 @@ def test_upgrade_from_0_6_0_going_back_and_upgrading_again_keep_the_log_usable(m
     cluster.checkout = ROOT
     export(cluster, tmp_path / "export", "--from", cluster.node_folder("node1"))
     assert sorted(tree(tmp_path / "export" / alice.email)) == ["after going back", "under 0.6.0"]
-    assert recovered_names(cluster) == ["after going back", "under 0.6.0"]
+    with closing(DatabaseSnapshot(cluster)) as before_second_upgrade:
+        assert recovered_names(cluster) == ["after going back", "under 0.6.0"]
+        boot_from(cluster, before_second_upgrade)
+    alice.mkdir("after the second upgrade")
+    admin(cluster, "backups", "--now")
+    assert not warning_codes(cluster) & {BEHIND, ABANDONED}
 
 
 def test_late_node_that_fills_a_gap_brings_back_its_payment_and_the_files_after_it(start):
