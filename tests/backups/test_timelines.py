@@ -119,6 +119,7 @@ def test_older_database_is_read_only_until_admin_returns_to_state_on_nodes(start
     compare_nodes(cluster)
     assert stored(cluster, SEGMENTS).keys() == segments
     assert "--use-nodes" in admin(cluster, "reconcile")
+    assert "the nodes are ahead of the database" in admin(cluster, "--status", exit_code=Exit.MISSING)
 
     admin(cluster, "reconcile", "--use-nodes", "--yes")
     open_server(cluster)

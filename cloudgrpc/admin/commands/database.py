@@ -262,7 +262,7 @@ def _reconcile(client: AdminClient, args: argparse.Namespace) -> None:
     if args.open and not reply.is_open:
         lines = [*_reconcile_lines(reply), *warning, reply.message]
         if reply.newer_state_at:
-            lines.append(f"You will continue without the newer state. {_abandoning_words(reply)}")
+            lines.append(_abandoning_words(reply))
         if not common.confirm_unless_yes(args, lines, "Accept writes again?"):
             return
         reply = client.reconcile_cluster(is_to_open=True, force=args.force)
@@ -308,7 +308,8 @@ def _use_nodes(client: AdminClient, args: argparse.Namespace) -> None:
 def _abandoning_words(reply: pb.ReconcileClusterResponse) -> str:
     hours = render.count(round(reply.grace_s / 3600), "hour")
     return (
-        f"Its payments and revocations are kept, and its files are deleted from the nodes {hours} after you continue."
+        f"If you continue from this database, the newer files are deleted from the nodes after {hours}."
+        " The newer payments and revocations are kept."
     )
 
 

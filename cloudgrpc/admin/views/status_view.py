@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.admin.views import charts, status_text
 from cloudgrpc.admin.views.status_text import State
 from cloudgrpc.core.monitoring.cluster_health import RISK_WORDS
+from cloudgrpc.core.monitoring.concerns import DatabaseBehind
 from cloudgrpc.core.payments.money import DEFAULT_CURRENCY
 from cloudgrpc.core.units import format_size, percent
 from cloudgrpc.terminal import render
@@ -109,6 +110,8 @@ def _lines(status: pb.SystemStatusResponse, address: str, now: datetime) -> Iter
 
 
 def _backup(status: pb.SystemStatusResponse, now: datetime) -> str:
+    if any(concern.coded.code == DatabaseBehind.code for concern in status.concerns):
+        return "the nodes are ahead of the database"
     if not status.backup_made_at:
         return "none on the nodes"
     if status.backup_lag_s >= 1:

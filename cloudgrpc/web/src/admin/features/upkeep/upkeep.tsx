@@ -170,25 +170,27 @@ export async function reconcile(): Promise<unknown> {
   const found = await call("ReconcileCluster", {});
   return question({
     title: t("Accept writes again?"),
-    lines: [
-      found.newerStateAt
-        ? t(
-          "The changes up to {time} will be deleted from the nodes after {period}, except for payments and revocations.",
+    lines: found.newerStateAt
+      ? [
+        t(
+          "The newer files will be deleted from the nodes after {period}. The newer payments and revocations are kept.",
           {
-            time: dated(found.newerStateAt),
             period: duration(num(found.graceS)),
           },
-        )
-        : t("Data on the nodes that is newer than the backup will be deleted."),
-      t("Links, shares and accounts that were ended after the backup work again. To suspend them: {command}", {
-        command: "cloudgrpc admin restored-access --suspend",
-      }),
-    ],
+        ),
+      ]
+      : [
+        t("Data on the nodes that is newer than the backup will be deleted."),
+        t("Links, shares and accounts that were ended after the backup work again. To suspend them: {command}", {
+          command: "cloudgrpc admin restored-access --suspend",
+        }),
+      ],
     fields: (
       <>
         <Pairs
           of={[
             [t("Backup of the metadata"), dated(found.backupMadeAt)],
+            [t("State on the nodes"), found.newerStateAt ? dated(found.newerStateAt) : undefined],
             [t("Nodes to check"), found.nodesWaiting?.join(", ") ?? "0"],
             [t("Payments to check"), cluster.value.hasNoSales ? undefined : count(found.paymentsWaiting)],
             [t("Known only to Campay"), found.paymentsUnknown?.join(", ")],
