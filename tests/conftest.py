@@ -97,7 +97,9 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
     chosen = {item: level for item, level in with_levels(items) if level in wanted}
     config.hook.pytest_deselected(items=list(set(items) - set(chosen)))
     # A test that takes half an hour starts early, so that the other workers do not wait for it at the end.
-    long_files = {item.path for item, level in chosen.items() if level in tiers.LONG}
+    long_files = {
+        item.path for item, level in chosen.items() if level in tiers.LONG or item.nodeid.startswith(tiers.MODEL)
+    }
     items[:] = sorted(chosen, key=lambda item: item.path not in long_files)
 
 

@@ -26,10 +26,12 @@ class Tier:
     description: str
 
 
+# The model test, which is the longest single test in CI.
+MODEL = "tests/drive_model/"
+
 # A fault in these areas can cost users their files, their privacy or their money, so CI runs their slow tests too.
 CRITICAL_PATHS = (
-    # The model test
-    "tests/drive_model/",
+    MODEL,
     # Access control
     "tests/access/",
     "tests/accounts/test_site.py",

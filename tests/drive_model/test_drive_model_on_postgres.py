@@ -1,0 +1,44 @@
+"""Run the histories that depend most on the database engine on PostgreSQL."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+import pytest
+
+from drive_model.runner import Runner
+from drive_model.steps import timelines
+from support.program import ROOT
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+
+@pytest.mark.slow
+def test_a_history_with_lost_servers_keeps_the_invariants_on_postgres(tmp_path: Path, postgres) -> None:
+    runner = Runner(tmp_path, ROOT, postgres)
+    runner.run(first_seed=sorted(runner.topics).index("backups"), step_count=1)
+    assert runner.taken["lose_server"]
+
+
+@pytest.mark.slow
+def test_a_history_with_damaged_backup_pieces_keeps_the_invariants_on_postgres(tmp_path: Path, postgres) -> None:
+    runner = Runner(tmp_path, ROOT, postgres)
+    runner.run(first_seed=sorted(runner.topics).index("worn_disks"), step_count=1)
+    assert runner.taken["scrub_damaged_pieces"]
+    assert runner.taken["lose_server_with_damaged_pieces"]
+
+
+@pytest.mark.slow
+def test_history_with_timelines_keeps_the_invariants_on_postgres(tmp_path: Path, postgres) -> None:
+    runner = Runner(tmp_path, ROOT, postgres)
+    runner.run(first_seed=sorted(runner.topics).index("timelines"), step_count=1)
+    assert runner.taken["fork_timeline"] >= len(timelines.SCENARIOS)
+
+
+@pytest.mark.release
+def test_a_history_of_deliveries_to_two_gateways_keeps_the_invariants(tmp_path: Path, postgres) -> None:
+    runner = Runner(tmp_path, ROOT, postgres)
+    runner.run(first_seed=sorted(runner.topics).index("deliveries"), step_count=1)
+    assert runner.taken["deliver_to_two_gateways"]
+    assert runner.taken["lose_server_between_deliveries"]
