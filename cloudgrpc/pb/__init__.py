@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: 1ddc60b99f4391f28526b38300c929ece93ec7802bfebda3535e26f8e515c622
+# sha256 of the proto: 0e51dd32126297b58d82280d57e3b60d5f9b4bced144cd7da6a9bb4adb92aaa2

@@ -14152,6 +14152,8 @@ Global___RestoreNewerStateRequest: _TypeAlias = RestoreNewerStateRequest  # noqa
 
 @_typing.final
 class RestoreNewerStateResponse(_message.Message):
+    """The server is still read-only afterwards."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     RESTORED_FIELD_NUMBER: _builtins.int
