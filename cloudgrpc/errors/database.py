@@ -176,6 +176,7 @@ class DatabaseDamaged(DatabaseUnavailable):
         "Admins: stop the gateway, move the database aside, start the gateway again, and restore the backup from the"
         " nodes with: cloudgrpc admin backups --restore newest"
     )
+    page_words = ("The server's database is damaged. The admin needs to restore it.",)
 
 
 class RowDiffers(CloudError):
