@@ -143,7 +143,8 @@ def test_an_empty_or_foreign_database_makes_no_node_delete_anything(cluster: Clu
     assert cluster.rows("SELECT count(*) FROM cluster WHERE restored_at IS NOT NULL") == [(1,)]
 
     cluster.kill("gateway", "node1")
-    cluster.change(f"UPDATE cluster SET cluster_id = '{'f' * 32}'")
+    # A database that still waits for a backup may switch to the node's cluster, so make this one an open server.
+    cluster.change(f"UPDATE cluster SET cluster_id = '{'f' * 32}', restored_at = NULL")
     cluster.start_gateway()
     assert cluster.start_node("node1", ready=False).wait() == Exit.NOT_NOW
     assert "belongs to cluster" in last_words(cluster.node("node1"))
