@@ -67,6 +67,7 @@ pytestmark = [pytest.mark.quick, pytest.mark.usefixtures("keyring")]
 
 # Tables that may be read whole, since they stay small or since an operation needs all of their rows.
 SMALL = {
+    "abandoned_timeline",
     "downtime",
     "change_log",
     "change_mark",
