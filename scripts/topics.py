@@ -64,7 +64,49 @@ RELEASE_PARTS = {
 }
 
 # How long each topic may take in `scripts/test.py --rest` on two idle cores, summed over the four workers.
-CI_BUDGETS_S: dict[str, int] = {}
+# The total is what `.ci/run` can spend within 35 minutes, shared out by the CPU time that each topic uses.
+CI_BUDGETS_S = {
+    "access": 560,
+    "accounts": 180,
+    "admin": 10,
+    "api": 80,
+    "apps": 110,
+    "backups": 1220,
+    "benchmarks": 10,
+    "chunks": 40,
+    "cli": 10,
+    "client": 10,
+    "database": 300,
+    "downloads": 50,
+    "drive_model": 950,
+    "encryption": 60,
+    "events": 20,
+    "export": 170,
+    "files": 160,
+    "jobs": 10,
+    "library": 10,
+    "links": 250,
+    "monitoring": 30,
+    "network": 10,
+    "nodes": 140,
+    "page": 450,
+    "payments": 350,
+    "photos": 120,
+    "quota": 70,
+    "replication": 140,
+    "repository": 70,
+    "servers": 80,
+    "setup": 110,
+    "sharing": 100,
+    "shell": 10,
+    "transfers": 40,
+    "translations": 10,
+    "trash": 270,
+    "trust": 40,
+    "upgrades": 20,
+    "uploads": 130,
+    "webdav": 20,
+}
 
 
 def all_topics() -> list[str]:
