@@ -8,7 +8,7 @@ import pytest
 from msgspec.structs import replace
 
 from cloudgrpc.config import Config
-from cloudgrpc.config.settings import Campay, Drive, Mail, Payments, Sms
+from cloudgrpc.config.settings import Alerts, Campay, Drive, Mail, Payments, Sms
 from cloudgrpc.core.accounts import terms
 from cloudgrpc.core.accounts.site import SiteSettings
 from cloudgrpc.doctor.checks_terms import judge
@@ -21,6 +21,13 @@ from support.clients.shell_user import Person
 from support.settings import CALM
 
 SITE = SiteSettings(server_countries="Cameroun", seller_name="Ndi {title} [SARL]", contact_email="aide@example.org")
+ALL_SERVICES = Config(
+    mail=Mail(host="relay.example.org", user="shop"),
+    sms=Sms(url="https://sms.example.org/send"),
+    campay=Campay(username="shop"),
+    alerts=Alerts(webhook_url="https://alerts.example.org"),
+    payments=Payments(remove_excess_days=91, expire_idle_days=400),
+)
 
 
 @pytest.fixture(scope="module")
@@ -68,6 +75,20 @@ def test_the_template_names_the_seller_the_services_and_the_real_times_but_no_se
         assert not {*"{}[]_"} & {*text.replace(SITE.seller_name, "")}
     assert full.version != plain.version == terms.of(replace(SITE, text="Welcome"), Config()).version
     assert not terms.of(replace(SITE, server_countries=""), config).version
+
+
+@pytest.mark.parametrize(
+    ("site", "config", "version_in_0_6_0"),
+    [
+        (SITE, Config(), "6c3d4b6ad5d8"),
+        (SITE, ALL_SERVICES, "b9e556b13e05"),
+        (replace(SITE, terms_url="https://example.org", sells=False), ALL_SERVICES, "18b30a6f04d0"),
+    ],
+)
+def test_terms_accepted_in_an_earlier_release_stay_accepted_until_they_change(site, config, version_in_0_6_0):
+    assert version_in_0_6_0 in terms.equivalent_versions(site, config)
+    assert version_in_0_6_0 not in terms.equivalent_versions(site, replace(config, drive=Drive(trash_days=3)))
+    assert version_in_0_6_0 not in terms.equivalent_versions(replace(site, terms_en="Our own terms."), config)
 
 
 def test_an_account_of_a_released_client_keeps_its_files_and_is_asked_for_each_version(anna):

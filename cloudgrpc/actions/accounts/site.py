@@ -88,8 +88,8 @@ class SiteAdmin:
         return terms.of(settings, self._config), terms.text_for(locale, settings, self._config)
 
     async def are_terms_due(self, account_id: str) -> bool:
-        version = (await self.terms()).version
-        return bool(version) and not await self._db.read(is_accepted, account_id, version)
+        versions = terms.equivalent_versions(await self.for_pages(), self._config)
+        return bool(versions) and not await self._db.read(is_accepted, account_id, versions)
 
     async def accept_terms(self, account_id: str, version: str) -> None:
         """Raises: TermsChanged."""

@@ -1,8 +1,8 @@
 """Write the terms and the privacy notice that customers accept.
 
 An operator may supply a text. Otherwise a template is filled from the settings, so that it states the drive's real
-retention times and outside services. The version of the terms is a digest of their words (content addressing), so every
-change of the words asks customers to accept again.
+retention times and outside services. The version of the terms is a digest of their words (content addressing), so a
+change asks customers to accept again, unless we only reworded the template (see `earlier_terms`).
 """
 
 import hashlib
@@ -12,6 +12,7 @@ from urllib.parse import urlsplit
 
 from cloudgrpc.catalogue import Entry
 from cloudgrpc.config import Config
+from cloudgrpc.core.accounts.earlier_terms import EARLIER_WORDINGS
 from cloudgrpc.core.accounts.locales import Locale
 from cloudgrpc.core.accounts.own_texts import FRENCH
 from cloudgrpc.core.accounts.site import SiteSettings
@@ -21,8 +22,8 @@ from cloudgrpc.languages import ENGLISH, Message
 DAY_S = 86_400
 VERSION_DIGITS = 12
 
-# These templates have the syntax of `catalogue.Entry`. Any change of their English or French makes every customer
-# accept again.
+# These templates have the syntax of `catalogue.Entry`. Read `earlier_terms` before you change their English or
+# French.
 PARAGRAPHS = (
     Message("This text is a template. A lawyer must read it before anybody relies on it."),
     Message(
@@ -78,9 +79,18 @@ def of(site: SiteSettings, config: Config) -> Terms:
         return Terms()
     english = text_for(Locale(ENGLISH), site, config)
     french = text_for(Locale(FRENCH), site, config)
-    further = [f"{code}:{text}" for code, text in sorted(site.terms_translations.items())]
-    digest = hashlib.sha256("\0".join([english, french, *further]).encode()).hexdigest()
-    return Terms(digest[:VERSION_DIGITS], english, french, site.terms_translations)
+    return Terms(_digest(english, french, site), english, french, site.terms_translations)
+
+
+def equivalent_versions(site: SiteSettings, config: Config) -> set[str]:
+    """Return the current version, and those that earlier wordings of the template have with the same settings."""
+    if not site.has_terms:
+        return set()
+    versions = {of(site, config).version}
+    if not site.own_terms:
+        facts = _template_facts(site, config)
+        versions |= {_digest(facts.fill(english), facts.fill(french), site) for english, french in EARLIER_WORDINGS}
+    return versions
 
 
 def text_for(locale: Locale, site: SiteSettings, config: Config) -> str:
@@ -100,6 +110,11 @@ def preview(locale: Locale, site: SiteSettings, config: Config) -> tuple[Terms, 
     # Naming the countries of the servers is what puts the template in force, so the preview pretends to name them.
     with_countries = site.with_values({"server_countries": "…"})
     return of(with_countries, config)._replace(version=""), text_for(locale, with_countries, config)
+
+
+def _digest(english: str, french: str, site: SiteSettings) -> str:
+    further = [f"{code}:{text}" for code, text in sorted(site.terms_translations.items())]
+    return hashlib.sha256("\0".join([english, french, *further]).encode()).hexdigest()[:VERSION_DIGITS]
 
 
 def _template_facts(site: SiteSettings, config: Config) -> Entry:
@@ -125,6 +140,7 @@ def _template_facts(site: SiteSettings, config: Config) -> Entry:
 
 def _outside_services(site: SiteSettings, config: Config) -> str:
     """Name the configured services that receive data, as in "Campay (Mobile Money)"."""
+    # The purposes are part of the text that customers accepted, so rewording one asks them to accept again.
     names_by_purpose = {
         "e-mail": config.mail.host if config.mail.is_on else None,
         "Mobile Money": "Campay" if site.sells and config.campay.mode and site.is_campay_country else None,

@@ -20,8 +20,9 @@ def accept(account_id: str, terms: Terms) -> None:
     Acceptance.insert(account=account_id, version=terms.version, accepted_at=now()).on_conflict_ignore().execute()
 
 
-def is_accepted(account_id: str, version: str) -> bool:
-    return Acceptance.select().where(Acceptance.account == account_id, Acceptance.version == version).exists()
+def is_accepted(account_id: str, versions: set[str]) -> bool:
+    """Return whether the account has accepted any of these versions."""
+    return Acceptance.select().where(Acceptance.account == account_id, Acceptance.version.in_(versions)).exists()
 
 
 def accepted_by(account_id: str) -> list[dict[str, Any]]:

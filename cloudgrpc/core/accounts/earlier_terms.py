@@ -1,0 +1,76 @@
+"""Released wordings of the built-in terms that mean the same as the current one.
+
+An acceptance is stored as a digest of the exact text, so never edit these. Before you reword a released template, add
+its English and French here. If you change what the terms mean, empty the list, so that everyone accepts them again.
+"""
+
+RELEASE_0_6_0 = (
+    (
+        "This text is a template. A lawyer must read it before anybody relies on it.\n"
+        "\n"
+        "Terms\n"
+        "{title} stores your files. It is run by {seller}.[ Write to us at {contact}.][ See also {url}.] Your "
+        "files remain yours. Store and share nothing that is illegal or deceives others, or we may end your links"
+        " or disable your account.[{sells:if} Prices and durations are shown before you pay.] The service can "
+        "fail, so keep a copy of what you cannot lose.\n"
+        "\n"
+        "Your data\n"
+        "We keep your name, e-mail address, files[{sells:if}, shares and payments][{sells:unless} and shares], "
+        "and the IP addresses and devices that use your account, to provide[{sells:if}, bill] and protect the "
+        "service.[{is_encrypted:if} Files are encrypted on our disks.] We are technically able to read your "
+        "files.\n"
+        "\n"
+        "Where\n"
+        "Countries of our servers: {countries}.[ Outside services get the data that they need, possibly abroad: "
+        "{services}.]\n"
+        "\n"
+        "How long\n"
+        "The trash is emptied after {trash_days} days, a closed account after {closed_days} days, and the history"
+        " after {event_days} days. Deleted data stays on our disks and in automatic backups for about "
+        "{backup_days} more days.[{sells:if} Records of payments stay.][ After {excess_days} days over your quota"
+        " we warn you, and then delete the excess.][{sells:if} After {idle_days} days without use we warn the "
+        "owner of an empty free account, and then remove it.][{sells:unless} After {idle_days} days without use "
+        "we warn the owner of an empty account, and then remove it.]\n"
+        "\n"
+        "Your rights\n"
+        'Under "Account" you can download and correct your data, and withdraw your consent by closing the '
+        "account. You may complain to the data protection authority. We tell you of a breach, and ask again if "
+        "this text changes."
+    ),
+    (
+        "Ce texte est un modèle. Un juriste doit le relire avant que l'on s'y fie.\n"
+        "\n"
+        "Conditions\n"
+        "{title} conserve vos fichiers. Ce service est exploité par {seller}.[ Écrivez-nous à {contact}.][ Voir "
+        "aussi {url}.] Vos fichiers restent les vôtres. Ne stockez et ne partagez rien d'illégal ou de trompeur, "
+        "sinon nous pouvons fermer vos liens ou désactiver votre compte.[{sells:if} Les prix et les durées sont "
+        "affichés avant le paiement.] Le service peut tomber en panne : gardez une copie de ce qui est "
+        "irremplaçable.\n"
+        "\n"
+        "Vos données\n"
+        "Nous conservons vos nom, adresse e-mail, fichiers[{sells:if}, partages et paiements][{sells:unless} et "
+        "partages], ainsi que les adresses IP et les appareils qui utilisent votre compte, pour "
+        "fournir[{sells:if}, facturer] et protéger le service.[{is_encrypted:if} Les fichiers sont chiffrés sur "
+        "nos disques.] Nous avons la possibilité technique de lire vos fichiers.\n"
+        "\n"
+        "Où\n"
+        "Pays de nos serveurs : {countries}.[ Des services extérieurs reçoivent les données dont ils ont besoin, "
+        "éventuellement à l'étranger : {services}.]\n"
+        "\n"
+        "Combien de temps\n"
+        "La corbeille est vidée après {trash_days} jours, un compte fermé après {closed_days} jours et "
+        "l'historique après {event_days} jours. Les données supprimées restent encore environ {backup_days} jours"
+        " sur nos disques et dans les sauvegardes automatiques.[{sells:if} Les traces des paiements sont "
+        "conservées.][ Après {excess_days} jours au-delà de votre quota, nous vous prévenons, puis supprimons "
+        "l'excédent.][{sells:if} Après {idle_days} jours sans utilisation, nous prévenons le titulaire d'un "
+        "compte gratuit vide, puis le supprimons.][{sells:unless} Après {idle_days} jours sans utilisation, nous "
+        "prévenons le titulaire d'un compte vide, puis le supprimons.]\n"
+        "\n"
+        "Vos droits\n"
+        "Sous « Compte », vous pouvez télécharger et corriger vos données, et retirer votre consentement en "
+        "fermant le compte. Vous pouvez saisir l'autorité de protection des données. Nous vous informons de toute"
+        " violation de données, et redemandons votre accord si ce texte change."
+    ),
+)
+
+EARLIER_WORDINGS: tuple[tuple[str, str], ...] = (RELEASE_0_6_0,)
