@@ -32,7 +32,6 @@ from cloudgrpc.errors import (
     PlaintextCall,
     PlaintextRefused,
     PortInUse,
-    SessionEnded,
     TooMany,
 )
 
@@ -379,10 +378,13 @@ def reported_error(code: str, status: str, message: str, peer: str, facts: str =
 
 
 def _facts_in(code: str, message: str) -> dict[str, object]:
-    """Return the facts that decide the advice, which a gateway before 0.4.0 states only in its message."""
+    """Return the facts that decide the advice, which a gateway before 0.4.0 states only in its message.
+
+    These patterns match the wording of those releases, so don't update them when a message is reworded.
+    """
     found = re.fullmatch(r"(\w+): (.+)\.", message)
     if code == InvalidField.code and found:
         return {"field": found[1], "reason": found[2]}
     if found := re.search(r"uses the storage of its owner, (\S+), not yours\.$", message):
         return {"owner": found[1]}
-    return {"is_disabled": True} if message == SessionEnded.DISABLED else {}
+    return {"is_disabled": True} if message == "An operator disabled this account, so your session has ended." else {}

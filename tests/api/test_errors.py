@@ -123,13 +123,17 @@ def test_a_long_fact_arrives_shortened_so_that_the_page_can_still_name_the_file(
 
 
 def test_errors_of_a_gateway_that_sends_no_facts_get_the_same_advice() -> None:
-    def without_facts(error: CloudError) -> CloudError:
-        return arrived(Failure(rpc.status_of(error), str(error), ((rpc.ERROR_KEY, error.code),)))
+    def without_facts(error: CloudError, message: str = "") -> CloudError:
+        return arrived(Failure(rpc.status_of(error), message or str(error), ((rpc.ERROR_KEY, error.code),)))
+
+    # The wording of 0.3.0.
+    shared_message = "What is shared with you uses the storage of its owner, a@example.org, not yours."
+    disabled_message = "An operator disabled this account, so your session has ended."
 
     shared = errors.TooManyEntries(most=5, owner="a@example.org")
-    assert without_facts(shared).advice == shared.advice != errors.TooManyEntries(most=5).advice
+    assert without_facts(shared, shared_message).advice == shared.advice != errors.TooManyEntries(most=5).advice
     assert without_facts(errors.TooManyEntries(most=5)).advice == errors.TooManyEntries(most=5).advice
-    assert without_facts(errors.SessionEnded.told(errors.SessionEnded.DISABLED)).advice == errors.AccountDisabled.hint
+    assert without_facts(errors.SessionEnded(), disabled_message).advice == errors.AccountDisabled.hint
     assert without_facts(errors.SessionEnded()).advice == errors.SessionEnded.hint
     own = errors.InvalidField(field="share_with_email", reason="is your own address")
     assert without_facts(own).facts == own.facts
