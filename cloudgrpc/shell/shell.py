@@ -358,10 +358,11 @@ class Shell:
         groups = self.commands.groups()
         if self._has_nothing_to_pay():
             del groups[PAY_HEADING]
+        name_width = max(len(command.name) for group in groups.values() for command in group)
         for title, group in groups.items():
             print(f"{title}:")
             for command in group:
-                print(f"  {command.name:<10}{command.summary}")
+                print(f"  {command.name:<{name_width}}  {command.summary}")
             print()
         print("To run a command of this computer, begin the line with !, as in: !ls")
         print("For details and examples of a command, type: COMMAND --help")

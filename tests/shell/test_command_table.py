@@ -54,12 +54,22 @@ def test_every_command_has_a_summary_and_a_help_that_fits_the_screen(
     shell: Shell, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("COLUMNS", str(SCREEN))
-    for name, command in shell.commands.items():
+    for command in shell.commands.values():
         assert command.summary.endswith(".")
-        assert len(f"  {name:<10}{command.summary}") <= SCREEN
         for parser in parsers(command):
             too_long = [line for line in parser.format_help().splitlines() if len(line) > SCREEN]
             assert not too_long, parser.prog
+
+
+def test_help_lists_commands_in_two_columns_that_fit_the_screen(
+    shell: Shell, capsys: pytest.CaptureFixture[str]
+) -> None:
+    shell._help(argparse.Namespace(command=None))
+    rows = [line for line in capsys.readouterr().out.splitlines() if line.startswith("  ")]
+    cells = [re.split(r" {2,}", row.strip(), maxsplit=1) for row in rows]
+    assert sorted(cells) == sorted([name, command.summary] for name, command in shell.commands.items())
+    assert len({row.index(summary) for row, (_, summary) in zip(rows, cells, strict=True)}) == 1
+    assert not [row for row in rows if len(row) > SCREEN]
 
 
 def test_every_action_is_called_by_the_words_that_are_typed(shell: Shell) -> None:
