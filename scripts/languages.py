@@ -37,9 +37,8 @@ def check(language: Language) -> list[str]:
     must_be_complete = language.folder.name in COMPLETE
     faults = list(language.faults(must_be_complete=must_be_complete))
     if must_be_complete:
-        for path, text in language.files().items():
-            if not path.exists() or path.read_text(encoding="utf-8") != text:
-                faults.append(f"stale: {language.folder.name}/{path.name}; run: python3 scripts/languages.py")
+        for path in language.stale_files():
+            faults.append(f"stale: {language.folder.name}/{path.name}; run: python3 scripts/languages.py")
     return faults
 
 

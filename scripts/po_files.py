@@ -11,7 +11,7 @@ from collections import defaultdict
 from typing import TYPE_CHECKING
 
 from babel.messages import Catalog, Message
-from babel.messages.pofile import write_po
+from babel.messages.pofile import read_po, write_po
 
 import translator_notes
 from cloudgrpc.languages import placeholders, translations
@@ -75,6 +75,12 @@ class Language:
                 catalogs[OPERATORS].obsolete[key] = self.translated[key]
         return {self.folder / f"{name}.po": self._text(name, catalog) for name, catalog in catalogs.items()}
 
+    def stale_files(self) -> Iterator[Path]:
+        """Yield the files that don't match the source. Other tools may re-wrap lines and add to the header."""
+        for path, text in self.files().items():
+            if not path.exists() or _content(translations.read(path)) != _content(read_po(io.StringIO(text))):
+                yield path
+
     def faults(self, *, must_be_complete: bool) -> Iterator[str]:
         """Yield a line for each broken translation. In a complete language, a missing or fuzzy one counts, too."""
         for key, uses in self.uses.items():
@@ -114,6 +120,15 @@ class Language:
         write_po(body, catalog, width=0, omit_header=True, include_lineno=False)
         header = HEADER.format(audience=audience, code=self.folder.name, plural_forms=plural_forms)
         return (header + body.getvalue().decode()).rstrip() + "\n"
+
+
+def _content(catalog: Catalog) -> list[tuple[object, ...]]:
+    """Return the parts of each message that come from the source, regardless of line breaks."""
+    return [
+        (message.context, message.id, message.locations, "".join("".join(message.auto_comments).split()))
+        for message in catalog
+        if message.id
+    ]
 
 
 def _reading_order(source: Source) -> tuple[bool, bool, bool, str]:

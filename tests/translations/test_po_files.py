@@ -2,6 +2,10 @@
 
 from __future__ import annotations
 
+import shutil
+import subprocess
+from dataclasses import replace
+
 import pytest
 
 import messages
@@ -87,6 +91,37 @@ def test_a_file_that_an_editor_on_windows_has_saved_is_read(folder):
     path = folder / "customers.po"
     path.write_text(path.read_text("utf-8"), encoding="utf-8-sig", newline="\r\n")
     assert loaded(folder).plural("{n} file", "{n} files", 12) == "{n} plików"
+
+
+@pytest.mark.skipif(not shutil.which("msgcat"), reason="needs gettext's msgcat")
+@pytest.mark.parametrize("wrapping", ["--width=40", "--width=77"])
+def test_file_rewrapped_by_gettext_is_not_stale(folder, wrapping):
+    long = Source("A sentence that needs several lines. " * 5, "a.py", CUSTOMERS, comment="A long note. " * 9)
+    sources = [long, FILES, HELLO, Source(HELLO.english, "b.py", CUSTOMERS)]
+    translate(folder, POLISH_FILES)
+    update(folder, *sources)
+    path = folder / "customers.po"
+    before = path.read_text("utf-8")
+    with_weblate_header = before.replace('"Language: pl', '"X-Generator: Weblate\\n"\n"Language: pl')
+    path.write_text(with_weblate_header, encoding="utf-8")
+    subprocess.run(["msgcat", wrapping, "--output-file", path, path], check=True)
+    assert path.read_text("utf-8") != with_weblate_header
+    assert not list(Language(folder, sources).stale_files())
+
+
+@pytest.mark.parametrize(
+    "sources",
+    [
+        [],
+        [HELLO, FILES],
+        [replace(HELLO, path="b.py")],
+        [replace(HELLO, comment="New.")],
+        [replace(HELLO, plural="Hi")],
+    ],
+)
+def test_file_is_stale_after_the_source_changes(folder, sources):
+    update(folder, HELLO)
+    assert list(Language(folder, sources).stale_files()) == [folder / "customers.po"]
 
 
 def test_a_lost_placeholder_fails_the_check(folder):
