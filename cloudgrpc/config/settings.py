@@ -11,6 +11,8 @@ from urllib.parse import urlsplit
 
 from msgspec import Meta, Struct
 
+GMAIL_APP_PASSWORD_LENGTH = 16
+
 Port = Annotated[int, Meta(ge=1, le=65535)]
 Seconds = Annotated[float, Meta(gt=0, le=100 * 365 * 86400)]
 Rate = Annotated[int, Meta(ge=1, le=1_000_000_000)]
@@ -237,6 +239,13 @@ class Mail(Struct, frozen=True, forbid_unknown_fields=True):
     def is_on(self) -> bool:
         """Whether mail is sent: with a user, or through a relay that needs none."""
         return bool(self.user or (self.sender and self.host != Mail().host))
+
+    @property
+    def smtp_password(self) -> str:
+        """The password to send. Google shows app passwords in four groups, often copied with non-breaking spaces."""
+        groups = self.password.split()
+        is_pasted_app_password = not self.password.isascii() and len("".join(groups)) == GMAIL_APP_PASSWORD_LENGTH
+        return "".join(groups) if is_pasted_app_password else self.password
 
     @property
     def gives_codes(self) -> bool:

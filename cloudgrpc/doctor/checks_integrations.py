@@ -84,7 +84,7 @@ def mail_advice(fault: str) -> str:
     if ASKS_TO_WAIT in fault:
         return tr("Wait some minutes, then try again. The settings need no change.")
     if "signing in" in fault:
-        return tr("Correct [mail] user and password. Gmail needs an app password, not your account password.")
+        return tr("Correct [mail] user and password. For Gmail, turn on 2-Step Verification and use an app password.")
     if fault.startswith("connecting") and "not done within" in fault:
         return tr("Your hosting company may block this port. Try 587, 2525 or 2465, as cloudgrpc setup does.")
     return tr("Correct [mail] host, port, security and ca_file, and check that this machine can reach the server.")

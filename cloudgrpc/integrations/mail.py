@@ -305,8 +305,9 @@ HTML_END = '<p style="margin:0 0 8px">{valid}</p>\n<p style="margin:0 0 32px;col
 
 def _secrets(mail: Mail) -> list[str]:
     """Return the password in every form in which a server may quote it. No log may contain these."""
-    encoded = [base64.b64encode(each.encode()).decode() for each in (f"\0{mail.user}\0{mail.password}", mail.password)]
-    return [*encoded, mail.password]
+    password = mail.smtp_password
+    encoded = [base64.b64encode(each.encode()).decode() for each in (f"\0{mail.user}\0{password}", password)]
+    return [*encoded, password]
 
 
 def _sender(mail: Mail) -> str:

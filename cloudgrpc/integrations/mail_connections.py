@@ -145,7 +145,7 @@ class Connections:
     async def _sign_in(self, client: _Client) -> None:
         """Sign in. If the server asks to wait, pause all sign-ins with exponential backoff."""
         try:
-            await client.login(self._settings.user.encode("ascii"), self._settings.password.encode("ascii"))
+            await client.login(self._settings.user.encode("ascii"), self._settings.smtp_password.encode("ascii"))
         except SignInPaused:
             if not self.wait_s:
                 self._pause_s = min(LONGEST_PAUSE_S, 2 * self._pause_s or FIRST_PAUSE_S)

@@ -220,7 +220,9 @@ class Interview:
         )
         self._settings.put("mail", user=user)
         if user:
-            self._secret("mail", "password", tr("Password (at Gmail: an app password)"))
+            self._secret(
+                "mail", "password", tr("Password (for Gmail, an app password, which needs 2-Step Verification)")
+            )
         default = mail.sender or (user if "@" in user and not checks_integrations.is_login(user) else "")
         sender = self._answer("mail_sender", tr("Sender address, which your mail service must have verified"), default)
         if sender != user or mail.sender:

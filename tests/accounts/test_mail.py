@@ -15,7 +15,7 @@ import pytest
 from hypothesis import assume, given
 from hypothesis import strategies as st
 
-from cloudgrpc.config import Config, Mail
+from cloudgrpc.config import Config, Mail, load
 from cloudgrpc.core.accounts.otp import check_email
 from cloudgrpc.doctor.checks_integrations import look_at_mail
 from cloudgrpc.errors import InvalidField, MailFailed, SettingsWrong, TooMany
@@ -103,6 +103,24 @@ def test_a_notice_with_an_https_address_offers_unsubscribing_by_one_click(server
 
     asyncio.run(once())
     assert server.received[-1].message["List-Unsubscribe-Post"] == "List-Unsubscribe=One-Click"
+
+
+@pytest.mark.parametrize(
+    ("pasted", "expected"),
+    [
+        ("abcd\u00a0efgh\u00a0ijkl\u00a0mnop", "abcdefghijklmnop"),
+        ("abcd efgh\u202fijkl mnop\u00a0", "abcdefghijklmnop"),
+        # Plain spaces may be part of a password at another provider, and Gmail ignores them.
+        ("abcd efgh ijkl mnop", "abcd efgh ijkl mnop"),
+    ],
+)
+def test_gmail_app_password_can_be_pasted_with_non_breaking_spaces(
+    server: MailServer, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, pasted: str, expected: str
+) -> None:
+    monkeypatch.setattr("support.servers.smtp.PASSWORD", expected)
+    (tmp_path / ".env").write_text(f"GMAIL_APP_PASSWORD={pasted}\n", encoding="utf-8")
+    send(server.settings(password=load(environment={}, folder=tmp_path).mail.password))
+    assert len(server.received) == 1
 
 
 @pytest.mark.parametrize("security", ["ssl", "starttls"])

@@ -254,6 +254,7 @@ def test_mail_is_tried_without_sending_any(ask: Doctor, tmp_path: Path) -> None:
         assert "not accepted" in told.of("mail", "wrong")
         assert "a wrong one" not in json.dumps(told.document)
         assert "app password" in told.of("mail", "wrong")
+        assert "2-Step Verification" in told.of("mail", "wrong")
         server.manner = "trickling"
         assert "not done within 1 s" in ask(**server.variables(timeout_s=1)).of("mail", "wrong")
 
