@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import functools
+import math
 import re
 from datetime import UTC, datetime, timedelta
 from typing import ClassVar
@@ -14,20 +15,30 @@ RFC3339 = re.compile(
     r"[0-9]{4}-[0-9]{2}-[0-9]{2}[Tt ][0-9]{2}:[0-9]{2}:[0-9]{2}(\.[0-9]{1,9})?([Zz]|[+-][0-9]{2}:[0-9]{2})"
 )
 EPOCH = datetime.fromtimestamp(0, UTC)
-STEPS = ("KB", "MB", "GB", "TB", "PB")
+SIZE_UNITS = ("B", "KB", "MB", "GB", "TB", "PB")
+
+
+def round_size(size_bytes: int) -> tuple[float, str]:
+    """Return the number and unit to show for a size. 1 KB is 1,024 bytes, as in file managers.
+
+    Sizes get one decimal, or two below 10 GB, 10 TB and 10 PB. Halves round up. The web app has the same rule in
+    lib/format.ts, and both are tested against lib/size_cases.json.
+    """
+    for power, unit in enumerate(SIZE_UNITS):
+        exact = abs(size_bytes) / 1024**power
+        scale = 100 if unit in {"GB", "TB", "PB"} and exact < 10 else 10
+        rounded = math.floor(exact * scale + 0.5) / scale
+        # "1015 MB of 1 GB" looks like more than the quota, so GB and larger units start just above 1,000.
+        fits = rounded < 1024 if unit in {"B", "KB"} else rounded <= 1000
+        if fits:
+            break
+    return math.copysign(rounded, size_bytes), unit
 
 
 def format_size(size: int) -> str:
-    """Return a size for people, such as "1.5 MB". 1 KB is 1024 bytes, as in file managers."""
-    if abs(size) < 1024:
-        return f"{size} B"
-    value = float(size)
-    for step in STEPS:
-        value /= 1024
-        # 1023.95 would round to "1024.0".
-        if abs(value) < 1023.95 or step == STEPS[-1]:
-            return f"{value:.1f} {step}"
-    raise AssertionError("the last step returns")
+    """Format a size for the terminal, such as "1.5 MB". Whole numbers keep their ".0", as scripts may expect."""
+    number, unit = round_size(size)
+    return f"{size} B" if unit == "B" else f"{number} {unit}"
 
 
 def percent(part: float, whole: float) -> str:

@@ -82,7 +82,7 @@ def in_days(days):
 def test_a_stranger_sees_name_size_and_owner_in_their_language_and_downloads(owner, file, browser):
     link = owner.link(file, label="for the bank", until="2099-01-17T18:00:00Z")
     page = browser.get(link.url, headers={"Accept-Language": "de, fr-CM;q=0.8, en;q=0.5"}).text
-    for words in ("a.bin", "5\u00a0ko", "Test Person partage un fichier", "17 janv. 2099, 18:00 UTC"):
+    for words in ("a.bin", "4,9\u00a0ko", "Test Person partage un fichier", "17 janv. 2099, 18:00 UTC"):
         assert words in page
     assert not [one for one in ("<script", "for the bank", owner.email, file) if one in page]
     assert "shares a file" in browser.get(link.url).text

@@ -95,7 +95,7 @@ def test_warnings_and_the_problem_of_a_node_are_shown_in_both_languages(make_clu
     warnings = tab.page.locator("b")  # the list of events has the same words
     expect(warnings.filter(has_text=re.compile("node1 takes no new chunks: .* are kept free"))).to_be_visible()
     tab = console(cluster, "", "phone", "fr")
-    problem = r"[\d,]+\s[kMGT]o libres sur son disque, pour une réserve de 954\sTo"
+    problem = r"[\d,]+\s[kMGT]o libres sur son disque, pour une réserve de 953,7\sTo"
     expect(tab.page.locator("b", has_text=re.compile(f"accepte plus de blocs.: {problem}"))).to_be_visible()
     expect(tab.page.locator("b", has_text="Rien ne peut être enregistré")).to_be_visible()
     tab.page.goto("/admin/nodes/node1")

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import re
 from datetime import UTC, datetime, timedelta
 
@@ -9,11 +10,14 @@ import pytest
 from hypothesis import example, given
 from hypothesis import strategies as st
 
-from cloudgrpc.core.units import STEPS, format_size, rfc3339
+from cloudgrpc.core.accounts.locales import Locale
+from cloudgrpc.core.units import SIZE_UNITS, format_size, rfc3339
+from environment import ROOT
 
 pytestmark = pytest.mark.quick
 
-UNITS = {"B": 1, **{step: 1024**power for power, step in enumerate(STEPS, 1)}}
+UNITS = {unit: 1024**power for power, unit in enumerate(SIZE_UNITS)}
+SHARED_CASES = json.loads((ROOT / "cloudgrpc/web/src/lib/size_cases.json").read_text("utf-8"))
 SIZES = st.integers(0, 1 << 60)
 
 
@@ -26,7 +30,7 @@ SIZES = st.integers(0, 1 << 60)
         (1536, "1.5 KB"),
         ((1 << 20) - 1, "1.0 MB"),
         (1 << 30, "1.0 GB"),
-        (2_500_000_000, "2.3 GB"),
+        (2_500_000_000, "2.33 GB"),
         (5 << 40, "5.0 TB"),
         (3 << 60, "3072.0 PB"),
         (-2048, "-2.0 KB"),
@@ -36,14 +40,20 @@ def test_a_size_is_told_in_the_unit_a_person_would_choose(size: int, words: str)
     assert format_size(size) == words
 
 
+@pytest.mark.parametrize("case", SHARED_CASES, ids=lambda case: case["shown"])
+def test_sizes_are_rounded_as_in_the_web_app(case: dict) -> None:
+    assert Locale("en").size(case["bytes"]).replace("\u00a0", " ") == case["shown"]
+    assert format_size(case["bytes"]).replace(".0 ", " ") == case["shown"]
+
+
 @given(SIZES)
 @example(1024**2 - 52)  # 1023.949 KB
 @example(1024**2 - 51)  # 1023.950 KB, which would be rounded to 1024.0
 def test_the_words_are_the_size_to_a_tenth_of_their_unit(size: int) -> None:
     number, unit = format_size(size).split()
     assert abs(float(number) * UNITS[unit] - size) <= 0.0501 * UNITS[unit]
-    assert float(number) < 1024 or unit == STEPS[-1]
-    assert float(number) >= 1 or unit == "B"
+    assert float(number) < 1024 or unit == SIZE_UNITS[-1]
+    assert float(number) >= 0.98 or unit == "B"
 
 
 @given(SIZES, SIZES)

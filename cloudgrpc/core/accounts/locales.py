@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any
 
 from cloudgrpc import languages
 from cloudgrpc.catalogue import Entry
+from cloudgrpc.core.units import round_size
 from cloudgrpc.errors import CloudError
 from cloudgrpc.languages import ENGLISH, Message, Phrase, placeholders
 from cloudgrpc.languages.folders import conventions
@@ -27,16 +28,14 @@ NARROW_SPACE = "\u202f"
 # The CLDR's English is American, but most readers of English put the day first.
 ENGLISH_DATE = "d MMM y"
 
-# Each unit is 1,024 times the one before it.
-UNITS = (
-    Message("B", context="unit"),
-    Message("KB", context="unit"),
-    Message("MB", context="unit"),
-    Message("GB", context="unit"),
-    Message("TB", context="unit"),
-    Message("PB", context="unit"),
-    Message("EB", context="unit"),
-)
+UNITS = {
+    "B": Message("B", context="unit"),
+    "KB": Message("KB", context="unit"),
+    "MB": Message("MB", context="unit"),
+    "GB": Message("GB", context="unit"),
+    "TB": Message("TB", context="unit"),
+    "PB": Message("PB", context="unit"),
+}
 
 # People do not know these currencies by their codes. All others keep their codes, because a sign such as $ stands for
 # many currencies.
@@ -113,13 +112,9 @@ class Locale:
         return entry.fill(self.tr(template), self._formats(entry))
 
     def size(self, size_bytes: int) -> str:
-        """Return a size such as "1.5 GB" or "1,5 Go". Only sizes from 1 MB on, and below 100 units, get a decimal."""
-        # Ten bits make a factor of 1,024.
-        power = max(0, size_bytes.bit_length() - 1) // 10
-        value = size_bytes / 1024**power
-        decimals = 1 if power > 1 and value < 100 else 0
-        number = self.number(round(value, decimals), is_grouped=False)
-        return f"{number}{NO_BREAK_SPACE}{self.tr(UNITS[power])}"
+        """Return a size such as "1.5 GB" or "1,5 Go"."""
+        number, unit = round_size(size_bytes)
+        return f"{self.number(number, is_grouped=False)}{NO_BREAK_SPACE}{self.tr(UNITS[unit])}"
 
     def day(self, at: int) -> str:
         """Return a date such as "3 Feb 2026". `at` is in microseconds since 1970."""

@@ -54,11 +54,11 @@ def test_duplicates_and_large_files_are_deleted_and_a_stale_tab_cannot_take_the_
 
     desktop = visit(user, "/storage/copies")
     box(desktop, "a.txt").check()
-    phone.press("Move {size} to the trash", size="586\u00a0ko")
+    phone.press("Move {size} to the trash", size="585,9\u00a0ko")
     expect(phone.page.get_by_role("dialog")).to_contain_text(re.compile("sera vide.*Spare"))
     phone.is_accessible()
     phone.press("Move the copies to the trash")
-    phone.sees("What you delete is freed when you empty <link>the trash ({size})</link>.", size="586\u00a0ko")
+    phone.sees("What you delete is freed when you empty <link>the trash ({size})</link>.", size="585,9\u00a0ko")
     desktop.press("Move {size} to the trash", size="5\u00a0B")
     desktop.sees("a.txt was kept, because its other copy was deleted")
     assert sorted(user.names()) == ["a.txt", "notes.txt"]
@@ -67,7 +67,7 @@ def test_duplicates_and_large_files_are_deleted_and_a_stale_tab_cannot_take_the_
     desktop.press("Large files", "link")
     box(desktop, "notes.txt").check()
     desktop.is_accessible()
-    desktop.press("Move {size} to the trash", size="781\u00a0KB")
+    desktop.press("Move {size} to the trash", size="781.3\u00a0KB")
     expect(box(desktop, "notes.txt")).to_have_count(0)
     desktop.press("Undo")
     expect(box(desktop, "notes.txt")).not_to_be_checked()

@@ -59,7 +59,7 @@ def test_pictures_and_videos_get_thumbnails_and_are_shown(visit, user, tmp_path)
     for name in ("a.png", "b.webm"):
         expect(tab.row(name).locator("img")).to_have_js_property("naturalWidth", 256)
     tab.link("0 broken.png").tap()
-    tab.press("Original, {size}", size="195\xa0KB")
+    tab.press("Original, {size}", size="195.3\xa0KB")
     tab.sees("This kind of file has no preview.")
     tab.press("Next")
     expect(tab.page.get_by_alt_text("a.png")).to_have_js_property("naturalWidth", 640)

@@ -12,18 +12,18 @@ const UNITS = [
 const CFA_FRANCS: Record<string, Message> = { XAF: inContext("currency", "XAF"), XOF: inContext("currency", "XOF") };
 const DAY_MS = 86_400_000;
 
-/** 1.84 GB, 48 KB: two decimals from GB on, one for small MB. A GB has 1024 MB, as quotas do. */
+/** 1.84 GB, 48.5 KB. The same rule as `round_size` in core/units.py, where it's explained. */
 export function size(bytes: number | string | undefined): string {
-  let value = Number(bytes ?? 0);
+  const value = Number(bytes ?? 0);
+  const roundTo = (unit: number) => {
+    const exact = Math.abs(value) / 1024 ** unit;
+    const scale = unit > 2 && exact < 10 ? 100 : 10;
+    return Math.floor(exact * scale + 0.5) / scale;
+  };
   let unit = 0;
-  // "1,015 MB of 1 GB" reads like more than all, so GB and TB begin just above 1,000 of the smaller unit.
-  while (value >= (unit < 2 ? 1023.5 : 1000.5) && unit < 5) {
-    value /= 1024;
-    unit++;
-  }
-  const digits = value >= 100 || unit < 2 ? 0 : unit > 2 ? 2 : value >= 10 ? 0 : 1;
-  const format = once(digits, () => new Intl.NumberFormat(language.value, { maximumFractionDigits: digits }));
-  return `${format.format(value)}\u00a0${translate(UNITS[unit])}`;
+  while (unit < UNITS.length - 1 && (unit < 2 ? roundTo(unit) >= 1024 : roundTo(unit) > 1000)) unit++;
+  const format = once("size", () => new Intl.NumberFormat(language.value, { useGrouping: false }));
+  return `${format.format(Math.sign(value) * roundTo(unit))}\u00a0${translate(UNITS[unit])}`;
 }
 
 /** 1,500 KES, or a fee of 0.20 XAF. Payments and gateways from before 0.5.0 name no currency, and mean XAF. */
