@@ -11,7 +11,7 @@ from cloudgrpc.errors import CopyUnfinished, SchemaNewer
 from cloudgrpc.meta import schema_steps
 from cloudgrpc.meta.accounts import mailboxes, notices, quota
 from cloudgrpc.meta.db import is_postgres, lift_timeouts, now
-from cloudgrpc.meta.files import missing_types, names, totals
+from cloudgrpc.meta.files import invalid_names, missing_types, names, totals
 from cloudgrpc.meta.models import DATABASE, Cluster, new_id
 from cloudgrpc.meta.photos import media
 from cloudgrpc.meta.sharing import ended_shares, share_names
@@ -77,7 +77,7 @@ def fill_derived() -> None:
 
     This uses today's code, which needs today's schema. So it runs after the last migration, and never inside one.
     """
-    names.replace_controls()
+    invalid_names.replace_controls()
     names.add_sort_keys()
     share_names.name_older_shares()
     share_names.replace_controls()

@@ -16,7 +16,7 @@ from cloudgrpc.meta.clock.confirmed import confirmed_now
 from cloudgrpc.meta.database import revocations
 from cloudgrpc.meta.db import locked, now, rows
 from cloudgrpc.meta.events import events
-from cloudgrpc.meta.files import authors
+from cloudgrpc.meta.files import authors, entry_updates
 from cloudgrpc.meta.files.models import Entry
 from cloudgrpc.meta.jobs import queue
 from cloudgrpc.meta.payments.incoming import reversals, transactions
@@ -86,9 +86,7 @@ def erase(account: Account, **cause: Any) -> None:
     is_its = (Upload.account == account_id) | (Upload.actor_id == account_id)
     for (upload_id,) in rows(Upload.select(Upload.upload_id).where(is_its & (Upload.state == "open"))):
         uploads.abandon(upload_id)
-    # Marking the root folder and the top entries of the trash as purged deletes everything below them.
-    tops = (Entry.entry_id == account.root_id) | ((Entry.account == account_id) & Entry.trashed_at.is_null(False))
-    Entry.update(trashed_at=None, trashed_from_id=None, purged_at=now()).where(tops).execute()
+    entry_updates.apply([entry_updates.EraseDrive(account_id, account.root_id)])
     Session.delete().where(Session.account == account_id).execute()
     AccessKey.delete().where(AccessKey.account == account_id).execute()
     for table in (Mailbox, OperatorLink, Passkey, Plan, Countdown, ListedNotice):

@@ -11,20 +11,19 @@ from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, Attributes
 from cloudgrpc.core.files.folder_history import Change
 from cloudgrpc.errors import FolderCycle, FolderNotEmpty, Missing, NameTaken, OtherDrive, VersionMoved
 from cloudgrpc.meta.accounts import quota
-from cloudgrpc.meta.db import now, prefer_indexes, rows
+from cloudgrpc.meta.db import now, rows
 from cloudgrpc.meta.events import events
-from cloudgrpc.meta.files import former_states, item_counts, totals, tree
+from cloudgrpc.meta.files import entry_updates, totals, tree
 from cloudgrpc.meta.files.descriptions import Folder
+from cloudgrpc.meta.files.entry_updates import DropEntries, MoveEntry, PurgeEntry, TrashEntry
 from cloudgrpc.meta.files.models import Entry, Version
 from cloudgrpc.meta.files.names import name_columns
-from cloudgrpc.meta.links import withdrawals
 from cloudgrpc.meta.models import new_id
-from cloudgrpc.meta.photos import media
-from cloudgrpc.meta.sharing import shared_versions
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
+    from cloudgrpc.meta.files.entry_updates import Update
     from cloudgrpc.meta.files.tree import Limits, Person, Reached
 
 
@@ -90,8 +89,10 @@ def make_folder(
     return Folder(entry.entry_id, parent.entry_id, name, moment, moment)
 
 
-def move(person: Person, entry_id: str, to: Move, limits: Limits) -> str:
+def move(person: Person, entry_id: str, to: Move, limits: Limits, *, along_with: Sequence[Update] = ()) -> str:
     """Move or rename a file or folder. Return its new path as the person sees it.
+
+    `along_with` has more updates of the entry, which are applied in the same step unless the move is rejected.
 
     Raises: Missing, InvalidField for the root folder, ReadOnlyShare, OwnerOnly for the shared entry itself, OtherDrive,
     NameTaken, FolderCycle, VersionMoved, TooDeep, PathTooLong.
@@ -111,18 +112,7 @@ def move(person: Person, entry_id: str, to: Move, limits: Limits) -> str:
     if existing is not None and existing.entry_id != moved.entry_id:
         raise NameTaken(name=name)
     _check_fits(moved, target, name, limits)
-    # These calls need the old place. The first hides older versions from the members of a share that the entry enters.
-    # The second keeps a restored backup from showing it again in a link that it leaves. The third lets a rewind undo
-    # the move.
-    shared_versions.note_move(moved.entry_id, moved.parent_id, target)
-    withdrawals.note_move(moved, target)
-    former_states.note(person, moved.entry_id)
-    Entry.update(parent=target.entry_id, modified_at=_modified_at(moved), **name_columns(name)).where(
-        Entry.entry_id == moved.entry_id
-    ).execute()
-    # The new name may show that the file is a picture or video, which needs previews.
-    if name != moved.name:
-        media.review(moved.version_id)
+    entry_updates.apply([MoveEntry(person, moved, target, name), *along_with])
     event = kinds.Moved(source=moved.owner_path, path=inside(target.owner_path, name), entry_id=moved.entry_id)
     change = Change("moved", target.way_to(moved.entry_id, name), moved.way)
     record(event, person, moved.owner_id, inside(target.seen_path, name), moved.seen_path, change=change)
@@ -141,21 +131,7 @@ def trash(person: Person, entry_id: str, conditions: Removal = ANY) -> bool:
         purge(person, entry_id, conditions)
         return False
     check_removal(Entry.get_by_id(entry.entry_id), conditions)
-    folder = tree.reach_folder(person, entry.parent_id or "")
-    # If a backup is restored later, the links that showed the entry must not publish it again.
-    withdrawals.note_deletion(entry)
-
-    # Both get the same moment, so that the former state at `trashed_at` is the place from which it was deleted.
-    moment = now()
-    former_states.note_loss(person, entry.owner_id, entry.entry_id, moment, is_folder=entry.is_folder)
-    Entry.update(
-        parent=None,
-        trashed_at=moment,
-        trashed_from_id=entry.parent_id,
-        trashed_path=folder.owner_path,
-        trashed_by=tree.device_id_of(person),
-        deleted_by="" if entry.is_own else person.account_id,
-    ).where(Entry.entry_id == entry.entry_id).execute()
+    entry_updates.apply([TrashEntry(person, entry)])
     trashed = kinds.Trashed(path=entry.owner_path, entry_id=entry.entry_id)
     record(trashed, person, entry.owner_id, entry.seen_path, change=Change("deleted", entry.way))
     return True
@@ -174,13 +150,12 @@ def purge(person: Person, entry_id: str, conditions: Removal = ANY) -> int:
         live = tree.reach(person, entry_id, conditions.what).check_own().check_movable("file_id")
         path = live.owner_path
         change = Change("deleted", live.way)
-        withdrawals.note_deletion(live)
     else:
+        live = None
         path = tree.visible_path(entry_id)
         change = None
     check_removal(Entry.get_by_id(entry_id), conditions)
-    former_states.note(person, entry_id)
-    (size,) = take_out(person.account_id, [entry_id]).values()
+    size = entry_updates.apply([PurgeEntry(person, entry_id, live)])[entry_id]
     record(kinds.Purged(path=path, entry_id=entry_id, bytes=size), person, person.account_id, change=change)
     return size
 
@@ -190,17 +165,7 @@ def take_out(account_id: str, entry_ids: Sequence[str]) -> dict[str, int]:
 
     The entries must belong to this account, and the caller must have locked its drive. No entry may be inside another.
     """
-    sizes: dict[str, int] = {}
-    prefer_indexes()
-    quota.count(account_id, -item_counts.within(entry_ids))
-    totals.remove_entries(account_id, entry_ids)
-    for batch in tree.batches(entry_ids):
-        tops = Entry.entry_id.in_(batch)
-        sizes |= dict.fromkeys(batch, 0) | tree.bytes_below(tops)
-        Entry.update(parent=None, trashed_at=None, trashed_from_id=None, purged_at=now()).where(tops).execute()
-    quota.release(account_id, sum(sizes.values()))
-    quota.end_purged_credits(account_id)
-    return sizes
+    return entry_updates.apply([DropEntries(account_id, entry_ids)])
 
 
 def discard(owner_id: str, version_ids: Sequence[str]) -> int:
@@ -306,8 +271,3 @@ def check_removal(entry: Entry, conditions: Removal) -> None:
     check_version(entry.version_id, entry.name, conditions.expected_version)
     if conditions.only_empty and Entry.get_or_none(Entry.parent == entry.entry_id) is not None:
         raise FolderNotEmpty(name=entry.name)
-
-
-def _modified_at(moved: Reached) -> int:
-    """Return the modification time after a move. A file keeps its time, which says when its content changed."""
-    return now() if moved.is_folder else moved.modified_at

@@ -15,7 +15,7 @@ from cloudgrpc.errors import CopyTooLarge, FolderCycle, InvalidField, NameTaken,
 from cloudgrpc.meta.accounts import quota
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.encryption import sealing
-from cloudgrpc.meta.files import auto_free, former_states, purging, tree, versions
+from cloudgrpc.meta.files import auto_free, purging, tree, versions
 from cloudgrpc.meta.files.changes import inside, record
 from cloudgrpc.meta.files.models import Entry, Version
 from cloudgrpc.meta.files.names import name_columns
@@ -190,9 +190,9 @@ def _add_version(person: Person, source: Reached, file: Child | Reached, target:
     quota.add(owner_id, items.NEW_VERSION, pushes_out=freed > 0, actor_id=person.account_id)
     is_overdrawn = quota.charge(person, owner_id, file.name, version.size_bytes, freed, file_id=file.entry_id)
     wrapped_key = _Rewrapping(source.owner_id, owner_id).key(version.wrapped_key)
-    former_states.note_loss(person, owner_id, file.entry_id)
+    is_foreign = _is_foreign(source, target)
     number = versions.add(
-        owner_id, file.entry_id, version.version_id, person.email, wrapped_key, is_foreign=_is_foreign(source, target)
+        person, owner_id, file.entry_id, version.version_id, wrapped_key, source=source, is_foreign=is_foreign
     )
     added = Version.get(entry=file.entry_id, number=number)
     versions.inherit_mode(added, Version.get_by_id(file.version_id))
@@ -216,8 +216,9 @@ def _copy_file(person: Person, source: Reached, target: Reached, name: str) -> C
     quota.charge(person, target.owner_id, name, version.size_bytes)
     entry_id = _make_top(source, target, name)
     wrapped_key = _Rewrapping(source.owner_id, target.owner_id).key(version.wrapped_key)
+    is_foreign = _is_foreign(source, target)
     versions.add(
-        target.owner_id, entry_id, version.version_id, person.email, wrapped_key, is_foreign=_is_foreign(source, target)
+        person, target.owner_id, entry_id, version.version_id, wrapped_key, source=source, is_foreign=is_foreign
     )
     captions.pass_on(source.entry_id, entry_id)
     return Copied(entry_id, 1, 0, version.size_bytes)

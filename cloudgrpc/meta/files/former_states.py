@@ -11,8 +11,7 @@ from cloudgrpc.core.files.rewinding import REWIND_DAYS
 from cloudgrpc.core.files.timeline import DELETED_VERSION, Former, State, Timeline
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.clock.confirmed import confirmed_now
-from cloudgrpc.meta.db import now
-from cloudgrpc.meta.files import mass_changes, tree
+from cloudgrpc.meta.files import tree
 from cloudgrpc.meta.files.models import Entry, FormerState, Version
 
 if TYPE_CHECKING:
@@ -24,18 +23,12 @@ if TYPE_CHECKING:
 KEPT_US = (REWIND_DAYS + 1) * DAY_US
 
 
-def note(person: Person, entry_id: str) -> None:
-    """Record an entry's state before its folder or name changes. The caller must have locked the drive."""
-    _note(entry_id, tree.device_id_of(person), now(), is_loss=False)
+def note(person: Person, entry_id: str, moment: int, *, is_loss: bool) -> None:
+    """Record an entry's state until `moment`, before `entry_updates` changes it.
 
-
-def note_loss(person: Person, owner_id: str, entry_id: str, moment: int = 0, *, is_folder: bool = False) -> None:
-    """Record an entry's state before it goes to the trash or is overwritten, and watch for a mass change.
-
-    `moment` is the time of the change, if the caller has already chosen it.
+    `is_loss` is True if the entry is about to be moved to the trash or overwritten.
     """
-    _note(entry_id, tree.device_id_of(person), moment or now(), is_loss=True)
-    mass_changes.note(person, owner_id, is_folder=is_folder)
+    _note(entry_id, tree.device_id_of(person), moment, is_loss=is_loss)
 
 
 def mark_as_rewind(account_id: str, since_at: int) -> None:

@@ -4,9 +4,8 @@ from __future__ import annotations
 
 from typing import Any, TypedDict
 
-from cloudgrpc.core.files.paths import free_name, name_key, without_controls
+from cloudgrpc.core.files.paths import name_key
 from cloudgrpc.meta import prepared
-from cloudgrpc.meta.files import tree
 from cloudgrpc.meta.files.models import Entry
 from cloudgrpc.meta.models import DATABASE
 from cloudgrpc.text.collation import sort_key
@@ -23,31 +22,6 @@ class NameColumns(TypedDict):
 def name_columns(name: str) -> NameColumns:
     """Return the values that each writer of a name must store."""
     return {"name": name, "name_key": name_key(name), "sort_key": sort_key(name)}
-
-
-def replace_controls() -> None:
-    """Rename the entries whose names an earlier release allowed, but `check_name` refuses."""
-    after = ""
-    while found := _names(after):
-        for entry_id, parent_id, name, trashed_path in found:
-            if without_controls(name + trashed_path) != name + trashed_path:
-                _rename(entry_id, parent_id or "", name, without_controls(trashed_path))
-        after = found[-1][0]
-
-
-def _rename(entry_id: str, parent_id: str, old_name: str, trashed_path: str) -> None:
-    def is_taken(name: str) -> bool:
-        return name != old_name and tree.live_child(parent_id, name) is not None
-
-    name = without_controls(old_name)
-    columns = name_columns(free_name(name, is_taken) if is_taken(name) else name)
-    Entry.update(**columns, trashed_path=trashed_path).where(Entry.entry_id == entry_id).execute()
-
-
-@prepared.rows(tuple[str, str | None, str, str])
-def _names(after: str) -> Any:
-    query = Entry.select(Entry.entry_id, Entry.parent, Entry.name, Entry.trashed_path)
-    return query.where(Entry.entry_id > after).order_by(Entry.entry_id).limit(PAGE)
 
 
 def add_sort_keys() -> None:

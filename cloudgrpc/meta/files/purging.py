@@ -14,6 +14,8 @@ from peewee import chunked
 
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.db import locked, now
+from cloudgrpc.meta.files import entry_updates
+from cloudgrpc.meta.files.entry_updates import DetachFolders
 from cloudgrpc.meta.files.models import IS_CONTENT, Entry, Extent, Version
 from cloudgrpc.meta.replication.models import Chunk
 
@@ -41,7 +43,9 @@ def sweep(limit: int, owner_id: str = "") -> int:
     children = _first(_held, top_folder_ids, limit)
 
     # A subfolder becomes a top of its own, which a later sweep empties. So no step has to walk a whole tree.
-    handled = _detach(now(), _ids_of_kind("folder", children))
+    subfolder_ids = _ids_of_kind("folder", children)
+    entry_updates.apply([DetachFolders(subfolder_ids)])
+    handled = len(subfolder_ids)
     handled += _delete_files(_ids_of_kind("file", [*children, *tops]), limit)
     handled += _delete_empty(top_folder_ids)
     return handled
@@ -160,12 +164,6 @@ def _held(ids: Sequence[str], limit: int) -> Any:
 @prepared.rows(str)
 def _full(ids: Sequence[str]) -> Any:
     return Entry.select(Entry.parent).distinct().where(Entry.parent.in_(ids))
-
-
-@prepared.change
-def _detach(moment: int, ids: Sequence[str]) -> Any:
-    """Mark folders inside purged folders as purged themselves, and detach them. The next sweeps then find them."""
-    return Entry.update(parent=None, purged_at=moment).where(Entry.entry_id.in_(ids))
 
 
 @prepared.rows(tuple[str, int, str, str])

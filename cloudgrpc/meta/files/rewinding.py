@@ -34,11 +34,20 @@ from cloudgrpc.meta.accounts import notices
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.events import events
-from cloudgrpc.meta.files import audiences, changes, former_states, holds, mass_changes, trash, tree, versions
+from cloudgrpc.meta.files import (
+    audiences,
+    changes,
+    entry_updates,
+    former_states,
+    holds,
+    mass_changes,
+    trash,
+    tree,
+    versions,
+)
 from cloudgrpc.meta.files.models import Entry, Rewind, Version
 from cloudgrpc.meta.jobs import queue
 from cloudgrpc.meta.photos.models import Media
-from cloudgrpc.meta.sharing import shared_versions
 
 if TYPE_CHECKING:
     from collections.abc import Sequence, Set
@@ -362,24 +371,24 @@ def _take_step(job: Job, step: Step, limits: Limits) -> None:
     if step.goes_to_trash:
         changes.trash(job, step.entry_id)
         return
-    if step.version_id and not versions.is_older(step.entry_id, step.version_id):
-        raise Missing(what=f"Version {step.version_id}")
-
-    # A step leaves one former state. A second one would claim that the new place has shown the replaced content.
-    if step.place is None:
-        former_states.note(job, step.entry_id)
-    elif tree.is_within(job.root_id, step.entry_id):
-        changes.move(job, step.entry_id, changes.Move(*step.place), limits)
-    else:
-        trash.restore(job, step.entry_id, trash.RestoreTarget(*step.place, stays_in_albums=True), limits)
-
+    version_updates = []
     if step.version_id:
-        versions.make_newest(job, step.entry_id, step.version_id)
-
-        # Members can open older versions. They must not keep one that was written elsewhere, or revealed by mistake.
         may_be_unseen = job.is_undo or job.options.reveals
-        if may_be_unseen or shared_versions.has_entered_since(step.entry_id, job.began_at):
-            shared_versions.hide_older(step.entry_id)
+        version_updates.append(
+            versions.prepare_rewind(job, step.entry_id, step.version_id, job.began_at, may_be_unseen=may_be_unseen)
+        )
+
+    # The place and the version change together. A former state between them would claim that the new place has shown
+    # the replaced content.
+    if step.place is None:
+        entry_updates.apply(version_updates)
+    elif tree.is_within(job.root_id, step.entry_id):
+        changes.move(job, step.entry_id, changes.Move(*step.place), limits, along_with=version_updates)
+    else:
+        target = trash.RestoreTarget(*step.place, stays_in_albums=True)
+        trash.restore(job, step.entry_id, target, limits, along_with=version_updates)
+    for update in version_updates:
+        versions.record_rewind(update)
 
 
 @prepared.exists

@@ -30,16 +30,15 @@ from cloudgrpc.meta.files import (
     changes,
     copying,
     digests,
-    former_states,
+    entry_updates,
     scratch_files,
     tree,
     vacated_names,
     versions,
 )
+from cloudgrpc.meta.files.entry_updates import AbsorbFile, RevertVersion, TakePlace
 from cloudgrpc.meta.files.models import IS_CONTENT, Entry, Extent, Version
-from cloudgrpc.meta.files.names import name_columns
 from cloudgrpc.meta.models import DATABASE
-from cloudgrpc.meta.photos import media
 from cloudgrpc.meta.replication.models import Copy
 from cloudgrpc.meta.webdav import properties
 
@@ -87,9 +86,8 @@ def settle(person: Person, owner_id: str, file_id: str, how: Writing) -> tuple[s
     if not older and person.key:
         scratch_files.mark(person, file_id, file.name, newest.version_id if how.is_placeholder else "")
         file_id = _continue_name(person, file, filled_at, may_revive=not how.is_placeholder)
-    if how.only_if_changed:
-        _drop_repeated(person, owner_id, file_id)
-    return file_id, versions.newest_number(file_id)
+    kept_number = _drop_repeated(person, owner_id, file_id) if how.only_if_changed else None
+    return file_id, kept_number or versions.newest_number(file_id)
 
 
 def prune(person: Person, owner_id: str, file_id: str, path: str, *, number: int, keep: int, how: Writing) -> None:
@@ -158,7 +156,7 @@ def overwrite(person: Person, source: Reached, target: Reached, limits: Limits, 
     is_absorbed = is_move and source.owner_id == target.owner_id and _only_carries_content(person, source, target.name)
     if is_written := not scratch_files.is_placeholder(source.entry_id, source.version_id):
         if is_absorbed:
-            _absorb(person, Entry.get_by_id(target.entry_id), Entry.get_by_id(source.entry_id))
+            _absorb(person, target, source, now())
             change = Change("changed", target.way)
             moved = kinds.Moved(source=source.owner_path, path=target.owner_path, entry_id=target.entry_id)
             changes.record(moved, person, target.owner_id, target.seen_path, source.seen_path, change=change)
@@ -254,24 +252,21 @@ def _continue(person: Person, old_id: str, new: Entry) -> bool:
         return False
     if old.trashed_at is None and not _has_storage_for_copy(old):
         return False
+    # The new version must predate the move. If the file enters a share, its members then see none of the earlier ones.
+    saved_at = now()
     try:
         with DATABASE.atomic():
-            tree.reach(person, new.entry_id).check_movable("file_id")
-            if old.trashed_at is None:
-                tree.reach(person, old_id).check_movable("file_id")
-            former_states.note(person, old_id)
-            Entry.update(parent=None).where(Entry.entry_id == new.entry_id).execute()
-            Entry.update(
-                parent=new.parent_id, **name_columns(new.name), trashed_at=None, trashed_from_id=None, trashed_path=""
-            ).where(Entry.entry_id == old_id).execute()
+            successor = tree.reach(person, new.entry_id).check_movable("file_id")
+            live_old = tree.reach(person, old_id).check_movable("file_id") if old.trashed_at is None else None
+            entry_updates.apply([TakePlace(person, old, live_old, successor)])
             if old.trashed_at is None:
                 backup = copying.copy(person, old_id, copying.CopyTo(old.parent_id or "", old.name), _UNLIMITED, 1)
                 scratch_files.mark(person, backup.entry_id, old.name)
     except CloudError:
         return False
-    _absorb(person, old, new)
-    vacated_names.forget(old_id)
     saved = tree.reach(person, old_id)
+    _absorb(person, saved, successor, saved_at)
+    vacated_names.forget(old_id)
     changes.record(kinds.SavedAgain(path=saved.owner_path, entry_id=old_id), person, saved.owner_id, saved.seen_path)
     return True
 
@@ -281,35 +276,36 @@ def _has_storage_for_copy(file: Entry) -> bool:
     return quota.balance_of(file.account_id).fits(Version.get_by_id(file.version_id).size_bytes)
 
 
-def _absorb(person: Person, file: Entry, new: Entry) -> None:
+def _absorb(person: Person, file: Reached, new: Reached, saved_at: int) -> None:
     """Make the only version of `new` the newest of `file`, unless it is a placeholder, and delete `new`.
 
     A placeholder is an empty version that only reserves a name. The version's row moves, so nothing is copied or
     charged. The WebDAV properties of `new` move with it.
     """
-    if not scratch_files.is_placeholder(new.entry_id, new.version_id):
-        former_states.note_loss(person, file.account_id, file.entry_id)
-        earlier = Version.get_by_id(file.version_id)
-        version = Version.get_by_id(new.version_id)
-        version.entry_id = file.entry_id
-        version.number = earlier.number + 1
-        version.created_at = now()
-        version.made_by = person.email
-        versions.inherit_mode(version, earlier)
-        if version.mime_type == UNKNOWN_TYPE:
-            version.mime_type = earlier.mime_type
-        version.save(only=version.dirty_fields)
-        Entry.update(version_id=new.version_id, modified_at=now()).where(Entry.entry_id == file.entry_id).execute()
-        properties.move(new.entry_id, file.entry_id)
-        media.review(new.version_id)
-    changes.take_out(file.account_id, [new.entry_id])
+    if scratch_files.is_placeholder(new.entry_id, new.version_id):
+        changes.take_out(file.owner_id, [new.entry_id])
+        return
+    earlier = Version.get_by_id(file.version_id)
+    version = Version.get_by_id(new.version_id)
+    version.entry_id = file.entry_id
+    version.number = earlier.number + 1
+    version.created_at = saved_at
+    version.made_by = person.email
+    versions.inherit_mode(version, earlier)
+    if version.mime_type == UNKNOWN_TYPE:
+        version.mime_type = earlier.mime_type
+    version.save(only=version.dirty_fields)
+    properties.move(new.entry_id, file.entry_id)
+    entry_updates.apply([AbsorbFile(person, file, new)])
 
 
-def _drop_repeated(person: Person, owner_id: str, file_id: str) -> None:
+def _drop_repeated(person: Person, owner_id: str, file_id: str) -> int | None:
     """Go back to the version before the newest, or before a truncation, if it has the same content.
 
     So saving an unchanged document adds no version. A truncation is the empty version that a program makes just before
     it writes. The earlier version takes over the times and the mode of the dropped one.
+
+    Return the number of that version, or None if the content has changed.
     """
     found = _newest(file_id)
     for count, earlier in enumerate(found[1:], 1):
@@ -324,10 +320,11 @@ def _drop_repeated(person: Person, owner_id: str, file_id: str) -> None:
                 earlier.number = found[0].number
             changes.discard(owner_id, [one.version_id for one in found[:count]])
             earlier.save(only=earlier.dirty_fields)
-            Entry.update(version_id=earlier.version_id).where(Entry.entry_id == file_id).execute()
-            return
+            entry_updates.apply([RevertVersion(file_id, earlier.version_id)])
+            return int(earlier.number)
         if not _is_truncation(person, earlier):
-            return
+            break
+    return None
 
 
 def _is_truncation(person: Person, earlier: Version) -> bool:

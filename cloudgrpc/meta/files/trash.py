@@ -30,17 +30,16 @@ from cloudgrpc.meta import prepared
 from cloudgrpc.meta.clock.confirmed import confirmed_now
 from cloudgrpc.meta.db import rows
 from cloudgrpc.meta.events import events
-from cloudgrpc.meta.files import audiences, changes, displaced, former_states, mass_changes, tree
+from cloudgrpc.meta.files import audiences, changes, displaced, entry_updates, mass_changes, tree
+from cloudgrpc.meta.files.entry_updates import RestoreEntry
 from cloudgrpc.meta.files.models import DisplacedEntry, Entry, Version
-from cloudgrpc.meta.files.names import name_columns
-from cloudgrpc.meta.links import albums
-from cloudgrpc.meta.photos import hidden
 from cloudgrpc.meta.prepared import records
-from cloudgrpc.meta.sharing import shared_trash, shared_versions
+from cloudgrpc.meta.sharing import shared_trash
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
+    from cloudgrpc.meta.files.entry_updates import Update
     from cloudgrpc.meta.files.tree import Limits, Person, Reached
     from cloudgrpc.meta.sharing.shared_trash import Origin
 
@@ -169,12 +168,14 @@ def purge(person: Person, entry_id: str) -> None:
     changes.purge(person, entry_id)
 
 
-def restore(person: Person, entry_id: str, place: RestoreTarget, limits: Limits) -> str:
+def restore(
+    person: Person, entry_id: str, place: RestoreTarget, limits: Limits, *, along_with: Sequence[Update] = ()
+) -> str:
     """Restore an entry from the trash, and return its new path. It may be a part of a deleted folder.
 
     Shares of the entry that have not expired work again. Members restore what they deleted themselves. Unless the owner
     names the folder, the entry does not return to one that has got a link or share since its deletion. It leaves the
-    albums that have got a link since.
+    albums that have got a link since. `along_with` is as in `changes.move`.
 
     Raises: NotInTrash, PlaceGone, PlacePublished, Missing (the target folder), OtherDrive, ReadOnlyShare, NameTaken,
     TooDeep, PathTooLong.
@@ -192,33 +193,21 @@ def restore(person: Person, entry_id: str, place: RestoreTarget, limits: Limits)
     name = _name_for(entry, folder, place)
     height, longest = tree.extent_below(entry_id) if entry.kind == "folder" else (0, 0)
     tree.check_place(folder, name, limits, height, longest)
-    # If the entry enters a share, the members must not see the versions that were replaced before.
-    shared_versions.note_move(entry_id, entry.parent_id or entry.trashed_from_id, folder)
-    if not place.stays_in_albums:
-        for album_id in audiences.albums_linked_since(entry.account_id, trashed_at):
-            albums.withdraw(album_id, entry)
-    former_states.note(person, entry_id)
-    Entry.update(
-        parent=folder.entry_id,
-        **name_columns(name),
-        trashed_at=None,
-        trashed_from_id=None,
-        trashed_path="",
-    ).where(Entry.entry_id == entry_id).execute()
+    former_folder_id = entry.trashed_from_id or entry.parent_id or ""
+    is_displaced = place.folder_id is None and folder.entry_id != former_folder_id
+    update = RestoreEntry(person, entry, folder, name, trashed_at, is_displaced, place.stays_in_albums)
+    entry_updates.apply([update, *along_with])
     path = changes.inside(folder.seen_path, name)
     restored = kinds.Restored(path=changes.inside(folder.owner_path, name), entry_id=entry_id)
     changes.record(restored, person, folder.owner_id, path, change=Change("restored", folder.way_to(entry_id, name)))
 
     # Apps restore entries in any order. One that could not return to its folder is remembered, and moves there if that
     # folder is restored soon after.
-    if place.folder_id is None:
-        former_folder_id = entry.trashed_from_id or entry.parent_id or ""
-        if folder.entry_id != former_folder_id:
-            hidden.keep_hidden(folder.owner_id, entry_id, former_folder_id)
-            displaced.remember(person, entry_id, former_folder_id, place.name or entry.name, trashed_at)
-        if entry.kind == "folder":
-            for follower in displaced.take_followers(person, entry_id):
-                _follow(person, follower, limits)
+    if is_displaced:
+        displaced.remember(person, entry_id, former_folder_id, place.name or entry.name, trashed_at)
+    if place.folder_id is None and entry.kind == "folder":
+        for follower in displaced.take_followers(person, entry_id):
+            _follow(person, follower, limits)
     return path
 
 

@@ -217,6 +217,7 @@ class _Step:
     version_id: str | None
     created_at: int
     modified_at: int
+    trashed_at: int | None
     account_id: str
     email: str
     root_id: str
@@ -267,6 +268,7 @@ def _reach(entry_id: str, email: str, moment: int) -> Any:
             Entry.version_id,
             Entry.created_at,
             Entry.modified_at,
+            Entry.trashed_at,
             Account.account_id,
             Account.email,
             Account.root_id,
@@ -349,9 +351,8 @@ def trashed_top(person: Person, entry_id: str) -> str | None:
     chain = _reach(entry_id=without_nul(entry_id), email="", moment=0)
     if not chain or chain[0].account_id != person.account_id or is_confined(person):
         return None
-    top_id = chain[-1].entry_id
-    in_trash = Entry.select().where((Entry.entry_id == top_id) & Entry.trashed_at.is_null(False)).exists()
-    return top_id if in_trash else None
+    top = chain[-1]
+    return None if top.trashed_at is None else top.entry_id
 
 
 def way_from_top(entry_id: str) -> Way:

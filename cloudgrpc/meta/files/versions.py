@@ -22,12 +22,12 @@ from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.db import now, rows
 from cloudgrpc.meta.encryption import sealing
 from cloudgrpc.meta.events import events
-from cloudgrpc.meta.files import audiences, authors, auto_free, digests, former_states, holds, tree
+from cloudgrpc.meta.files import audiences, authors, auto_free, digests, entry_updates, holds, tree
 from cloudgrpc.meta.files.changes import check_version, discard, reach_to_change, record
+from cloudgrpc.meta.files.entry_updates import RewindVersion, SetVersion, VersionCause
 from cloudgrpc.meta.files.models import Entry, Version
 from cloudgrpc.meta.files.new_versions import Twin, add_copies
 from cloudgrpc.meta.models import new_id
-from cloudgrpc.meta.photos import media
 from cloudgrpc.meta.sharing import shared_versions
 
 if TYPE_CHECKING:
@@ -122,8 +122,7 @@ def restore(person: Person, file_id: str, number: int, expected_version: int | N
     freed = freed_by_next(file.owner_id, file.entry_id, person, keep)
     quota.add(file.owner_id, items.NEW_VERSION, pushes_out=freed > 0, actor_id=person.account_id)
     is_overdrawn = quota.charge(person, file.owner_id, file.name, wanted.size_bytes, freed, file_id=file.entry_id)
-    former_states.note(person, file.entry_id)
-    added = add(file.owner_id, file.entry_id, wanted.version_id, person.email, wanted.wrapped_key)
+    added = add(person, file.owner_id, file.entry_id, wanted.version_id, wanted.wrapped_key)
     restored = kinds.VersionRestored(path=file.owner_path, file_id=file.entry_id, restored=number, version=added)
     record(restored, person, file.owner_id, file.seen_path, change=Change("changed", file.way))
     prune(file.owner_id, file.entry_id, file.owner_path, added, limit_for(person, file.owner_id, keep))
@@ -135,34 +134,39 @@ def restore(person: Person, file_id: str, number: int, expected_version: int | N
     return added
 
 
-def is_older(file_id: str, version_id: str) -> bool:
-    """Return whether a version is one of the older versions of a file that still exists."""
-    found = _older(file_id, version_id)
-    return found is not None and found[0] < newest_number(file_id) and tree.is_kept(file_id)
+def prepare_rewind(
+    owner: Person, file_id: str, version_id: str, began_at: int, *, may_be_unseen: bool
+) -> RewindVersion:
+    """Return the update that makes a previous version the newest again, for a rewind that began at `began_at`.
 
+    Unlike `restore`, it adds no version and pushes none out, because a rewind must need no storage.
 
-def make_newest(owner: Person, file_id: str, version_id: str) -> None:
-    """Give an older version of a file the next number. Unlike `restore`, this adds no version and pushes none out.
-
-    The file may be in the trash. The caller must have locked the drive, checked `is_older` and noted the former state.
-
-    A rewind uses this, because it must need no storage. An extra version, which was kept outside the quota, counts in
-    the quota again.
+    Raises: Missing, unless it's a previous version of a file that still exists.
     """
     found = _older(file_id, version_id)
-    if found is None:
+    if found is None or not tree.is_kept(file_id):
         raise Missing(what=f"Version {version_id}")
     number, size_bytes, is_extra = found
-    if is_extra:
-        # An extra version lies in the free part of the quota, so it always fits.
-        quota.release(owner.account_id, -size_bytes)
-        quota.count(owner.account_id, items.NEW_VERSION)
-    added = newest_number(file_id) + 1
-    moment = now()
-    prepared.update_row(Version.version_id, version_id, number=added, created_at=moment, is_extra=False)
-    prepared.update_row(Entry.entry_id, file_id, version_id=version_id, modified_at=moment)
-    media.review(version_id)
+    newest = newest_number(file_id)
+    if number >= newest:
+        raise Missing(what=f"Version {version_id}")
+    return RewindVersion(
+        owner=owner,
+        file_id=file_id,
+        version_id=version_id,
+        size_bytes=size_bytes,
+        is_extra=bool(is_extra),
+        old_number=number,
+        new_number=newest + 1,
+        rewind_began_at=began_at,
+        may_be_unseen=may_be_unseen,
+    )
 
+
+def record_rewind(update: RewindVersion) -> None:
+    """Record the event for an update from `prepare_rewind`, after it has been applied."""
+    owner = update.owner
+    file_id = update.file_id
     try:
         file = tree.reach_file(owner, file_id)
     except Missing:
@@ -171,7 +175,7 @@ def make_newest(owner: Person, file_id: str, version_id: str) -> None:
     else:
         path = file.owner_path
         change = Change("changed", file.way)
-    restored = kinds.VersionRestored(path=path, file_id=file_id, restored=number, version=added)
+    restored = kinds.VersionRestored(path=path, file_id=file_id, restored=update.old_number, version=update.new_number)
     record(restored, owner, owner.account_id, change=change)
 
 
@@ -216,20 +220,32 @@ def delete_older(person: Person, entry_id: str, file_ids: Sequence[str]) -> Dele
     return Deleted(count, size)
 
 
-def add(owner_id: str, file_id: str, like_id: str, made_by: str, wrapped_key: str, *, is_foreign: bool = False) -> int:
+def add(
+    person: Person,
+    owner_id: str,
+    file_id: str,
+    like_id: str,
+    wrapped_key: str,
+    *,
+    source: Reached | None = None,
+    is_foreign: bool = False,
+) -> int:
     """Add a version to a file, and return its number. Its content is that of the version `like_id` of any file.
 
     The caller must have locked the drives of both files and charged the quota. `wrapped_key` is the content's data key,
-    wrapped with the key of the file's owner.
+    wrapped with the key of the file's owner. `source` is the file that is being copied, or None if `like_id` is one of
+    this file's own versions.
     """
     number = int(Version.select(fn.COALESCE(fn.MAX(Version.number), 0)).where(Version.entry == file_id).scalar()) + 1
     version_id = new_id()
     moment = now()
     twin = Twin(file_id, like_id, version_id, wrapped_key)
-    add_copies([twin], owner_id, made_by, moment, number=number, is_foreign=is_foreign)
-    # The version may be a picture now, although the original's name was not that of one.
-    media.review(version_id)
-    Entry.update(version_id=version_id, modified_at=moment).where(Entry.entry_id == file_id).execute()
+    add_copies([twin], owner_id, person.email, moment, number=number, is_foreign=is_foreign)
+    if source is None:
+        cause = VersionCause.RESTORE
+    else:
+        cause = VersionCause.FIRST if number == 1 else VersionCause.OVERWRITE
+    entry_updates.apply([SetVersion(person, owner_id, file_id, version_id, cause, source)], moment)
     return number
 
 

@@ -46,7 +46,10 @@ def note_deletion(entry: Reached) -> None:
 
 
 def note_move(entry: Reached, target: Reached) -> None:
-    """Record which links and shares an entry leaves, before it is moved to a folder. The drive must be locked."""
+    """Record which links and shares an entry leaves, before it moves into a folder or onto a file.
+
+    The drive must be locked.
+    """
     if entry.parent_id == target.entry_id:
         return
     if _has_links(entry.owner_id):

@@ -27,8 +27,9 @@ from cloudgrpc.meta.accounts.models import Account, MissingFile
 from cloudgrpc.meta.db import is_postgres, locked, now
 from cloudgrpc.meta.encryption import sealing
 from cloudgrpc.meta.events import events
-from cloudgrpc.meta.files import auto_free, former_states, new_versions, saves, vacated_names
+from cloudgrpc.meta.files import auto_free, entry_updates, new_versions, saves, vacated_names
 from cloudgrpc.meta.files.changes import record
+from cloudgrpc.meta.files.entry_updates import SetVersion, VersionCause
 from cloudgrpc.meta.files.names import name_columns
 from cloudgrpc.meta.jobs import queue
 from cloudgrpc.meta.links import drops
@@ -489,8 +490,8 @@ def _make_newest(upload: OpenUpload, target: Target, version_id: str, moment: in
     """Point the file at its new version, and create it if it is new. Return its ID and the version's number."""
     if target.existing_id is not None:
         number = queries.next_number(target.existing_id)
-        former_states.note_loss(upload, upload.owner_id, target.existing_id, moment)
-        queries.newest(entry_id=target.existing_id, version_id=version_id, moment=moment)
+        update = SetVersion(upload, upload.owner_id, target.existing_id, version_id, VersionCause.UPLOAD)
+        entry_updates.apply([update], moment)
         return target.existing_id, number
     entry_id = new_id()
     queries.new_file(

@@ -101,11 +101,6 @@ def newest_mode(entry_id: str) -> Any:
 
 
 @prepared.change
-def newest(entry_id: str, version_id: str, moment: int) -> Any:
-    return Entry.update(version_id=version_id, modified_at=moment).where(Entry.entry_id == entry_id)
-
-
-@prepared.change
 def new_chunk(chunk_id: str, length: int, checksum: str, saved_bytes: int, created_at: int, *, is_sealed: bool) -> Any:
     return Chunk.insert(**locals())
 

@@ -1,0 +1,451 @@
+"""Change the folder, name or version of existing entries, with every side effect. No other module writes these columns.
+
+A caller locks the drive, checks access and limits, passes its updates to `apply`, and records the event. `apply` keeps
+everything else consistent:
+
+- `former_states` lets a rewind undo the update, and `mass_changes` watches for a device that destroys many files.
+- `shared_versions` hides previous versions from the members of a share that an entry enters.
+- `withdrawals` keeps a restored backup from publishing an entry in a link that it has left.
+- `albums` keeps an entry that returns from the trash out of links that were created in the meantime.
+- A hidden photo stays hidden when its content replaces another file's, or when it can't return to its hidden folder.
+- `media` queues previews when a new name or version makes a file a photo.
+- A permanent deletion frees its quota.
+
+Triggers maintain change tokens and folder sizes.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from enum import Enum, auto
+from functools import cached_property
+from typing import TYPE_CHECKING, Any, assert_never
+
+from peewee import SQL, Case, fn
+
+from cloudgrpc.core.accounts import items
+from cloudgrpc.meta import prepared
+from cloudgrpc.meta.accounts import quota
+from cloudgrpc.meta.db import now, prefer_indexes
+from cloudgrpc.meta.files import audiences, former_states, item_counts, mass_changes, totals, tree
+from cloudgrpc.meta.files.models import Entry, Version
+from cloudgrpc.meta.files.names import name_columns
+from cloudgrpc.meta.links import albums, withdrawals
+from cloudgrpc.meta.photos import hidden, media
+from cloudgrpc.meta.sharing import shared_versions
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from cloudgrpc.meta.files.tree import Person, Reached
+
+
+@dataclass(frozen=True)
+class MoveEntry:
+    """Move or rename a live entry within its drive."""
+
+    person: Person
+    entry: Reached
+    folder: Reached
+    name: str
+
+
+@dataclass(frozen=True)
+class TrashEntry:
+    """Move a live entry to its owner's trash."""
+
+    person: Person
+    entry: Reached
+
+
+@dataclass(frozen=True)
+class RestoreEntry:
+    """Move an entry from the trash, or from a folder in the trash, to a live folder."""
+
+    person: Person
+    entry: Entry
+    folder: Reached
+    name: str
+    # When the entry, or the folder above it, was deleted.
+    trashed_at: int
+    # True if `folder` is only a fallback, because the entry can't return to its own.
+    is_displaced: bool = False
+    # True for a rewind, whose plan has already decided what the albums' links may show.
+    stays_in_albums: bool = False
+
+
+@dataclass(frozen=True)
+class PurgeEntry:
+    """Permanently delete an entry at its owner's request."""
+
+    owner: Person
+    entry_id: str
+    # None if the entry is in the trash.
+    live_entry: Reached | None
+
+
+@dataclass(frozen=True)
+class DropEntries:
+    """Permanently delete entries without an undo record, and without withdrawing them from links.
+
+    This is for the trash, which has both already, and for what no one chose to delete, such as an editor's lock file.
+    No entry may be inside another.
+    """
+
+    owner_id: str
+    entry_ids: Sequence[str]
+
+
+class VersionCause(Enum):
+    """Why a file gets a different newest version."""
+
+    # The commit inserts the version and its row in `Media` later, in a batch.
+    UPLOAD = auto()
+    # The content of another file replaces this file's.
+    OVERWRITE = auto()
+    # The user has restored a previous version, which doesn't count towards a mass change.
+    RESTORE = auto()
+    # The file was just created as a copy, so it has no former state.
+    FIRST = auto()
+
+
+@dataclass(frozen=True)
+class SetVersion:
+    """Make a new version the newest of its file."""
+
+    person: Person
+    owner_id: str
+    file_id: str
+    version_id: str
+    cause: VersionCause
+    # The file that the content was copied from.
+    source: Reached | None = None
+
+
+@dataclass(frozen=True)
+class RevertVersion:
+    """Go back to the previous version after a save with identical content. The save has recorded the former state."""
+
+    file_id: str
+    version_id: str
+
+
+@dataclass(frozen=True)
+class RewindVersion:
+    """Give a previous version the next number. This needs no storage, and works in the trash too."""
+
+    owner: Person
+    file_id: str
+    version_id: str
+    size_bytes: int
+    is_extra: bool
+    old_number: int
+    new_number: int
+    rewind_began_at: int
+    # True if the rewind may bring back content that the members of a share have never seen.
+    may_be_unseen: bool
+
+
+@dataclass(frozen=True)
+class AbsorbFile:
+    """Give a file the only version of `carrier`, and delete the carrier. The caller has moved the version's row."""
+
+    person: Person
+    file: Reached
+    carrier: Reached
+
+
+@dataclass(frozen=True)
+class TakePlace:
+    """Put a document that an editor has just renamed or deleted in the place of its successor.
+
+    The successor is left without a folder, so the caller must absorb or drop it in the same transaction.
+    """
+
+    person: Person
+    document: Entry
+    # None if the document is in the trash.
+    live_document: Reached | None
+    successor: Reached
+
+
+@dataclass(frozen=True)
+class RepairName:
+    """Replace a name that is no longer valid, during an upgrade. A rewind must not bring it back."""
+
+    entry_id: str
+    name: str
+    trashed_path: str
+
+
+@dataclass(frozen=True)
+class DetachFolders:
+    """Mark the subfolders of purged folders as purged themselves. Their quota has already been freed."""
+
+    folder_ids: Sequence[str]
+
+
+@dataclass(frozen=True)
+class EraseDrive:
+    """Permanently delete a whole drive with its trash. The caller resets the account's counters."""
+
+    account_id: str
+    root_id: str
+
+
+Update = (
+    MoveEntry
+    | TrashEntry
+    | RestoreEntry
+    | PurgeEntry
+    | DropEntries
+    | SetVersion
+    | RevertVersion
+    | RewindVersion
+    | AbsorbFile
+    | TakePlace
+    | RepairName
+    | DetachFolders
+    | EraseDrive
+)
+
+
+def apply(updates: Sequence[Update], moment: int | None = None) -> dict[str, int]:
+    """Apply updates in order, with their side effects. Return the freed bytes of each permanently deleted entry, by ID.
+
+    The caller must have locked the drives. All updates happen at one `moment`, which defaults to now. So several
+    updates of one entry leave one former state, and a rewind never sees the state between them.
+    """
+    batch = _Batch(moment)
+    for update in updates:
+        _apply_one(update, batch)
+    return batch.freed_bytes
+
+
+@dataclass
+class _Batch:
+    """The state of one call to `apply`."""
+
+    given_moment: int | None
+    freed_bytes: dict[str, int] = field(default_factory=dict)
+    recorded_ids: set[str] = field(default_factory=set)
+
+    @cached_property
+    def moment(self) -> int:
+        """Read the clock only when it's needed, because that costs a statement on PostgreSQL."""
+        return self.given_moment or now()
+
+    def record_state(self, person: Person, entry_id: str, *, is_loss: bool = False) -> None:
+        """Record an entry's state for a rewind. Call this before writing the entry's row."""
+        if entry_id not in self.recorded_ids:
+            self.recorded_ids.add(entry_id)
+            former_states.note(person, entry_id, self.moment, is_loss=is_loss)
+
+    def record_loss(self, person: Person, owner_id: str, entry_id: str, *, is_folder: bool = False) -> None:
+        """Record an entry's state before it's deleted or overwritten, and watch for a mass change."""
+        self.record_state(person, entry_id, is_loss=True)
+        mass_changes.note(person, owner_id, is_folder=is_folder)
+
+
+def _apply_one(update: Update, batch: _Batch) -> None:  # noqa: C901, PLR0912 - one case for each kind
+    match update:
+        case MoveEntry():
+            _move(update, batch)
+        case TrashEntry():
+            _trash(update, batch)
+        case RestoreEntry():
+            _restore(update, batch)
+        case PurgeEntry():
+            _purge(update, batch)
+        case DropEntries():
+            _drop(update, batch)
+        case SetVersion():
+            _set_version(update, batch)
+        case RevertVersion():
+            prepared.update_row(Entry.entry_id, update.file_id, version_id=update.version_id)
+            media.review(update.version_id)
+        case RewindVersion():
+            _rewind_version(update, batch)
+        case AbsorbFile():
+            _absorb(update, batch)
+        case TakePlace():
+            _take_place(update, batch)
+        case RepairName():
+            columns = name_columns(update.name)
+            prepared.update_row(Entry.entry_id, update.entry_id, **columns, trashed_path=update.trashed_path)
+        case DetachFolders():
+            _mark_purged(batch.moment, update.folder_ids)
+        case EraseDrive():
+            _mark_drive_purged(update.account_id, update.root_id, batch.moment)
+        case _:
+            assert_never(update)
+
+
+def _move(update: MoveEntry, batch: _Batch) -> None:
+    entry = update.entry
+    _record_audience_change(entry.entry_id, entry.parent_id, entry, update.folder)
+    batch.record_state(update.person, entry.entry_id)
+    # A file keeps its modification time, which says when its content changed.
+    modified_at = batch.moment if entry.is_folder else entry.modified_at
+    columns = name_columns(update.name)
+    prepared.update_row(
+        Entry.entry_id, entry.entry_id, parent=update.folder.entry_id, modified_at=modified_at, **columns
+    )
+    if update.name != entry.name:
+        media.review(entry.version_id)
+
+
+def _trash(update: TrashEntry, batch: _Batch) -> None:
+    entry = update.entry
+    withdrawals.note_deletion(entry)
+    # The former state ends exactly at `trashed_at`, so it names the place from which the entry was deleted.
+    batch.record_loss(update.person, entry.owner_id, entry.entry_id, is_folder=entry.is_folder)
+    prepared.update_row(
+        Entry.entry_id,
+        entry.entry_id,
+        parent=None,
+        trashed_at=batch.moment,
+        trashed_from_id=entry.parent_id,
+        trashed_path="/" + "/".join(entry.owner_names[:-1]),
+        trashed_by=tree.device_id_of(update.person),
+        deleted_by="" if entry.is_own else update.person.account_id,
+    )
+
+
+def _restore(update: RestoreEntry, batch: _Batch) -> None:
+    entry = update.entry
+    former_folder_id = entry.parent_id or entry.trashed_from_id or ""
+    _record_audience_change(entry.entry_id, former_folder_id, None, update.folder)
+    if not update.stays_in_albums:
+        for album_id in audiences.albums_linked_since(entry.account_id, update.trashed_at):
+            albums.withdraw(album_id, entry)
+    batch.record_state(update.person, entry.entry_id)
+    _make_live(entry.entry_id, update.folder.entry_id, update.name)
+    if update.is_displaced:
+        hidden.keep_hidden(entry.account_id, entry.entry_id, former_folder_id)
+    if update.name != entry.name:
+        media.review(entry.version_id)
+
+
+def _take_place(update: TakePlace, batch: _Batch) -> None:
+    document = update.document
+    folder_id = update.successor.parent_id or ""
+    former_folder_id = document.parent_id or document.trashed_from_id
+    if former_folder_id != folder_id:
+        folder = tree.reach_folder(update.person, folder_id)
+        _record_audience_change(document.entry_id, former_folder_id, update.live_document, folder)
+    batch.record_state(update.person, document.entry_id)
+    prepared.update_row(Entry.entry_id, update.successor.entry_id, parent=None)
+    _make_live(document.entry_id, folder_id, update.successor.name)
+
+
+def _record_audience_change(entry_id: str, from_id: str | None, live_entry: Reached | None, to: Reached) -> None:
+    """Record which shares an entry enters, and which links and shares it leaves. Call this before it moves.
+
+    `live_entry` is None for an entry in the trash, which left its links and shares when it was deleted.
+    """
+    shared_versions.note_move(entry_id, from_id, to)
+    if live_entry:
+        withdrawals.note_move(live_entry, to)
+
+
+def _make_live(entry_id: str, folder_id: str, name: str) -> None:
+    columns = name_columns(name)
+    prepared.update_row(
+        Entry.entry_id, entry_id, parent=folder_id, **columns, trashed_at=None, trashed_from_id=None, trashed_path=""
+    )
+
+
+def _purge(update: PurgeEntry, batch: _Batch) -> None:
+    if update.live_entry:
+        withdrawals.note_deletion(update.live_entry)
+    # The former state lets a rewind list what it can't bring back.
+    batch.record_state(update.owner, update.entry_id)
+    _drop(DropEntries(update.owner.account_id, [update.entry_id]), batch)
+
+
+def _drop(update: DropEntries, batch: _Batch) -> None:
+    owner_id = update.owner_id
+    sizes = dict.fromkeys(update.entry_ids, 0)
+    prefer_indexes()
+    quota.count(owner_id, -item_counts.within(update.entry_ids))
+    totals.remove_entries(owner_id, update.entry_ids)
+    for entry_ids in tree.batches(update.entry_ids):
+        tops = Entry.entry_id.in_(entry_ids)
+        sizes |= tree.bytes_below(tops)
+        _purging(batch.moment).where(tops).execute()
+    quota.release(owner_id, sum(sizes.values()))
+    quota.end_purged_credits(owner_id)
+    batch.freed_bytes |= sizes
+
+
+def _set_version(update: SetVersion, batch: _Batch) -> None:
+    if update.cause in {VersionCause.UPLOAD, VersionCause.OVERWRITE}:
+        batch.record_loss(update.person, update.owner_id, update.file_id)
+    elif update.cause is VersionCause.RESTORE:
+        batch.record_state(update.person, update.file_id)
+    _write_version(update.file_id, update.version_id, batch.moment, _hiding_source_id(update))
+    if update.cause is not VersionCause.UPLOAD:
+        media.review(update.version_id)
+
+
+def _hiding_source_id(update: SetVersion) -> str:
+    """Return the ID of the file whose hidden mark comes with the content, or "" if there is none.
+
+    A mark that a member has set in their own drive must not hide the owner's photo.
+    """
+    source = update.source
+    if source and update.owner_id in {source.owner_id, update.person.account_id}:
+        return source.entry_id
+    return ""
+
+
+def _rewind_version(update: RewindVersion, batch: _Batch) -> None:
+    batch.record_state(update.owner, update.file_id)
+    if update.is_extra:
+        # An extra version is stored in the free part of the quota, so it always fits.
+        quota.release(update.owner.account_id, -update.size_bytes)
+        quota.count(update.owner.account_id, items.NEW_VERSION)
+    prepared.update_row(
+        Version.version_id, update.version_id, number=update.new_number, created_at=batch.moment, is_extra=False
+    )
+    _write_version(update.file_id, update.version_id, batch.moment, source_id="")
+    media.review(update.version_id)
+    # Members can open previous versions. They must not keep one that was written elsewhere, or revealed by mistake.
+    if update.may_be_unseen or shared_versions.has_entered_since(update.file_id, update.rewind_began_at):
+        shared_versions.hide_older(update.file_id)
+
+
+def _absorb(update: AbsorbFile, batch: _Batch) -> None:
+    file = update.file
+    carrier = update.carrier
+    if carrier.parent_id != file.parent_id:
+        withdrawals.note_move(carrier, file)
+    version_id = carrier.version_id or ""
+    overwrite = SetVersion(update.person, file.owner_id, file.entry_id, version_id, VersionCause.OVERWRITE, carrier)
+    _set_version(overwrite, batch)
+    _drop(DropEntries(file.owner_id, [carrier.entry_id]), batch)
+
+
+@prepared.change
+def _write_version(file_id: str, version_id: str, moment: int, source_id: str) -> Any:
+    """Point a file at a version, and hide the file if the entry `source_id` is marked as hidden."""
+    source = Entry.alias("source")
+    is_source_hidden = fn.EXISTS(source.select(source.entry_id).where(source.entry_id == source_id, source.is_hidden))
+    is_hidden = Case(None, [(is_source_hidden, SQL("TRUE"))], Entry.is_hidden)
+    return Entry.update(version_id=version_id, modified_at=moment, is_hidden=is_hidden).where(Entry.entry_id == file_id)
+
+
+def _purging(moment: int) -> Any:
+    return Entry.update(parent=None, trashed_at=None, trashed_from_id=None, purged_at=moment)
+
+
+@prepared.change
+def _mark_purged(moment: int, ids: Sequence[str]) -> Any:
+    return _purging(moment).where(Entry.entry_id.in_(ids))
+
+
+def _mark_drive_purged(account_id: str, root_id: str, moment: int) -> None:
+    """Mark the root folder and the top entries of the trash as purged, which deletes everything below them."""
+    tops = (Entry.entry_id == root_id) | ((Entry.account == account_id) & Entry.trashed_at.is_null(False))
+    _purging(moment).where(tops).execute()
