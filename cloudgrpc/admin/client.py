@@ -465,8 +465,10 @@ class AdminClient:
         request = pb.RenameUserRequest(admin_key=self._key, user=user, full_name=name, new_email=email)
         return self._gateway.call(self._admin.RenameUser, request, COUNT_TIMEOUT_S).user
 
-    def remove_user(self, user: pb.UserInfo) -> None:
-        request = pb.RemoveUserRequest(admin_key=self._key, user=user.user_id, confirmation=user.email)
+    def remove_user(self, user: pb.UserInfo, if_match: str = "") -> None:
+        request = pb.RemoveUserRequest(
+            admin_key=self._key, user=user.user_id, confirmation=user.email, if_match=if_match
+        )
         self._gateway.call(self._admin.RemoveUser, request, COUNT_TIMEOUT_S)
 
     def invite(self, emails: Sequence[str], *, notify: bool) -> pb.InviteUsersResponse:

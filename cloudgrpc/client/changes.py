@@ -99,25 +99,43 @@ def copy(
 
 
 def remove(
-    session: Session, place: RemotePlace, *, is_recursive: bool, is_permanent: bool, if_version: int | None
+    session: Session,
+    place: RemotePlace,
+    *,
+    is_recursive: bool,
+    is_permanent: bool,
+    if_version: int | None,
+    if_match: str = "",
 ) -> bool:
     """Move a file or folder to the trash or delete it permanently, and return whether it is gone permanently.
 
     The gateway may delete permanently without `is_permanent`, as it does for an access key for backups. `if_version`:
-    the version that a file must have. Raises: FolderNotEmpty, VersionMoved.
+    the version that a file must have. `if_match`: the change token that the file or folder must have.
+
+    Raises: FolderNotEmpty, VersionMoved, PreconditionFailed.
     """
     if not place.is_folder:
-        return delete(session, place.entry_id, is_permanent=is_permanent, if_version=if_version)
+        return delete(session, place.entry_id, is_permanent=is_permanent, if_version=if_version, if_match=if_match)
     request = pb.DeleteFolderRequest(
-        session_token=session.token, folder_id=changeable(place), permanent=is_permanent, recursive=is_recursive
+        session_token=session.token,
+        folder_id=changeable(place),
+        permanent=is_permanent,
+        recursive=is_recursive,
+        if_match=if_match,
     )
     return session.call(session.gateway.files.DeleteFolder, request, TREE_TIMEOUT_S).permanent or is_permanent
 
 
-def delete(session: Session, entry_id: str, *, is_permanent: bool, if_version: int | None = None) -> bool:
+def delete(
+    session: Session, entry_id: str, *, is_permanent: bool, if_version: int | None = None, if_match: str = ""
+) -> bool:
     """Delete whatever has this ID with its contents, even in the trash. Return whether that was permanent."""
     request = pb.DeleteFileRequest(
-        session_token=session.token, file_id=entry_id, permanent=is_permanent, expected_version=if_version
+        session_token=session.token,
+        file_id=entry_id,
+        permanent=is_permanent,
+        expected_version=if_version,
+        if_match=if_match,
     )
     return session.call(session.gateway.files.DeleteFile, request, TREE_TIMEOUT_S).permanent or is_permanent
 

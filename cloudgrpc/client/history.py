@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.client import paging
+from cloudgrpc.client import losses, paging
 from cloudgrpc.client.session import TREE_TIMEOUT_S
 from cloudgrpc.errors import UsageWrong
 from cloudgrpc.pb import cloud_storage_pb2 as pb
@@ -43,16 +43,17 @@ def restore_version(session: Session, file: RemotePlace, number: int, if_version
     return session.call(session.gateway.history.RestoreVersion, request).version
 
 
-def delete_version(session: Session, file: RemotePlace, number: int) -> None:
-    request = pb.DeleteVersionRequest(session_token=session.token, file_id=file.entry_id, version=number)
+def delete_version(session: Session, file: RemotePlace, number: int, if_match: str = "") -> None:
+    request = pb.DeleteVersionRequest(
+        session_token=session.token, file_id=file.entry_id, version=number, if_match=if_match
+    )
     session.call(session.gateway.history.DeleteVersion, request)
 
 
-def delete_older_versions(session: Session, place: RemotePlace) -> pb.DeleteOlderVersionsResponse:
+def delete_older_versions(session: Session, place: RemotePlace, if_match: str = "") -> pb.DeleteOlderVersionsResponse:
     """Permanently delete the older versions of a file, or of all files below a folder."""
-    if place.is_shared_list:
-        raise UsageWrong(reason=f"{place.path} lists what others share; only they can delete its versions")
-    request = pb.DeleteOlderVersionsRequest(session_token=session.token, file_id=place.entry_id)
+    entry_id = losses.versions_scope_id(place)
+    request = pb.DeleteOlderVersionsRequest(session_token=session.token, file_id=entry_id, if_match=if_match)
     return session.call(session.gateway.history.DeleteOlderVersions, request, TREE_TIMEOUT_S)
 
 
@@ -101,14 +102,25 @@ def preview_rewind(
     return session.call(session.gateway.history.PreviewRewind, request, TREE_TIMEOUT_S)
 
 
-def rewind(session: Session, preview: pb.PreviewRewindResponse, on_left: Callable[[int], object] = int) -> int:
-    """Carry out a rewind, and return how many of its changes could not be made."""
+def refresh_rewind_preview(session: Session, preview: pb.PreviewRewindResponse) -> pb.PreviewRewindResponse:
+    """Return what the same rewind would change now."""
+    request = pb.PreviewRewindRequest(
+        session_token=session.token, folder_id=preview.folder_id, moment=preview.moment, options=preview.options
+    )
+    return session.call(session.gateway.history.PreviewRewind, request, TREE_TIMEOUT_S)
+
+
+def rewind(
+    session: Session, preview: pb.PreviewRewindResponse, on_left: Callable[[int], object] = int, if_match: str = ""
+) -> int:
+    """Carry out a rewind, and return how many of its changes could not be made. Raises: PreconditionFailed."""
     request = pb.RewindRequest(
         session_token=session.token,
         folder_id=preview.folder_id,
         moment=preview.moment,
         options=preview.options,
         rewind_id=preview.rewind_id,
+        if_match=if_match,
     )
     while not (done := session.call(session.gateway.history.Rewind, request, TREE_TIMEOUT_S)).is_finished:
         request.rewind_id = done.rewind_id
@@ -116,6 +128,6 @@ def rewind(session: Session, preview: pb.PreviewRewindResponse, on_left: Callabl
     return done.left
 
 
-def empty_trash(session: Session) -> pb.EmptyTrashResponse:
-    request = pb.EmptyTrashRequest(session_token=session.token)
+def empty_trash(session: Session, if_match: str = "") -> pb.EmptyTrashResponse:
+    request = pb.EmptyTrashRequest(session_token=session.token, if_match=if_match)
     return session.call(session.gateway.history.EmptyTrash, request, TREE_TIMEOUT_S)

@@ -127,6 +127,13 @@ class VersionMoved(Conflict):
     expected: int
 
 
+class PreconditionFailed(Conflict):
+    code = "precondition_failed"
+    words = "Something has changed[ in {name}] since you last looked, so your request wasn't carried out."
+    hint = "Check the current state, then try again."
+    name: str
+
+
 class LastCopy(Conflict):
     code = "last_copy"
     words = "{name} was kept, because its other copy was deleted or changed, or cannot be read."

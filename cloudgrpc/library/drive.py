@@ -11,12 +11,12 @@ from functools import partial
 from pathlib import Path
 from typing import IO, TYPE_CHECKING, Any, BinaryIO, Literal, Self, TextIO, overload
 
-from cloudgrpc.client import changes, favourites, history, sharing, uploads
+from cloudgrpc.client import changes, favourites, history, losses, sharing, uploads
 from cloudgrpc.client.search import search
 from cloudgrpc.client.shared_by_me import shared_by_me
 from cloudgrpc.client.shared_with_me import shared_with_me
 from cloudgrpc.client.storage import set_auto_free, storage_info
-from cloudgrpc.errors import InvalidField, Missing, NameTaken, VersionMoved
+from cloudgrpc.errors import InvalidField, Missing, NameTaken, OwnerOnly, VersionMoved
 from cloudgrpc.library import records
 from cloudgrpc.library.connecting import open_session
 from cloudgrpc.library.file_objects import FileReader, FileWriter, TextWriter
@@ -26,6 +26,7 @@ from cloudgrpc.library.records import (
     Entry,
     Event,
     Link,
+    Loss,
     Rewind,
     Share,
     Storage,
@@ -309,11 +310,32 @@ class Drive:
         changes.copy(self._session, source, self._paths.target(parsed(target, source.name)), replace)
 
     def remove(
-        self, path: StrPath, *, recursive: bool = False, permanent: bool = False, if_version: int | None = None
+        self,
+        path: StrPath,
+        *,
+        recursive: bool = False,
+        permanent: bool = False,
+        if_version: int | None = None,
+        if_match: str = "",
     ) -> None:
         """Move a file or folder to the trash, or delete it permanently. Raises: FolderNotEmpty, unless `recursive`."""
         place = self._changeable(path, if_version)
-        changes.remove(self._session, place, is_recursive=recursive, is_permanent=permanent, if_version=if_version)
+        changes.remove(
+            self._session,
+            place,
+            is_recursive=recursive,
+            is_permanent=permanent,
+            if_version=if_version,
+            if_match=if_match,
+        )
+
+    def preview_remove(self, path: StrPath) -> Loss:
+        """Count what permanently deleting a file or folder would destroy."""
+        place = self._paths.find(path)
+        counted = losses.preview_entries(self._session, [changes.changeable(place)])
+        if not counted:
+            raise Missing(what=place.path) if place.permission == "own" else OwnerOnly(name=place.path)
+        return records.loss_of(counted[0])
 
     def versions(self, path: StrPath) -> Iterator[Version]:
         """Yield the versions of a file, newest first."""
@@ -323,13 +345,17 @@ class Drive:
         """Make an older content the newest again, and return its new number."""
         return history.restore_version(self._session, self._paths.file(path), version, if_version)
 
-    def remove_version(self, path: StrPath, version: int) -> None:
+    def remove_version(self, path: StrPath, version: int, *, if_match: str = "") -> None:
         """Permanently delete an older version."""
-        history.delete_version(self._session, self._paths.file(path), version)
+        history.delete_version(self._session, self._paths.file(path), version, if_match)
 
-    def remove_older_versions(self, path: StrPath = "/") -> int:
+    def remove_older_versions(self, path: StrPath = "/", *, if_match: str = "") -> int:
         """Permanently delete the older versions of a file, or of all files below a folder. Return the freed bytes."""
-        return history.delete_older_versions(self._session, self._paths.find(path)).bytes
+        return history.delete_older_versions(self._session, self._paths.find(path), if_match).bytes
+
+    def preview_remove_older_versions(self, path: StrPath = "/") -> Loss:
+        """Count what `remove_older_versions` would destroy."""
+        return records.loss_of(losses.preview_previous_versions(self._session, self._paths.find(path)))
 
     def trash(self) -> Iterator[TrashItem]:
         """Yield what is in the trash, newest first."""
@@ -358,6 +384,7 @@ class Drive:
         dry_run: bool = False,
         reveal: bool = False,
         trash_photos: bool = False,
+        if_match: str = "",
     ) -> Rewind:
         """Put a folder back to a moment of the last 30 days, and return what changes. `dry_run`: change nothing.
 
@@ -368,16 +395,20 @@ class Drive:
         preview = history.preview_rewind(
             self._session, folder, _time_text(moment), reveal=reveal, trash_photos=trash_photos
         )
-        return records.rewind_of(preview, 0 if dry_run else history.rewind(self._session, preview))
+        return records.rewind_of(preview, 0 if dry_run else history.rewind(self._session, preview, if_match=if_match))
 
-    def undo_rewind(self, *, dry_run: bool = False, reveal: bool = False) -> Rewind:
+    def undo_rewind(self, *, dry_run: bool = False, reveal: bool = False, if_match: str = "") -> Rewind:
         """Rewind the folder of the last rewind to the moment before it."""
         preview = history.preview_rewind(self._session, reveal=reveal, trash_photos=False)
-        return records.rewind_of(preview, 0 if dry_run else history.rewind(self._session, preview))
+        return records.rewind_of(preview, 0 if dry_run else history.rewind(self._session, preview, if_match=if_match))
 
-    def empty_trash(self) -> int:
+    def empty_trash(self, *, if_match: str = "") -> int:
         """Permanently delete everything in the trash, and return how many bytes that freed."""
-        return history.empty_trash(self._session).bytes
+        return history.empty_trash(self._session, if_match).bytes
+
+    def preview_empty_trash(self) -> Loss:
+        """Count what `empty_trash` would destroy."""
+        return records.loss_of(losses.preview_trash(self._session))
 
     def share(
         self, path: StrPath, email: str, *, write: bool = False, until: datetime | None = None, notify: bool = False

@@ -77,6 +77,21 @@ class Version:
     checksum: str
     created_at: datetime | None
     created_by: str
+    # For `if_match` in `remove_version`.
+    change_token: str = ""
+
+
+@dataclass(frozen=True)
+class Loss:
+    """What a permanent deletion would destroy."""
+
+    files: int
+    folders: int
+    # Set only if previous versions are deleted without their files.
+    versions: int
+    size_bytes: int
+    # For `if_match` in that deletion.
+    change_token: str
 
 
 @dataclass(frozen=True)
@@ -100,6 +115,8 @@ class Rewind:
     paths: dict[str, list[str]]
     # This many changes could not be made.
     failed: int
+    # For `if_match` in the same rewind, after a dry run.
+    change_token: str = ""
 
 
 @dataclass(frozen=True)
@@ -192,12 +209,18 @@ def entry_of(place: RemotePlace) -> Entry:
 
 
 def version_of(entry: pb.VersionEntry) -> Version:
-    return Version(entry.version, entry.file_size, entry.checksum, _time(entry.created_at), entry.made_by_email)
+    return Version(
+        entry.version, entry.file_size, entry.checksum, _time(entry.created_at), entry.made_by_email, entry.change_token
+    )
+
+
+def loss_of(loss: pb.Loss) -> Loss:
+    return Loss(loss.files, loss.folders, loss.versions, loss.bytes, loss.change_token)
 
 
 def rewind_of(preview: pb.PreviewRewindResponse, failed: int) -> Rewind:
     paths = {action: [one.path for one in preview.changes if one.action == action] for action in preview.counts}
-    return Rewind(dict(preview.counts), paths, failed)
+    return Rewind(dict(preview.counts), paths, failed, preview.change_token)
 
 
 def trash_item_of(entry: pb.TrashEntry) -> TrashItem:

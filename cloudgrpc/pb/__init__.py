@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: 0e51dd32126297b58d82280d57e3b60d5f9b4bced144cd7da6a9bb4adb92aaa2
+# sha256 of the proto: f38f1f7af9def3d7aaa22efb337522dd8dfa52b9d3064563c822e58b7fadc5d0

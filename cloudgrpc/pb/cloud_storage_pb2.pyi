@@ -2706,12 +2706,15 @@ class DeleteFileRequest(_message.Message):
     FILE_ID_FIELD_NUMBER: _builtins.int
     PERMANENT_FIELD_NUMBER: _builtins.int
     EXPECTED_VERSION_FIELD_NUMBER: _builtins.int
+    IF_MATCH_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     file_id: _builtins.str
     """or a folder's ID, to delete the folder with its contents"""
     permanent: _builtins.bool
     expected_version: _builtins.int
     """only for files; as in FileMetadata"""
+    if_match: _builtins.str
+    """a change_token from PreviewDeletion or ListTrash; see PreviewDeletionRequest"""
     def __init__(
         self,
         *,
@@ -2719,10 +2722,11 @@ class DeleteFileRequest(_message.Message):
         file_id: _builtins.str = ...,
         permanent: _builtins.bool = ...,
         expected_version: _builtins.int | None = ...,
+        if_match: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_expected_version", b"_expected_version", "expected_version", b"expected_version"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_expected_version", b"_expected_version", "expected_version", b"expected_version", "file_id", b"file_id", "permanent", b"permanent", "session_token", b"session_token"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_expected_version", b"_expected_version", "expected_version", b"expected_version", "file_id", b"file_id", "if_match", b"if_match", "permanent", b"permanent", "session_token", b"session_token"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__expected_version: _TypeAlias = _typing.Literal["expected_version"]  # noqa: Y015
     _WhichOneofArgType__expected_version: _TypeAlias = _typing.Literal["_expected_version", b"_expected_version"]  # noqa: Y015
@@ -3345,11 +3349,14 @@ class DeleteFolderRequest(_message.Message):
     FOLDER_ID_FIELD_NUMBER: _builtins.int
     PERMANENT_FIELD_NUMBER: _builtins.int
     RECURSIVE_FIELD_NUMBER: _builtins.int
+    IF_MATCH_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     folder_id: _builtins.str
     permanent: _builtins.bool
     recursive: _builtins.bool
     """also delete its contents; if false, FAILED_PRECONDITION unless it is empty"""
+    if_match: _builtins.str
+    """as in DeleteFileRequest"""
     def __init__(
         self,
         *,
@@ -3357,10 +3364,11 @@ class DeleteFolderRequest(_message.Message):
         folder_id: _builtins.str = ...,
         permanent: _builtins.bool = ...,
         recursive: _builtins.bool = ...,
+        if_match: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["folder_id", b"folder_id", "permanent", b"permanent", "recursive", b"recursive", "session_token", b"session_token"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["folder_id", b"folder_id", "if_match", b"if_match", "permanent", b"permanent", "recursive", b"recursive", "session_token", b"session_token"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -4579,6 +4587,7 @@ class TrashEntry(_message.Message):
     ENDS_AT_FIELD_NUMBER: _builtins.int
     FILE_SIZE_FIELD_NUMBER: _builtins.int
     OWNER_EMAIL_FIELD_NUMBER: _builtins.int
+    CHANGE_TOKEN_FIELD_NUMBER: _builtins.int
     file_id: _builtins.str
     """or a folder's ID"""
     name: _builtins.str
@@ -4594,6 +4603,8 @@ class TrashEntry(_message.Message):
     """Set if the caller deleted it in this person's shared folder. The path is then shared:OWNER/SHARE/..., and the caller
     can restore it while they may change that folder, but not delete it permanently.
     """
+    change_token: _builtins.str
+    """for if_match in DeleteFile"""
     def __init__(
         self,
         *,
@@ -4605,10 +4616,11 @@ class TrashEntry(_message.Message):
         ends_at: _builtins.str = ...,
         file_size: _builtins.int = ...,
         owner_email: _builtins.str = ...,
+        change_token: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["deleted_at", b"deleted_at", "ends_at", b"ends_at", "file_id", b"file_id", "file_size", b"file_size", "is_folder", b"is_folder", "name", b"name", "owner_email", b"owner_email", "path", b"path"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["change_token", b"change_token", "deleted_at", b"deleted_at", "ends_at", b"ends_at", "file_id", b"file_id", "file_size", b"file_size", "is_folder", b"is_folder", "name", b"name", "owner_email", b"owner_email", "path", b"path"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -4747,6 +4759,7 @@ class RewindRequest(_message.Message):
     MOMENT_FIELD_NUMBER: _builtins.int
     OPTIONS_FIELD_NUMBER: _builtins.int
     REWIND_ID_FIELD_NUMBER: _builtins.int
+    IF_MATCH_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     folder_id: _builtins.str
     """"" is the whole drive"""
@@ -4756,6 +4769,8 @@ class RewindRequest(_message.Message):
     """From the preview, then from the previous reply. Without it, a call after the rewind's end begins a new rewind.
     With it, the folder, moment and options are those of the first call. After a later rewind: rewind_superseded.
     """
+    if_match: _builtins.str
+    """the change_token from PreviewRewind; ignored once the rewind has begun"""
     @_builtins.property
     def options(self) -> Global___RewindOptions: ...
     def __init__(
@@ -4766,10 +4781,11 @@ class RewindRequest(_message.Message):
         moment: _builtins.str = ...,
         options: Global___RewindOptions | None = ...,
         rewind_id: _builtins.int = ...,
+        if_match: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["options", b"options"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["folder_id", b"folder_id", "moment", b"moment", "options", b"options", "rewind_id", b"rewind_id", "session_token", b"session_token"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["folder_id", b"folder_id", "if_match", b"if_match", "moment", b"moment", "options", b"options", "rewind_id", b"rewind_id", "session_token", b"session_token"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -4885,6 +4901,7 @@ class PreviewRewindResponse(_message.Message):
     REACHES_OTHERS_FIELD_NUMBER: _builtins.int
     OPTIONS_FIELD_NUMBER: _builtins.int
     REWIND_ID_FIELD_NUMBER: _builtins.int
+    CHANGE_TOKEN_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     folder_id: _builtins.str
     moment: _builtins.str
@@ -4894,6 +4911,8 @@ class PreviewRewindResponse(_message.Message):
     """A link or share gets a file or folder back."""
     rewind_id: _builtins.int
     """Not 0 if this shows the rest of an unfinished rewind."""
+    change_token: _builtins.str
+    """for if_match in Rewind"""
     @_builtins.property
     def counts(self) -> _containers.ScalarMap[_builtins.str, _builtins.int]:
         """by action; a folder counts once"""
@@ -4923,10 +4942,11 @@ class PreviewRewindResponse(_message.Message):
         reaches_others: _builtins.bool = ...,
         options: Global___RewindOptions | None = ...,
         rewind_id: _builtins.int = ...,
+        change_token: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["options", b"options"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["amounts", b"amounts", "changes", b"changes", "counts", b"counts", "folder_id", b"folder_id", "last_rewound_at", b"last_rewound_at", "moment", b"moment", "options", b"options", "reaches_others", b"reaches_others", "rewind_id", b"rewind_id", "success", b"success"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["amounts", b"amounts", "change_token", b"change_token", "changes", b"changes", "counts", b"counts", "folder_id", b"folder_id", "last_rewound_at", b"last_rewound_at", "moment", b"moment", "options", b"options", "reaches_others", b"reaches_others", "rewind_id", b"rewind_id", "success", b"success"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -5064,21 +5084,127 @@ class DismissMassChangeResponse(_message.Message):
 Global___DismissMassChangeResponse: _TypeAlias = DismissMassChangeResponse  # noqa: Y015
 
 @_typing.final
-class EmptyTrashRequest(_message.Message):
-    """An access key for one folder is refused, because the trash belongs to the whole drive."""
+class PreviewDeletionRequest(_message.Message):
+    """An access key for one folder is refused, because the trash belongs to the whole drive.
+    Set exactly one of file_ids, trash and older_versions_of. Then send the change_token as if_match with the deletion, which
+    fails with precondition_failed if it would destroy anything else by then. An empty if_match is no precondition.
+    """
 
     DESCRIPTOR: _descriptor.Descriptor
 
     SESSION_TOKEN_FIELD_NUMBER: _builtins.int
+    FILE_IDS_FIELD_NUMBER: _builtins.int
+    TRASH_FIELD_NUMBER: _builtins.int
+    OLDER_VERSIONS_OF_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
+    trash: _builtins.bool
+    """for EmptyTrash"""
+    older_versions_of: _builtins.str
+    """for DeleteOlderVersions: its file_id"""
+    @_builtins.property
+    def file_ids(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
+        """for DeleteFile and DeleteFolder: up to 1,000 files and folders, in the trash or not"""
+
     def __init__(
         self,
         *,
         session_token: _builtins.str = ...,
+        file_ids: _abc.Iterable[_builtins.str] | None = ...,
+        trash: _builtins.bool = ...,
+        older_versions_of: _builtins.str | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_older_versions_of", b"_older_versions_of", "older_versions_of", b"older_versions_of"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_older_versions_of", b"_older_versions_of", "file_ids", b"file_ids", "older_versions_of", b"older_versions_of", "session_token", b"session_token", "trash", b"trash"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType__older_versions_of: _TypeAlias = _typing.Literal["older_versions_of"]  # noqa: Y015
+    _WhichOneofArgType__older_versions_of: _TypeAlias = _typing.Literal["_older_versions_of", b"_older_versions_of"]  # noqa: Y015
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__older_versions_of) -> _WhichOneofReturnType__older_versions_of | None: ...
+
+Global___PreviewDeletionRequest: _TypeAlias = PreviewDeletionRequest  # noqa: Y015
+
+@_typing.final
+class PreviewDeletionResponse(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SUCCESS_FIELD_NUMBER: _builtins.int
+    LOSSES_FIELD_NUMBER: _builtins.int
+    success: _builtins.bool
+    @_builtins.property
+    def losses(self) -> _containers.RepeatedCompositeFieldContainer[Global___Loss]:
+        """with file_ids, one for each that exists and belongs to the caller; otherwise exactly one"""
+
+    def __init__(
+        self,
+        *,
+        success: _builtins.bool = ...,
+        losses: _abc.Iterable[Global___Loss] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["session_token", b"session_token"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["losses", b"losses", "success", b"success"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___PreviewDeletionResponse: _TypeAlias = PreviewDeletionResponse  # noqa: Y015
+
+@_typing.final
+class Loss(_message.Message):
+    """What one permanent deletion would destroy."""
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    FILE_ID_FIELD_NUMBER: _builtins.int
+    CHANGE_TOKEN_FIELD_NUMBER: _builtins.int
+    BYTES_FIELD_NUMBER: _builtins.int
+    FILES_FIELD_NUMBER: _builtins.int
+    FOLDERS_FIELD_NUMBER: _builtins.int
+    VERSIONS_FIELD_NUMBER: _builtins.int
+    file_id: _builtins.str
+    change_token: _builtins.str
+    bytes: _builtins.int
+    """the storage that is freed, including previous versions"""
+    files: _builtins.int
+    """including those inside folders"""
+    folders: _builtins.int
+    versions: _builtins.int
+    """only with older_versions_of, where files and folders are 0"""
+    def __init__(
+        self,
+        *,
+        file_id: _builtins.str = ...,
+        change_token: _builtins.str = ...,
+        bytes: _builtins.int = ...,
+        files: _builtins.int = ...,
+        folders: _builtins.int = ...,
+        versions: _builtins.int = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["bytes", b"bytes", "change_token", b"change_token", "file_id", b"file_id", "files", b"files", "folders", b"folders", "versions", b"versions"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___Loss: _TypeAlias = Loss  # noqa: Y015
+
+@_typing.final
+class EmptyTrashRequest(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SESSION_TOKEN_FIELD_NUMBER: _builtins.int
+    IF_MATCH_FIELD_NUMBER: _builtins.int
+    session_token: _builtins.str
+    if_match: _builtins.str
+    """the change_token from PreviewDeletion"""
+    def __init__(
+        self,
+        *,
+        session_token: _builtins.str = ...,
+        if_match: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["if_match", b"if_match", "session_token", b"session_token"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -5185,6 +5311,7 @@ class VersionEntry(_message.Message):
     IS_EXTRA_FIELD_NUMBER: _builtins.int
     ATTRIBUTES_FIELD_NUMBER: _builtins.int
     IS_UNPUBLISHED_FIELD_NUMBER: _builtins.int
+    CHANGE_TOKEN_FIELD_NUMBER: _builtins.int
     version: _builtins.int
     file_size: _builtins.int
     mime_type: _builtins.str
@@ -5197,6 +5324,8 @@ class VersionEntry(_message.Message):
     """kept beyond the version limit while there is free storage; it does not count in the quota"""
     is_unpublished: _builtins.bool
     """A link or share of the file has never shown this version, and would once it is restored. Only the owner is told."""
+    change_token: _builtins.str
+    """for if_match in DeleteVersion"""
     @_builtins.property
     def attributes(self) -> Global___FileAttributes: ...
     def __init__(
@@ -5212,10 +5341,11 @@ class VersionEntry(_message.Message):
         is_extra: _builtins.bool = ...,
         attributes: Global___FileAttributes | None = ...,
         is_unpublished: _builtins.bool = ...,
+        change_token: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["attributes", b"attributes"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["attributes", b"attributes", "checksum", b"checksum", "created_at", b"created_at", "file_size", b"file_size", "is_extra", b"is_extra", "is_newest", b"is_newest", "is_unpublished", b"is_unpublished", "made_by_email", b"made_by_email", "mime_type", b"mime_type", "version", b"version"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["attributes", b"attributes", "change_token", b"change_token", "checksum", b"checksum", "created_at", b"created_at", "file_size", b"file_size", "is_extra", b"is_extra", "is_newest", b"is_newest", "is_unpublished", b"is_unpublished", "made_by_email", b"made_by_email", "mime_type", b"mime_type", "version", b"version"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -5288,19 +5418,23 @@ class DeleteVersionRequest(_message.Message):
     SESSION_TOKEN_FIELD_NUMBER: _builtins.int
     FILE_ID_FIELD_NUMBER: _builtins.int
     VERSION_FIELD_NUMBER: _builtins.int
+    IF_MATCH_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     file_id: _builtins.str
     version: _builtins.int
+    if_match: _builtins.str
+    """the change_token from ListVersions"""
     def __init__(
         self,
         *,
         session_token: _builtins.str = ...,
         file_id: _builtins.str = ...,
         version: _builtins.int = ...,
+        if_match: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["file_id", b"file_id", "session_token", b"session_token", "version", b"version"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["file_id", b"file_id", "if_match", b"if_match", "session_token", b"session_token", "version", b"version"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -5336,18 +5470,22 @@ class DeleteOlderVersionsRequest(_message.Message):
 
     SESSION_TOKEN_FIELD_NUMBER: _builtins.int
     FILE_ID_FIELD_NUMBER: _builtins.int
+    IF_MATCH_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     file_id: _builtins.str
     """or a folder's ID; "" is the root folder"""
+    if_match: _builtins.str
+    """the change_token from PreviewDeletion"""
     def __init__(
         self,
         *,
         session_token: _builtins.str = ...,
         file_id: _builtins.str = ...,
+        if_match: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["file_id", b"file_id", "session_token", b"session_token"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["file_id", b"file_id", "if_match", b"if_match", "session_token", b"session_token"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -6801,6 +6939,7 @@ class AlbumInfo(_message.Message):
     COVER_VERSION_FIELD_NUMBER: _builtins.int
     FIRST_TAKEN_AT_FIELD_NUMBER: _builtins.int
     LAST_TAKEN_AT_FIELD_NUMBER: _builtins.int
+    CHANGE_TOKEN_FIELD_NUMBER: _builtins.int
     album_id: _builtins.str
     name: _builtins.str
     is_selection: _builtins.bool
@@ -6817,6 +6956,8 @@ class AlbumInfo(_message.Message):
     first_taken_at: _builtins.str
     """of its oldest picture or video, as in MediaInfo; "" if it has none"""
     last_taken_at: _builtins.str
+    change_token: _builtins.str
+    """for if_match in DeleteAlbum"""
     def __init__(
         self,
         *,
@@ -6832,10 +6973,11 @@ class AlbumInfo(_message.Message):
         cover_version: _builtins.int = ...,
         first_taken_at: _builtins.str = ...,
         last_taken_at: _builtins.str = ...,
+        change_token: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["album_id", b"album_id", "cover_file_id", b"cover_file_id", "cover_version", b"cover_version", "created_at", b"created_at", "file_count", b"file_count", "first_taken_at", b"first_taken_at", "folder_count", b"folder_count", "has_link", b"has_link", "is_selection", b"is_selection", "last_taken_at", b"last_taken_at", "name", b"name", "size_bytes", b"size_bytes"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["album_id", b"album_id", "change_token", b"change_token", "cover_file_id", b"cover_file_id", "cover_version", b"cover_version", "created_at", b"created_at", "file_count", b"file_count", "first_taken_at", b"first_taken_at", "folder_count", b"folder_count", "has_link", b"has_link", "is_selection", b"is_selection", "last_taken_at", b"last_taken_at", "name", b"name", "size_bytes", b"size_bytes"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -7083,17 +7225,21 @@ class DeleteAlbumRequest(_message.Message):
 
     SESSION_TOKEN_FIELD_NUMBER: _builtins.int
     ALBUM_ID_FIELD_NUMBER: _builtins.int
+    IF_MATCH_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     album_id: _builtins.str
+    if_match: _builtins.str
+    """the change_token of its AlbumInfo"""
     def __init__(
         self,
         *,
         session_token: _builtins.str = ...,
         album_id: _builtins.str = ...,
+        if_match: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["album_id", b"album_id", "session_token", b"session_token"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["album_id", b"album_id", "if_match", b"if_match", "session_token", b"session_token"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -12198,20 +12344,24 @@ class RemoveUserRequest(_message.Message):
     ADMIN_KEY_FIELD_NUMBER: _builtins.int
     USER_FIELD_NUMBER: _builtins.int
     CONFIRMATION_FIELD_NUMBER: _builtins.int
+    IF_MATCH_FIELD_NUMBER: _builtins.int
     admin_key: _builtins.str
     user: _builtins.str
     confirmation: _builtins.str
     """the account's e-mail address"""
+    if_match: _builtins.str
+    """the change_token of the UserInfo that the admin saw"""
     def __init__(
         self,
         *,
         admin_key: _builtins.str = ...,
         user: _builtins.str = ...,
         confirmation: _builtins.str = ...,
+        if_match: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["admin_key", b"admin_key", "confirmation", b"confirmation", "user", b"user"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["admin_key", b"admin_key", "confirmation", b"confirmation", "if_match", b"if_match", "user", b"user"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -16481,6 +16631,7 @@ class UserInfo(_message.Message):
     CLOSES_AT_FIELD_NUMBER: _builtins.int
     RESERVED_BYTES_FIELD_NUMBER: _builtins.int
     SESSIONS_FIELD_NUMBER: _builtins.int
+    CHANGE_TOKEN_FIELD_NUMBER: _builtins.int
     user_id: _builtins.str
     email: _builtins.str
     name: _builtins.str
@@ -16495,6 +16646,8 @@ class UserInfo(_message.Message):
     reserved_bytes: _builtins.int
     """for unfinished uploads"""
     sessions: _builtins.int
+    change_token: _builtins.str
+    """for if_match in RemoveUser"""
     def __init__(
         self,
         *,
@@ -16511,10 +16664,11 @@ class UserInfo(_message.Message):
         closes_at: _builtins.str = ...,
         reserved_bytes: _builtins.int = ...,
         sessions: _builtins.int = ...,
+        change_token: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["closes_at", b"closes_at", "created_at", b"created_at", "disabled_at", b"disabled_at", "disabled_reason", b"disabled_reason", "email", b"email", "file_count", b"file_count", "last_login", b"last_login", "name", b"name", "reserved_bytes", b"reserved_bytes", "sessions", b"sessions", "storage_allocated", b"storage_allocated", "storage_used", b"storage_used", "user_id", b"user_id"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["change_token", b"change_token", "closes_at", b"closes_at", "created_at", b"created_at", "disabled_at", b"disabled_at", "disabled_reason", b"disabled_reason", "email", b"email", "file_count", b"file_count", "last_login", b"last_login", "name", b"name", "reserved_bytes", b"reserved_bytes", "sessions", b"sessions", "storage_allocated", b"storage_allocated", "storage_used", b"storage_used", "user_id", b"user_id"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

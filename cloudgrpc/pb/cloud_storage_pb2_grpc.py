@@ -2765,6 +2765,11 @@ class HistoryServiceStub:
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.EmptyTrashRequest.SerializeToString,
                 response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.EmptyTrashResponse.FromString,
                 _registered_method=True)
+        self.PreviewDeletion = channel.unary_unary(
+                '/cloudstorage.HistoryService/PreviewDeletion',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.PreviewDeletionRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.PreviewDeletionResponse.FromString,
+                _registered_method=True)
         self.PreviewRewind = channel.unary_unary(
                 '/cloudstorage.HistoryService/PreviewRewind',
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.PreviewRewindRequest.SerializeToString,
@@ -2865,6 +2870,13 @@ class HistoryServiceServicer:
 
     def EmptyTrash(self, request, context):
         """Permanently delete everything in the trash.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def PreviewDeletion(self, request, context):
+        """Count what a permanent deletion would destroy, and return the change token that limits it to that.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -2972,6 +2984,11 @@ def add_HistoryServiceServicer_to_server(servicer, server):
                     servicer.EmptyTrash,
                     request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.EmptyTrashRequest.FromString,
                     response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.EmptyTrashResponse.SerializeToString,
+            ),
+            'PreviewDeletion': grpc.unary_unary_rpc_method_handler(
+                    servicer.PreviewDeletion,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.PreviewDeletionRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.PreviewDeletionResponse.SerializeToString,
             ),
             'PreviewRewind': grpc.unary_unary_rpc_method_handler(
                     servicer.PreviewRewind,
@@ -3232,6 +3249,33 @@ class HistoryService:
             '/cloudstorage.HistoryService/EmptyTrash',
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.EmptyTrashRequest.SerializeToString,
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.EmptyTrashResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def PreviewDeletion(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.HistoryService/PreviewDeletion',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.PreviewDeletionRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.PreviewDeletionResponse.FromString,
             options,
             channel_credentials,
             insecure,

@@ -928,6 +928,8 @@ class HistoryServiceStub:
     """Restore everything that was moved to the trash since a moment, as RestoreFile does with make_room."""
     EmptyTrash: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.EmptyTrashRequest, _cloud_storage_pb2.EmptyTrashResponse]
     """Permanently delete everything in the trash."""
+    PreviewDeletion: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.PreviewDeletionRequest, _cloud_storage_pb2.PreviewDeletionResponse]
+    """Count what a permanent deletion would destroy, and return the change token that limits it to that."""
     PreviewRewind: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.PreviewRewindRequest, _cloud_storage_pb2.PreviewRewindResponse]
     """--- Rewind ---
 
@@ -977,6 +979,8 @@ class HistoryServiceAsyncStub(HistoryServiceStub):
     """Restore everything that was moved to the trash since a moment, as RestoreFile does with make_room."""
     EmptyTrash: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.EmptyTrashRequest, _cloud_storage_pb2.EmptyTrashResponse]  # type: ignore[assignment]
     """Permanently delete everything in the trash."""
+    PreviewDeletion: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.PreviewDeletionRequest, _cloud_storage_pb2.PreviewDeletionResponse]  # type: ignore[assignment]
+    """Count what a permanent deletion would destroy, and return the change token that limits it to that."""
     PreviewRewind: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.PreviewRewindRequest, _cloud_storage_pb2.PreviewRewindResponse]  # type: ignore[assignment]
     """--- Rewind ---
 
@@ -1071,6 +1075,14 @@ class HistoryServiceServicer(metaclass=_abc_1.ABCMeta):
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.EmptyTrashResponse, _abc.Awaitable[_cloud_storage_pb2.EmptyTrashResponse]]:
         """Permanently delete everything in the trash."""
+
+    @_abc_1.abstractmethod
+    def PreviewDeletion(
+        self,
+        request: _cloud_storage_pb2.PreviewDeletionRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.PreviewDeletionResponse, _abc.Awaitable[_cloud_storage_pb2.PreviewDeletionResponse]]:
+        """Count what a permanent deletion would destroy, and return the change token that limits it to that."""
 
     @_abc_1.abstractmethod
     def PreviewRewind(

@@ -272,12 +272,12 @@ def test_at_a_prompt_deleting_much_for_good_is_asked_about(alice: Person, hers: 
     prompt = alice.terminal()
     for answer in ("\n", "n\n", "maybe\n", "\x04"):
         prompt.give("rm -r --permanent a b folder")
-        prompt.expect_exact("Permanently delete 2 files and 1 folder and its contents?")
+        prompt.expect_exact("Permanently delete 2 files and 1 folder and its contents (2 files in total, 2 B)?")
         prompt.send(answer)
         prompt.expect_exact("Nothing was deleted.")
     assert paths(hers) == everything
     prompt.give("rm -r --permanent folder")
-    prompt.expect_exact("Permanently delete /folder/ and its contents? This cannot be undone. [y/N]")
+    prompt.expect_exact("Permanently delete /folder/ and its contents (0 files in total, 0 B)? This cannot be undone.")
     prompt.sendline("yes")
     for words, last in (("rm --permanent a", "/a"), ("rm --yes --permanent b c", "/c"), ("delete d --permanent", "/d")):
         prompt.give(words)

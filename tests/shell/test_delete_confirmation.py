@@ -7,7 +7,7 @@ import sys
 
 import pytest
 
-from cloudgrpc.shell.files.removal import agreed_to_delete
+from cloudgrpc.shell.files.confirmation import agreed_to_delete, needs_confirmation
 
 pytestmark = pytest.mark.quick
 
@@ -22,4 +22,5 @@ def test_deleting_a_folder_or_several_files_permanently_needs_a_yes(monkeypatch,
     monkeypatch.setattr(sys, "stderr", Terminal())
     for typed, is_confirmed in {"y\n": True, "n\n": False, "\n": False, "": False}.items():
         monkeypatch.setattr(sys, "stdin", Terminal(typed))
-        assert agreed_to_delete(paths) is is_confirmed, typed
+        assert needs_confirmation(paths)
+        assert agreed_to_delete(paths, []) is is_confirmed, typed

@@ -64,7 +64,7 @@ _RULES = {
         CancelPayment ClaimPayment IssueGiftVoucher RedeemVoucher AddPasskey""",
     ("SESSION_OR_KEY", "READS"): """DownloadFile DownloadFiles ListFiles GetFileMetadata ResolvePath SearchFiles
         GetSharedFiles ListPhotoMonths ListPhotos ListRecentFiles ListFavourites FindContents OpenShare ListTrash
-        ListVersions PreviewRewind GetPhotoDetails
+        ListVersions PreviewRewind PreviewDeletion GetPhotoDetails
         GetUpload ListUploads GetStorageInfo GetStorageUsage ListDirectNodes GetDownloadTickets""",
     ("SESSION_OR_KEY", "WRITES"): """UploadFile UploadFiles CreateFolder DeleteFile DeleteFolder MoveFile RenameFile
         SetCaptions CopyFile SetAttributes SetFavourite RestoreFile RestoreSince EmptyTrash RestoreVersion DeleteVersion
@@ -518,6 +518,9 @@ RPCS: dict[str, Rpc] = {
     ),
     "HistoryService/Rewind": _session(lambda p: pb.RewindRequest(session_token=p.token, moment=_just_now())),
     "HistoryService/DismissMassChange": _session(lambda p: pb.DismissMassChangeRequest(session_token=p.token)),
+    "HistoryService/PreviewDeletion": _ones_own(
+        lambda p: pb.PreviewDeletionRequest(session_token=p.token, older_versions_of=p.file_id)
+    ),
     "HistoryService/EmptyTrash": _session(lambda p: pb.EmptyTrashRequest(session_token=p.token)),
     "HistoryService/ListVersions": _ones_own(
         lambda p: pb.ListVersionsRequest(session_token=p.token, file_id=p.file_id)

@@ -194,7 +194,7 @@ def check_random_rewind(database: Meta, chance: random.Random) -> None:
     before = tree_of(database, ada.root_id)
     folder_ids = [entry_id for entry_id, version_id in before.values() if version_id is None]
     job = database.read(rewinding.job_for, ada, chance.choice(["", "", *folder_ids[:2]]), moment)
-    listed, _ = database.read(rewinding.preview, job)
+    listed, *_ = database.read(rewinding.preview, job)
     while (plan := database.read(rewinding.plan, job)).steps:
         assert database.run(rewinding.take, plan, plan.steps[:1], LIMITS).taken_count == 1
         assert all(visible(top_id) <= seen for top_id, seen in shown.items())

@@ -100,7 +100,7 @@ def test_a_person_is_asked_before_the_trash_is_emptied(alice: Person, hers: User
     prompt = alice.terminal()
     for answer in ("n", ""):
         prompt.give("trash empty")
-        prompt.expect_exact("Permanently delete 1 file or folder (1000 B)? [y/N]")
+        prompt.expect_exact("Permanently delete 1 file in the trash (1000 B)? This cannot be undone. [y/N]")
         prompt.sendline(answer)
         prompt.expect_exact("Nothing was deleted.")
     assert trashed(alice) == ["/a"]
@@ -116,13 +116,65 @@ def test_what_was_restored_while_a_person_was_asked_is_not_deleted(alice: Person
     for file_id in ids:
         hers.delete(file_id)
     terminal = alice.terminal("trash", "rm", "a", "b")
-    terminal.expect_exact("Permanently delete 2 files? This cannot be undone. [y/N]")
+    terminal.expect_exact("Permanently delete 2 files (2 B)? This cannot be undone. [y/N]")
     alice.here("restore", "a")
     terminal.sendline("y")
     terminal.expect_exact("Permanently deleted /b.")
     terminal.expect_exact("/a is not in the trash.")
     assert terminal.left() == Exit.NOT_FOUND
     assert hers.names() == ["a"]
+
+
+def test_trash_empty_asks_again_if_trash_changed(alice: Person, hers: User) -> None:
+    hers.delete(hers.upload("a", b"x" * 100).file_id)
+    terminal = alice.terminal("trash", "empty")
+    terminal.expect_exact("1 file in the trash (100 B)")
+    hers.delete(hers.upload("unseen", b"x" * 200).file_id)
+    terminal.sendline("y")
+    terminal.expect_exact("2 files in the trash (300 B)")
+    assert len(trashed(alice)) == 2
+    terminal.sendline("y")
+    assert terminal.left() == Exit.OK
+    assert trashed(alice) == []
+
+
+def test_rm_permanent_spares_folder_that_changed_during_confirmation(alice: Person, hers: User) -> None:
+    busy_id = hers.mkdir("busy")
+    hers.upload("nested", b"x" * 100, folder=hers.mkdir("idle"))
+    terminal = alice.terminal("rm", "-r", "--permanent", "busy", "idle/nested", "idle")
+    terminal.expect_exact("(1 file in total, 100 B)")
+    hers.upload("unseen", b"x", folder=busy_id)
+    terminal.sendline("y")
+    assert terminal.left() == Exit.CONFLICT
+    assert hers.names(busy_id) == ["unseen"]
+    assert hers.storage().used_bytes == 1
+
+
+def test_versions_rm_asks_again_if_file_was_overwritten(alice: Person, hers: User) -> None:
+    hers.upload("plan", b"x" * 100)
+    hers.upload("plan", b"x" * 200)
+    terminal = alice.terminal("versions", "rm", "/", "--older")
+    terminal.expect_exact("1 previous version in / (100 B)")
+    hers.upload("plan", b"?")
+    terminal.sendline("y")
+    terminal.expect_exact("2 previous versions in / (300 B)")
+    terminal.sendline("n")
+    assert terminal.left() == Exit.OK
+    assert hers.storage().used_bytes == 301
+
+
+def test_rewind_shows_new_preview_if_folder_changed(alice: Person, hers: User) -> None:
+    hers.upload("seen", b"x")
+    terminal = alice.terminal("rewind", "/", "--to", "1h")
+    terminal.expect_exact("[y/N]")
+    hers.upload("unseen", b"x")
+    terminal.sendline("y")
+    terminal.expect_exact("/unseen")
+    terminal.expect_exact("[y/N]")
+    assert hers.names() == ["seen", "unseen"]
+    terminal.sendline("y")
+    assert terminal.left() == Exit.OK
+    assert hers.names() == []
 
 
 # Restoring

@@ -137,9 +137,9 @@ class UserAdmin:
         account_id = await self._db.run(account_admin.rename, user, name, address, operator.name, VISITOR.get())
         return await self._db.read(users.user_of, account_id)
 
-    async def remove(self, user: str, confirmation: str, operator: Operator) -> None:
-        """Remove an account permanently. Raises: InvalidField, UserUnknown, PaymentOpen."""
-        await self._db.run(account_admin.remove, user, confirmation, operator.name, VISITOR.get())
+    async def remove(self, user: str, confirmation: str, operator: Operator, if_match: str = "") -> None:
+        """Remove an account permanently. Raises: InvalidField, UserUnknown, PreconditionFailed, PaymentOpen."""
+        await self._db.run(account_admin.remove, user, confirmation, operator.name, VISITOR.get(), if_match)
 
 
 def _check_quota(quota_bytes: int) -> None:

@@ -48,6 +48,7 @@ class Preview:
     amounts: dict[str, Amount]
     # A link or share gets a file or folder back.
     reaches_others: bool
+    change_token: str
 
     @property
     def rewind_id(self) -> int:
@@ -86,7 +87,7 @@ class Rewinds:
         If `moment` is None, the rewind undoes the drive's last rewind.
         """
         job = await self._db.read(rewinding.job_for, person, folder_id, moment, options)
-        changes, reaches_others = await self._db.read(rewinding.preview, job)
+        changes, reaches_others, change_token = await self._db.read(rewinding.preview, job)
         shown = []
         counts = Counter[str]()
         amounts = defaultdict[str, Amount](Amount)
@@ -96,15 +97,17 @@ class Rewinds:
             if counts[change.action] <= SHOWN_CHANGES_PER_ACTION:
                 shown.append(change)
         last_began_at = await self._db.read(rewinding.last_began_at, person)
-        return Preview(job, last_began_at, shown, counts, amounts, reaches_others)
+        return Preview(job, last_began_at, shown, counts, amounts, reaches_others, change_token)
 
-    async def rewind(self, person: Person, folder_id: str, moment: int, options: Options = CAUTIOUS) -> Outcome:
+    async def rewind(
+        self, person: Person, folder_id: str, moment: int, options: Options = CAUTIOUS, if_match: str = ""
+    ) -> Outcome:
         """Begin a rewind, or continue an unfinished one with the same target.
 
-        Raises: RewindSuperseded, and see `rewinding.job_for`.
+        Raises: RewindSuperseded, PreconditionFailed, and see `rewinding.job_for`.
         """
         job = await self._db.read(rewinding.job_for, person, folder_id, moment, options)
-        return await self._work_on(job)
+        return await self._work_on(job, if_match)
 
     async def resume(self, person: Person, rewind_id: int) -> Outcome:
         """Continue the rewind of an earlier outcome, and never begin another. Raises: see `rewinding.begun_job`.
@@ -148,14 +151,14 @@ class Rewinds:
             with suppress(RewindSuperseded):
                 await self._work_on(job)
 
-    async def _work_on(self, job: Job) -> Outcome:
-        """Plan and take steps, up to the limit of one call. Raises: RewindSuperseded."""
+    async def _work_on(self, job: Job, if_match: str = "") -> Outcome:
+        """Plan and take steps, up to the limit of one call. Raises: RewindSuperseded, PreconditionFailed."""
         work = _Work()
         left_count = 0
         is_complete = False
         try:
             while True:
-                plan = await self._db.read(rewinding.plan, job, work.failed_ids)
+                plan = await self._db.read(rewinding.plan, job, work.failed_ids, if_match)
                 if job.is_undo and plan.was_rewinding and not plan.steps:
                     # There is nothing to take back yet, but the running rewind must stop.
                     progress = await self._db.run(rewinding.take, plan, [], self._limits)

@@ -10,11 +10,15 @@ from cloudgrpc.actions.files.files import limits_of
 from cloudgrpc.actions.page_tokens import read_token, write_token
 from cloudgrpc.core.files import paths
 from cloudgrpc.core.paging import check_page_size
-from cloudgrpc.meta.files import purging, trash
+from cloudgrpc.errors import InvalidField
+from cloudgrpc.meta.files import losses, purging, trash
 
 if TYPE_CHECKING:
+    from collections.abc import Sequence
+
     from cloudgrpc.config import Drive
     from cloudgrpc.meta.db import Database
+    from cloudgrpc.meta.files.losses import Loss
     from cloudgrpc.meta.files.trash import Emptied, Restored, RestoreTarget, Trashed
     from cloudgrpc.meta.files.tree import Person
 
@@ -84,9 +88,18 @@ class Trash:
         """Permanently delete one entry of the trash. Raises: NotInTrash."""
         await self._db.run(trash.purge, person, entry_id)
 
-    async def empty(self, person: Person) -> Emptied:
-        """Permanently delete everything that is in the trash now, in batches."""
-        until = await self._db.read(trash.last_trashed_at, person)
+    async def preview_purge(self, person: Person, entry_ids: Sequence[str]) -> Sequence[Loss]:
+        """Count what permanently deleting each entry would destroy, in the trash or not. Raises: InvalidField."""
+        if len(entry_ids) > MAX_PAGE_SIZE:
+            raise InvalidField(field="file_ids", reason=f"has more than {MAX_PAGE_SIZE} IDs")
+        return await self._db.read(losses.preview_entries, person, entry_ids)
+
+    async def preview_empty(self, person: Person) -> Loss:
+        return await self._db.read(losses.preview_trash, person)
+
+    async def empty(self, person: Person, if_match: str = "") -> Emptied:
+        """Permanently delete everything that is in the trash now, in batches. Raises: PreconditionFailed."""
+        until = await self._db.read(trash.last_trashed_at, person, if_match)
         entries = 0
         size = 0
         while (emptied := await self._db.run(trash.empty, person, until, TAKEN_AT_ONCE)).entries:

@@ -7,12 +7,13 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.actions.page_tokens import read_token, write_token
 from cloudgrpc.core.paging import check_page_size
-from cloudgrpc.meta.files import versions
+from cloudgrpc.meta.files import losses, versions
 from cloudgrpc.system import clock
 
 if TYPE_CHECKING:
     from cloudgrpc.config import Drive
     from cloudgrpc.meta.db import Database
+    from cloudgrpc.meta.files.losses import Loss
     from cloudgrpc.meta.files.tree import Person
     from cloudgrpc.meta.files.versions import Content, Deleted
 
@@ -49,13 +50,19 @@ class Versions:
         """Make an older version the newest again, and return its new number. Raises: see `versions.restore`."""
         return await self._db.run(versions.restore, person, file_id, number, expected_version, self._keep)
 
-    async def delete(self, person: Person, file_id: str, number: int) -> None:
+    async def delete(self, person: Person, file_id: str, number: int, if_match: str = "") -> None:
         """Delete one version of a file. Raises: see `versions.delete`."""
-        await self._db.run(versions.delete, person, file_id, number)
+        await self._db.run(versions.delete, person, file_id, number, if_match)
 
-    async def delete_older(self, person: Person, entry_id: str) -> Deleted:
-        """Delete the older versions of a file, or of all files below a folder. Raises: Missing, OwnerOnly."""
-        found = await self._db.read(versions.files_with_older, person, entry_id)
+    async def preview_delete_older(self, person: Person, entry_id: str) -> Loss:
+        return await self._db.read(losses.preview_previous_versions, person, entry_id)
+
+    async def delete_older(self, person: Person, entry_id: str, if_match: str = "") -> Deleted:
+        """Delete the older versions of a file, or of all files below a folder.
+
+        Raises: Missing, OwnerOnly, PreconditionFailed.
+        """
+        found = await self._db.read(versions.files_with_older, person, entry_id, if_match)
         batches = [
             await self._db.run(versions.delete_older, person, entry_id, found[start : start + PRUNED_AT_ONCE])
             for start in range(0, len(found), PRUNED_AT_ONCE)

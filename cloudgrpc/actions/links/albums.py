@@ -38,8 +38,8 @@ class Albums:
         name = "" if name is None else check_album_name(name)
         return await self._db.run(albums.change, person, album_id, name, added, removed)
 
-    async def delete(self, person: Person, album_id: str) -> None:
-        await self._db.run(links.delete_album, person, album_id)
+    async def delete(self, person: Person, album_id: str, if_match: str = "") -> None:
+        await self._db.run(links.delete_album, person, album_id, if_match)
 
     async def find(self, person: Person, album_id: str) -> ListedAlbum:
         return await self._db.read(albums.find, person, album_id)

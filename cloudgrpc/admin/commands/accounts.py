@@ -258,7 +258,7 @@ def _remove(client: AdminClient, args: argparse.Namespace) -> None:
         print("Its files, shares, links and quota are deleted permanently. `user disable` would keep them.")
         if not terminal.confirm_by_name("Type the address to remove the account: ", user.email):
             return
-    client.remove_user(user)
+    client.remove_user(user, if_match="" if args.yes else user.change_token)
     common.print_status(f"Removed {user.email} and its files.")
 
 

@@ -13,6 +13,9 @@ if TYPE_CHECKING:
 
 Action = Literal["reverted", "restored", "moved", "trashed", "lost", "withheld", "kept"]
 
+# The other actions leave an entry as it is.
+CHANGING_ACTIONS = frozenset({"reverted", "restored", "moved", "trashed"})
+
 
 @dataclass(frozen=True, slots=True)
 class Amount:
@@ -53,6 +56,20 @@ def changes_of(simulation: Simulation, unchanged: Mapping[str, Amount]) -> list[
                 amounts[action, named_id] += Amount(1, state.size_bytes)
     changes = [_change(simulation, action, entry_id, amount) for (action, entry_id), amount in amounts.items()]
     return sorted(changes, key=lambda change: (change.path, change.action))
+
+
+def affected_states(simulation: Simulation) -> list[tuple[object, ...]]:
+    """Return the present state of each entry that a rewind changes, with the action, in a fixed order.
+
+    Entries that stay as they are don't count, so a phone that is backing up photos doesn't outdate a preview.
+    """
+    affected: list[tuple[object, ...]] = []
+    for entry_id in sorted(simulation.after.states):
+        for action, _ in _effects(simulation, entry_id):
+            if action in CHANGING_ACTIONS:
+                state = simulation.before.states[entry_id]
+                affected.append((entry_id, action, state.place, state.version_id))
+    return affected
 
 
 def _effects(simulation: Simulation, entry_id: str) -> Iterator[tuple[Action, str]]:

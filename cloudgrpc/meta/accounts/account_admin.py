@@ -27,6 +27,7 @@ from cloudgrpc.meta.accounts.models import Account, Session
 from cloudgrpc.meta.database import revocations
 from cloudgrpc.meta.db import locked, now
 from cloudgrpc.meta.events import events
+from cloudgrpc.meta.files import preconditions
 from cloudgrpc.meta.payments.models import Payment
 from cloudgrpc.meta.sharing import share_names
 from cloudgrpc.meta.sharing.models import Share
@@ -89,18 +90,19 @@ def rename(user: str, full_name: str, email: str, operator: str, visitor: Visito
     return str(account.account_id)
 
 
-def remove(user: str, confirmation: str, operator: str, visitor: Visitor) -> None:
+def remove(user: str, confirmation: str, operator: str, visitor: Visitor, if_match: str = "") -> None:
     """Remove an account and the shares that it received.
 
     Unlike closing by the owner, this has no grace period. `confirmation` is the account's address, which the operator
     types as a guard against removing the wrong account.
-    Raises: UserUnknown, InvalidField, PaymentOpen.
+    Raises: UserUnknown, InvalidField, PreconditionFailed, PaymentOpen.
     """
     # While this lock is held, no payment begins.
     overcommit.lock_quotas()
     account = _locked(user)
     if confirmation.strip().lower() != account.email:
         raise InvalidField(field="confirmation", reason=faults.NotConfirmed())
+    preconditions.check(if_match, lambda: users.change_tokens([account])[account.account_id], account.email)
     # Anybody can order a transfer, so only a claimed one stands in the way.
     is_unclaimed = (Payment.mode == TRANSFER) & Payment.claimed_at.is_null()
     if (

@@ -13,7 +13,7 @@ from cloudgrpc.meta.accounts import sessions
 from cloudgrpc.meta.accounts.models import Account, Session
 from cloudgrpc.meta.db import now, prefer_indexes, rows
 from cloudgrpc.meta.events import event_lists
-from cloudgrpc.meta.files import descriptions, storage_use, totals, tree
+from cloudgrpc.meta.files import descriptions, preconditions, stamps, storage_use, totals, tree
 from cloudgrpc.meta.files.models import DriveTotal, Entry
 from cloudgrpc.meta.payments.models import Payment
 from cloudgrpc.text.collation import fold
@@ -53,6 +53,7 @@ class User:
     # Files in the trash do not count.
     files: int
     sessions: int
+    change_token: str
 
 
 @dataclass(frozen=True)
@@ -122,6 +123,18 @@ def user_of(account_id: str) -> User:
     return _users([Account.get_by_id(account_id)])[0]
 
 
+def change_tokens(accounts: Sequence[Account]) -> dict[str, str]:
+    """Return the change tokens that guard the deletion of these accounts, by account ID."""
+    root_stamps = dict[str, int]()
+    for batch in tree.batches([account.root_id for account in accounts]):
+        root_stamps |= dict(rows(Entry.select(Entry.entry_id, Entry.stamp).where(Entry.entry_id.in_(batch))))
+    fingerprint = stamps.fingerprint()
+    return {
+        account.account_id: preconditions.account_token(account, root_stamps.get(account.root_id, 0), fingerprint)
+        for account in accounts
+    }
+
+
 def details(user: str, max_files: int, max_payments: int, max_events: int) -> Details:
     """Return an account with its newest activity. `user` is its ID or e-mail address. Raises: UserUnknown."""
     account = find(user)
@@ -161,11 +174,13 @@ def _users(accounts: Sequence[Account]) -> list[User]:
         )
         file_counts |= _files_of(batch)
         trashed_counts |= _trashed_files_of(batch)
+    tokens = change_tokens(accounts)
     return [
         User(
             one,
             file_counts.get(one.account_id, 0) - trashed_counts.get(one.account_id, 0),
             session_counts.get(one.account_id, 0),
+            tokens[one.account_id],
         )
         for one in accounts
     ]

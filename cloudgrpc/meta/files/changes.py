@@ -13,7 +13,7 @@ from cloudgrpc.errors import FolderCycle, FolderNotEmpty, Missing, NameTaken, Ot
 from cloudgrpc.meta.accounts import quota
 from cloudgrpc.meta.db import now, rows
 from cloudgrpc.meta.events import events
-from cloudgrpc.meta.files import entry_updates, totals, tree
+from cloudgrpc.meta.files import entry_updates, preconditions, totals, tree
 from cloudgrpc.meta.files.descriptions import Folder
 from cloudgrpc.meta.files.entry_updates import DropEntries, MoveEntry, PurgeEntry, TrashEntry
 from cloudgrpc.meta.files.models import Entry, Version
@@ -47,6 +47,8 @@ class Removal:
     is_of_folder: bool = False
     # A folder must be empty.
     only_empty: bool = False
+    # The change token that the entry must have. "" allows any.
+    if_match: str = ""
 
     @property
     def what(self) -> str:
@@ -123,7 +125,7 @@ def trash(person: Person, entry_id: str, conditions: Removal = ANY) -> bool:
     """Move a file, or a folder with everything in it, to its owner's trash. Return False if it was purged instead.
 
     Raises: Missing (also if the entry is already in the trash), InvalidField for the root folder, ReadOnlyShare,
-    OwnerOnly, VersionMoved, FolderNotEmpty.
+    OwnerOnly, VersionMoved, FolderNotEmpty, PreconditionFailed.
     """
     entry = reach_to_change(person, entry_id, conditions.what).check_movable("file_id")
     # An access key for backups bypasses the trash in its owner's drive.
@@ -265,9 +267,13 @@ def _check_fits(moved: Reached, target: Reached, name: str, limits: Limits) -> N
 
 
 def check_removal(entry: Entry, conditions: Removal) -> None:
-    """Check that an entry meets the conditions of its deletion. Raises: Missing, VersionMoved, FolderNotEmpty."""
+    """Check that an entry meets the conditions of its deletion. The caller must have locked the drive.
+
+    Raises: Missing, VersionMoved, PreconditionFailed, FolderNotEmpty.
+    """
     if conditions.is_of_folder and entry.kind != "folder":
         raise Missing(what=f"{conditions.what} {entry.entry_id}")
     check_version(entry.version_id, entry.name, conditions.expected_version)
+    preconditions.check(conditions.if_match, lambda: preconditions.entry_token(entry), entry.name)
     if conditions.only_empty and Entry.get_or_none(Entry.parent == entry.entry_id) is not None:
         raise FolderNotEmpty(name=entry.name)

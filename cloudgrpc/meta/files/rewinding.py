@@ -16,7 +16,7 @@ from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core import faults, jobs
 from cloudgrpc.core.accounts.notices import RewoundByDevice
 from cloudgrpc.core.clock import DAY_US
-from cloudgrpc.core.files.rewind_changes import Amount, changes_of
+from cloudgrpc.core.files.rewind_changes import Amount, affected_states, changes_of
 from cloudgrpc.core.files.rewinding import CAUTIOUS, REWIND_DAYS, Facts, Options, Planner, Request
 from cloudgrpc.core.units import to_protocol_precision
 from cloudgrpc.errors import (
@@ -41,6 +41,8 @@ from cloudgrpc.meta.files import (
     former_states,
     holds,
     mass_changes,
+    preconditions,
+    stamps,
     trash,
     tree,
     versions,
@@ -179,21 +181,31 @@ def abandoned(account_id: str) -> Job | None:
     return _stored_job(row)
 
 
-def preview(job: Job) -> tuple[list[Change], bool]:
-    """Return what a rewind changes, and whether a link or share gets anything back. Raises: Missing."""
+def preview(job: Job) -> tuple[list[Change], bool, str]:
+    """Return a rewind's changes, whether a link or share gets anything back, and its change token. Raises: Missing."""
     simulation = _simulate(job, failed_ids=frozenset())
     unchanged = {
         folder_id: Amount(file_count, int(size_bytes or 0))
         for folder_id, file_count, size_bytes in _unchanged_files(job.account_id, job.target_at)
     }
-    return changes_of(simulation, unchanged), simulation.reaches_others
+    return changes_of(simulation, unchanged), simulation.reaches_others, _change_token(simulation)
 
 
-def plan(job: Job, failed_ids: Set[str] = frozenset()) -> Plan:
-    """Return the steps that are left, except those of the entries in `failed_ids`. Raises: Missing."""
+def plan(job: Job, failed_ids: Set[str] = frozenset(), if_match: str = "") -> Plan:
+    """Return the steps that are left, except those of the entries in `failed_ids`.
+
+    `if_match` is the preview's change token. It's checked only until the rewind begins, because from then on each step
+    spares what others have changed.
+
+    Raises: Missing, PreconditionFailed.
+    """
     audiences_added_at = audiences.last_added_at(job.account_id)
     was_rewinding = _is_rewinding(job)
     simulation = _simulate(job, failed_ids)
+    # A running rewind outdates every preview of its undo, but it must be possible to stop it.
+    stops_running_rewind = job.is_undo and was_rewinding
+    if if_match and not stops_running_rewind and last_began_at(job) != job.began_at:
+        preconditions.check(if_match, lambda: _change_token(simulation), name="")
     return Plan(job, simulation.steps, "withheld" in simulation.left_out.values(), audiences_added_at, was_rewinding)
 
 
@@ -244,6 +256,10 @@ def finish(job: Job, *, is_complete: bool) -> None:
     queue.remove(jobs.REWIND, job.account_id)
     has_undone_all = is_complete and job.folder_id == job.root_id
     mass_changes.recount(job.account_id, rewound_to=job.target_at if has_undone_all else None)
+
+
+def _change_token(simulation: Simulation) -> str:
+    return stamps.digest(affected_states(simulation), simulation.reaches_others)
 
 
 def _is_rewinding(person: Person) -> bool:

@@ -30,7 +30,7 @@ from cloudgrpc.meta import prepared
 from cloudgrpc.meta.clock.confirmed import confirmed_now
 from cloudgrpc.meta.db import rows
 from cloudgrpc.meta.events import events
-from cloudgrpc.meta.files import audiences, changes, displaced, entry_updates, mass_changes, tree
+from cloudgrpc.meta.files import audiences, changes, displaced, entry_updates, mass_changes, preconditions, stamps, tree
 from cloudgrpc.meta.files.entry_updates import RestoreEntry
 from cloudgrpc.meta.files.models import DisplacedEntry, Entry, Version
 from cloudgrpc.meta.prepared import records
@@ -61,6 +61,7 @@ class Trashed:
     mime_type: str
     # This is the size of the files below a folder.
     total_bytes: int
+    change_token: str
     # This is set if the entry lies in somebody else's trash. `path` is then as in `Reached.seen_path`.
     owner_email: str = ""
 
@@ -78,6 +79,7 @@ class _Row:
     total_bytes: int
     account_id: str
     trashed_from_id: str | None
+    stamp: int
 
 
 @dataclass(frozen=True)
@@ -140,7 +142,7 @@ def page(
     query = (
         Entry.select(Entry.entry_id, Entry.name, Entry.kind, place.alias("folder_path"), at.alias("deleted_at"))
         .select_extend(Version.size_bytes, Version.mime_type, Entry.entry_number, Entry.total_bytes)
-        .select_extend(Entry.account, Entry.trashed_from_id)
+        .select_extend(Entry.account, Entry.trashed_from_id, Entry.stamp)
         .join(Version, JOIN.LEFT_OUTER, on=(Version.version_id == Entry.version_id))
         .order_by(at.desc(), Entry.entry_id.desc())
         .limit(limit + 1)
@@ -153,7 +155,8 @@ def page(
         query = query.where((at <= moment) & ((at < moment) | (Entry.entry_id < entry_id)))
     found = sorted((row for one in sources for row in records(_Row, query.where(one))), key=_position, reverse=True)
     origin = functools.cache(lambda from_id: shared_trash.origin(person, from_id))
-    views = [_view(row, person, origin) for row in found[:limit]]
+    fingerprint = stamps.fingerprint()
+    views = [_view(row, person, origin, fingerprint) for row in found[:limit]]
     count = how_many_fit(len(one.path.encode()) if one else 0 for one in views)
     return list(filter(None, views[:count])), _position(found[count - 1]) if len(found) > count else None
 
@@ -243,8 +246,16 @@ def restore_since(
     return Restored(restored, displaced_count, len(recent) - restored), following
 
 
-def last_trashed_at(person: Person) -> int:
-    """Return the latest moment in the person's trash. It lies in the future if the clock was ahead."""
+def last_trashed_at(person: Person, if_match: str = "") -> int:
+    """Return the latest moment in the person's trash. It lies in the future if the clock was ahead.
+
+    `if_match` is checked in the same snapshot. `empty` spares whatever enters the trash after the returned moment, so
+    each of its transactions deletes only what the token covers.
+
+    Raises: AccessKeyConfined, PreconditionFailed.
+    """
+    check_unconfined(person)
+    preconditions.check(if_match, lambda: preconditions.trash_token(person.account_id), name="")
     mine = (Entry.account == person.account_id) & Entry.trashed_at.is_null(False)
     return int(Entry.select(fn.MAX(Entry.trashed_at)).where(mine).scalar() or 0)
 
@@ -290,7 +301,7 @@ def _position(row: _Row) -> tuple[int, str]:
     return row.deleted_at, row.entry_id
 
 
-def _view(row: _Row, person: Person, origin_of: Callable[[str], Origin | None]) -> Trashed | None:
+def _view(row: _Row, person: Person, origin_of: Callable[[str], Origin | None], fingerprint: str) -> Trashed | None:
     """Convert a row of the trash for the person's list. Return None if they may no longer restore it.
 
     An entry in somebody else's trash is one that the person deleted in a share. `origin_of` gives its former folder as
@@ -313,6 +324,7 @@ def _view(row: _Row, person: Person, origin_of: Callable[[str], Origin | None]) 
         number=row.entry_number,
         mime_type=row.mime_type or "",
         total_bytes=row.total_bytes,
+        change_token=preconditions.listed_entry_token(row.entry_id, row.stamp, row.deleted_at, fingerprint),
         owner_email=owner_email,
     )
 

@@ -22,7 +22,7 @@ from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.db import now, rows
 from cloudgrpc.meta.encryption import sealing
 from cloudgrpc.meta.events import events
-from cloudgrpc.meta.files import audiences, authors, auto_free, digests, entry_updates, holds, tree
+from cloudgrpc.meta.files import audiences, authors, auto_free, digests, entry_updates, holds, preconditions, tree
 from cloudgrpc.meta.files.changes import check_version, discard, reach_to_change, record
 from cloudgrpc.meta.files.entry_updates import RewindVersion, SetVersion, VersionCause
 from cloudgrpc.meta.files.models import Entry, Version
@@ -52,6 +52,16 @@ class Content:
     is_extra: bool = False
     # A link or share of the file has never shown this version, and would once it is restored. Only the owner is told.
     is_unpublished: bool = False
+    change_token: str = ""
+
+
+@dataclass(frozen=True, slots=True)
+class PreviousVersion:
+    file_id: str
+    newest_id: str
+    version_id: str
+    size_bytes: int
+    is_extra: bool
 
 
 @dataclass(frozen=True)
@@ -98,6 +108,7 @@ def page(person: Person, file_id: str, before: int | None, limit: int) -> tuple[
             attributes=_attributes(one),
             is_extra=one.is_extra,
             is_unpublished=one.number in unpublished,
+            change_token=_version_token(one, file),
         )
         for one in found[:limit]
     ]
@@ -179,39 +190,59 @@ def record_rewind(update: RewindVersion) -> None:
     record(restored, owner, owner.account_id, change=change)
 
 
-def delete(person: Person, file_id: str, number: int) -> None:
+def delete(person: Person, file_id: str, number: int, if_match: str = "") -> None:
     """Permanently delete an older version of the person's own file.
 
-    Raises: Missing, VersionUnknown, OwnerOnly, VersionNewest.
+    Raises: Missing, VersionUnknown, OwnerOnly, VersionNewest, PreconditionFailed.
     """
     file = _reach_to_change(person, file_id).check_own()
     version = _version(person, file, number)
     if version.version_id == file.version_id:
         raise VersionNewest(name=file.name, version=number)
+    preconditions.check(if_match, lambda: _version_token(version, file), file.name)
     size = discard(file.owner_id, [version.version_id])
     deleted = kinds.VersionDeleted(path=file.owner_path, file_id=file.entry_id, version=number, bytes=size)
     record(deleted, person, file.owner_id)
 
 
-def files_with_older(person: Person, entry_id: str) -> list[str]:
-    """Return the files that have older versions, at or below an entry of the person. Raises: Missing, OwnerOnly."""
+def list_previous(person: Person, entry_id: str) -> list[PreviousVersion]:
+    """Return the previous versions of the files at or below an entry of the person. Raises: Missing, OwnerOnly."""
     found = tree.below(Entry.entry_id == tree.reach(person, entry_id).check_own().entry_id)
     is_older = (Version.entry == Entry.entry_id) & (Version.version_id != Entry.version_id)
-    return [one for (one,) in rows(tree.entries_of(found, Entry.entry_id).join(Version, on=is_older).distinct())]
+    columns = Entry.entry_id, Entry.version_id, Version.version_id, Version.size_bytes, Version.is_extra
+    return [PreviousVersion(*row) for row in rows(tree.entries_of(found, *columns).join(Version, on=is_older))]
 
 
-def delete_older(person: Person, entry_id: str, file_ids: Sequence[str]) -> Deleted:
-    """Permanently delete the older versions of files that `files_with_older` found, if they are still below the entry.
+def previous_token(previous: Sequence[PreviousVersion]) -> str:
+    return preconditions.versions_token((version.version_id, version.newest_id) for version in previous)
+
+
+def files_with_older(person: Person, entry_id: str, if_match: str = "") -> list[tuple[str, str]]:
+    """Return the files that have previous versions at or below an entry, each with the ID of its newest version.
+
+    Raises: Missing, OwnerOnly, PreconditionFailed.
+    """
+    previous = list_previous(person, entry_id)
+    preconditions.check(if_match, lambda: previous_token(previous), name="")
+    return list(dict.fromkeys((version.file_id, version.newest_id) for version in previous))
+
+
+def delete_older(person: Person, entry_id: str, files: Sequence[tuple[str, str]]) -> Deleted:
+    """Permanently delete the older versions of files that `files_with_older` found.
+
+    A file is spared if it has left the entry or got a new version since then.
 
     Raises: Missing, OwnerOnly.
     """
     top = reach_to_change(person, entry_id).check_own().check_writable()
     count = 0
     size = 0
-    for file_id in file_ids:
+    for file_id, newest_id in files:
         if not tree.is_within(top.entry_id, file_id):
             continue
-        if older := _newest_first(top.owner_id, file_id)[1:]:
+        stored = _newest_first(top.owner_id, file_id)
+        older = stored[1:]
+        if older and stored[0].version_id == newest_id:
             count += len(older)
             size += discard(top.owner_id, [one.version_id for one in older])
     if count:
@@ -383,6 +414,10 @@ def _reach_to_change(person: Person, file_id: str) -> Reached:
     if file.is_folder:
         raise Missing(what=f"File {file_id}")
     return file
+
+
+def _version_token(version: Version, file: Reached) -> str:
+    return preconditions.versions_token([(version.version_id, file.version_id or "")])
 
 
 def _unpublished_numbers(file: Reached) -> set[int]:

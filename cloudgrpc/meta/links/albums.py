@@ -19,7 +19,7 @@ from cloudgrpc.errors import AlbumFull, AlbumUnknown, InvalidField, TooManyAlbum
 from cloudgrpc.meta.accounts import quota
 from cloudgrpc.meta.database import revocations
 from cloudgrpc.meta.db import now, rows
-from cloudgrpc.meta.files import descriptions, tree
+from cloudgrpc.meta.files import descriptions, stamps, tree
 from cloudgrpc.meta.files.ancestry import Ancestry
 from cloudgrpc.meta.files.models import Entry, Version
 from cloudgrpc.meta.files.searching import Found
@@ -58,6 +58,12 @@ class ListedAlbum:
     cover: File | None = None
     # These are the dates of the oldest and of the newest picture or video.
     taken_between: tuple[int, int] | None = None
+
+    @property
+    def change_token(self) -> str:
+        """The token that guards the album's deletion. It covers what the owner is shown."""
+        contents = self.file_count, self.folder_count, self.size_bytes
+        return stamps.digest(self.album_id, self.name, self.has_link, contents)
 
 
 def create(person: Person, name: str, entry_ids: Sequence[str]) -> ListedAlbum:

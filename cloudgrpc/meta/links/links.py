@@ -19,7 +19,7 @@ from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.database import revocations
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.events import events
-from cloudgrpc.meta.files import tree
+from cloudgrpc.meta.files import preconditions, tree
 from cloudgrpc.meta.files.ancestry import Ancestry
 from cloudgrpc.meta.files.changes import reach_to_change
 from cloudgrpc.meta.files.models import Entry
@@ -170,10 +170,11 @@ def end_of_key(account_id: str, key_id: str, **cause: Any) -> None:
         _end(link, **cause)
 
 
-def delete_album(person: Person, album_id: str) -> None:
-    """Delete an album and end its links. Its files stay. Raises: AlbumUnknown."""
+def delete_album(person: Person, album_id: str, if_match: str = "") -> None:
+    """Delete an album and end its links. Its files stay. Raises: AlbumUnknown, PreconditionFailed."""
     tree.lock([person.account_id])
     album = albums.own(person, album_id)
+    preconditions.check(if_match, lambda: albums.find(person, album_id).change_token, album.name)
     for link in list(Link.select().where(Link.album == album.album_id)):
         _end(link)
     album.delete_instance()

@@ -12,6 +12,7 @@ from cloudgrpc.client.places import RemotePlace
 from cloudgrpc.errors import CloudError
 from cloudgrpc.shell.files.attempts import Attempts
 from cloudgrpc.shell.files.changes import check_if_version, words_of
+from cloudgrpc.shell.files.confirmation import confirm_entries, needs_confirmation
 from cloudgrpc.terminal import render, terminal
 
 if TYPE_CHECKING:
@@ -44,13 +45,20 @@ class Removal:
         found = attempts.named(self._places, words)
         if found:
             check_if_version(manner.if_version, found)
-        if manner.is_permanent and not manner.is_sure and not agreed_to_delete([words_of(place) for place in found]):
+        tokens: dict[str, str] | None = {}
+        if manner.is_permanent and not manner.is_sure and needs_confirmation([words_of(place) for place in found]):
+            if manner.is_recursive:
+                found = _without_nested(found)
+            tokens = confirm_entries(self._session, {changes.changeable(place): words_of(place) for place in found})
+        if tokens is None:
             print("Nothing was deleted.")
             return
         trashed = []
         for place in found:
             with attempts.one():
-                if self._remove(place, manner):
+                # Without -r, a folder is deleted only if it's empty, perhaps because its files have just been deleted.
+                must_be_empty = place.is_folder and not manner.is_recursive
+                if self._remove(place, manner, if_match="" if must_be_empty else tokens.get(place.entry_id, "")):
                     trashed.append(place)
         self._hint(trashed)
         attempts.finish("deleted")
@@ -70,7 +78,7 @@ class Removal:
             print(f"Moved {words} to the trash, ID {place.entry_id}")
             self._hint([place])
 
-    def _remove(self, place: RemotePlace, manner: Manner) -> bool:
+    def _remove(self, place: RemotePlace, manner: Manner, if_match: str) -> bool:
         """Delete one file or folder, and return whether it is in the trash."""
         is_permanent = changes.remove(
             self._session,
@@ -78,6 +86,7 @@ class Removal:
             is_recursive=manner.is_recursive,
             is_permanent=manner.is_permanent,
             if_version=manner.if_version,
+            if_match=if_match,
         )
         if is_permanent:
             print(f"Permanently deleted {words_of(place)}.")
@@ -100,27 +109,7 @@ class Removal:
             terminal.hint(f"You can restore it until {render.local_time(newest.ends_at)} with: restore {name}")
 
 
-def agreed_to_delete(paths: Sequence[str]) -> bool:
-    """Return whether to delete permanently. Ask the user if necessary.
-
-    A single file needs no confirmation. A script is never asked.
-
-    `paths`: as the user should see them. Those of folders must end with a slash.
-    """
-    folder_count = sum(path.endswith("/") for path in paths)
-    file_count = len(paths) - folder_count
-    needs_confirmation = folder_count > 0 or file_count > 1
-    if not needs_confirmation or not terminal.can_ask():
-        return True
-
-    counts = []
-    if file_count:
-        counts.append(render.count(file_count, "file"))
-    if folder_count:
-        counts.append(render.count(folder_count, "folder"))
-    what = paths[0] if len(paths) == 1 else " and ".join(counts)
-    if folder_count == 1:
-        what += " and its contents"
-    elif folder_count > 1:
-        what += " and their contents"
-    return terminal.confirm(f"Permanently delete {what}? This cannot be undone.")
+def _without_nested(places: Sequence[RemotePlace]) -> list[RemotePlace]:
+    """Leave out whatever is inside one of the folders. Deleting it first would outdate that folder's change token."""
+    folder_paths = tuple(f"{place.path}/" for place in places if place.is_folder)
+    return [place for place in places if not place.path.startswith(folder_paths)]

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.client import history
 from cloudgrpc.core.units import format_size
+from cloudgrpc.errors import PreconditionFailed
 from cloudgrpc.terminal import render, terminal
 
 if TYPE_CHECKING:
@@ -26,7 +27,18 @@ LEFT_OUT_HEADINGS = {
 
 
 def rewind(session: Session, preview: pb.PreviewRewindResponse, *, is_dry_run: bool, is_sure: bool) -> None:
-    """Print a preview, and carry it out. Only a person at a terminal is asked first."""
+    """Print a preview, and carry it out. Only a person at a terminal is asked first, and again if it's outdated."""
+    while True:
+        try:
+            _rewind_once(session, preview, is_dry_run=is_dry_run, is_sure=is_sure)
+        except PreconditionFailed:
+            print("Something changed while you were deciding, so nothing has been rewound yet.")
+            preview = history.refresh_rewind_preview(session, preview)
+        else:
+            return
+
+
+def _rewind_once(session: Session, preview: pb.PreviewRewindResponse, *, is_dry_run: bool, is_sure: bool) -> None:
     for action, heading in (CHANGE_HEADINGS | LEFT_OUT_HEADINGS).items():
         if preview.counts.get(action):
             _print_changes(preview, action, heading)
@@ -43,7 +55,7 @@ def rewind(session: Session, preview: pb.PreviewRewindResponse, *, is_dry_run: b
     if must_ask and not terminal.confirm_change(f"Rewind to {moment}?"):
         return
 
-    failed_count = history.rewind(session, preview, _print_progress)
+    failed_count = history.rewind(session, preview, _print_progress, if_match=preview.change_token if must_ask else "")
     if failed_count:
         print(f"{render.count(failed_count, 'change')} could not be made: a name is taken, or a path is too long.")
     print(f"Rewound to {moment}. To undo this: rewind --undo")

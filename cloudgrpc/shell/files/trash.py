@@ -4,16 +4,17 @@ from __future__ import annotations
 
 import re
 from datetime import datetime
+from functools import partial
 from itertools import groupby
 from typing import TYPE_CHECKING
 
-from cloudgrpc.client import changes, history
+from cloudgrpc.client import changes, history, losses
 from cloudgrpc.client.storage import storage_usage
 from cloudgrpc.core.files.paths import loose_key, name_key
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import NotInTrash, OwnerOnly, SeveralInTrash
 from cloudgrpc.shell.files.attempts import Attempts
-from cloudgrpc.shell.files.removal import agreed_to_delete
+from cloudgrpc.shell.files.confirmation import confirm_entries, delete_if_confirmed, needs_confirmation
 from cloudgrpc.terminal import render, terminal
 from cloudgrpc.terminal.stream_table import StreamTable
 from cloudgrpc.text.collation import path_key
@@ -60,14 +61,15 @@ class Trash:
 
         An entry with an `owner_email` was deleted from another person's shared folder, and stays.
         """
-        if not is_sure and terminal.can_ask():
-            number = sum(not entry.owner_email for entry in self.entries())
-            if number and not terminal.confirm(
-                f"Permanently delete {counted_items(number)} ({format_size(self._bytes())})?"
-            ):
-                print("Nothing was deleted.")
-                return
-        emptied = history.empty_trash(self._session)
+        empty = partial(history.empty_trash, self._session)
+        if is_sure or not terminal.can_ask():
+            emptied: pb.EmptyTrashResponse | None = empty()
+        else:
+            preview = partial(losses.preview_trash, self._session)
+            emptied = delete_if_confirmed(preview, empty, what="everything", where="in the trash")
+        if emptied is None:
+            print("Nothing was deleted.")
+            return
         if emptied.entries:
             print(f"Permanently deleted {counted_items(emptied.entries)} and freed {format_size(emptied.bytes)}.")
         elif next(self.entries(), None):
@@ -79,11 +81,11 @@ class Trash:
         """Permanently delete items from the trash. Raises: one error for all failures."""
         attempts = Attempts()
         found = self.named(words, attempts)
-        if not is_sure and not agreed_to_delete([words_of(entry) for entry in found]):
+        paths = {entry.file_id: words_of(entry) for entry in found}
+        if not is_sure and needs_confirmation(list(paths.values())) and confirm_entries(self._session, paths) is None:
             print("Nothing was deleted.")
             return
-        # Read the trash again: while the user was asked, another client may have restored items, which must not be
-        # deleted.
+        # Read the trash again, because an older gateway ignores `if_match` and would delete an item that was restored.
         still = {entry.file_id for entry in self.entries()}
         for entry in found:
             with attempts.one():
@@ -92,7 +94,7 @@ class Trash:
                 # The item was deleted from another person's shared folder.
                 if entry.owner_email:
                     raise OwnerOnly(name=entry.path)
-                changes.delete(self._session, entry.file_id, is_permanent=True)
+                changes.delete(self._session, entry.file_id, is_permanent=True, if_match=entry.change_token)
                 print(f"Permanently deleted {words_of(entry)}.")
         attempts.finish("deleted")
 

@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+from functools import partial
 from typing import TYPE_CHECKING
 
-from cloudgrpc.client import history
+from cloudgrpc.client import history, losses
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import UsageWrong
 from cloudgrpc.shell.files.attempts import Attempts
+from cloudgrpc.shell.files.confirmation import delete_if_confirmed
 from cloudgrpc.terminal import render, terminal
 
 if TYPE_CHECKING:
@@ -62,11 +64,15 @@ class Versions:
         """Permanently delete the older versions of a file, or of all files below a folder."""
         place = self._places.find(word)
         what = f"{'in' if place.is_folder else 'of'} {render.printable(place.path)}"
-        question = f"Permanently delete all older versions {what}? This cannot be undone."
-        if not is_sure and terminal.can_ask() and not terminal.confirm(question):
+        delete = partial(history.delete_older_versions, self._session, place)
+        if is_sure or not terminal.can_ask():
+            deleted: pb.DeleteOlderVersionsResponse | None = delete()
+        else:
+            preview = partial(losses.preview_previous_versions, self._session, place)
+            deleted = delete_if_confirmed(preview, delete, what="all previous versions", where=what)
+        if deleted is None:
             print("Nothing was deleted.")
             return
-        deleted = history.delete_older_versions(self._session, place)
         if deleted.versions:
             count = render.count(deleted.versions, "older version")
             print(f"Permanently deleted {count} {what} and freed {format_size(deleted.bytes)}.")

@@ -167,6 +167,7 @@ def user_info(user: User) -> pb.UserInfo:
         closes_at=rfc3339(account.closes_at),
         reserved_bytes=account.reserved_bytes,
         sessions=user.sessions,
+        change_token=user.change_token,
     )
 
 

@@ -87,5 +87,5 @@ class AdminUsers:
         return pb.RenameUserResponse(success=True, user=views.user_info(user))
 
     async def RemoveUser(self, request: pb.RemoveUserRequest, operator: Operator) -> pb.RemoveUserResponse:
-        await self.people.remove(request.user, request.confirmation, operator)
+        await self.people.remove(request.user, request.confirmation, operator, request.if_match)
         return pb.RemoveUserResponse(success=True)

@@ -29,7 +29,7 @@ class AlbumCalls:
         return pb.ChangeAlbumResponse(success=True, album=_info(album))
 
     async def DeleteAlbum(self, request: pb.DeleteAlbumRequest, caller: Caller) -> pb.DeleteAlbumResponse:
-        await self._albums.delete(caller, request.album_id)
+        await self._albums.delete(caller, request.album_id, request.if_match)
         return pb.DeleteAlbumResponse(success=True)
 
     async def ListAlbums(self, request: pb.ListAlbumsRequest, caller: Caller) -> pb.ListAlbumsResponse:
@@ -58,4 +58,5 @@ def _info(album: ListedAlbum) -> pb.AlbumInfo:
         cover_version=album.cover.version if album.cover else 0,
         first_taken_at=first_taken_at,
         last_taken_at=last_taken_at,
+        change_token=album.change_token,
     )

@@ -164,13 +164,13 @@ class FileService(HidingCalls, OnThisDayCalls):
         return pb.CreateFolderResponse(success=True, message=f"{folder.name} was created.", folder_id=folder.folder_id)
 
     async def DeleteFile(self, request: pb.DeleteFileRequest, caller: Caller) -> pb.DeleteFileResponse:
-        how = Removal(expected_version=serializers.expected_version(request))
+        how = Removal(expected_version=serializers.expected_version(request), if_match=request.if_match)
         file_id = serializers.file_id(request.file_id)
         is_trashed = await self._files.delete(caller, file_id, how, permanent=request.permanent)
         return pb.DeleteFileResponse(success=True, message=_deletion_message(is_trashed), permanent=not is_trashed)
 
     async def DeleteFolder(self, request: pb.DeleteFolderRequest, caller: Caller) -> pb.DeleteFolderResponse:
-        how = Removal(is_of_folder=True, only_empty=not request.recursive)
+        how = Removal(is_of_folder=True, only_empty=not request.recursive, if_match=request.if_match)
         folder_id = serializers.file_id(request.folder_id, how.what)
         is_trashed = await self._files.delete(caller, folder_id, how, permanent=request.permanent)
         return pb.DeleteFolderResponse(success=True, message=_deletion_message(is_trashed), permanent=not is_trashed)

@@ -9,6 +9,7 @@ from cloudgrpc.api.grpc.services import serializers
 from cloudgrpc.api.grpc.services.notices import NoticeCalls
 from cloudgrpc.core.files.rewinding import Options
 from cloudgrpc.core.units import micros_of, rfc3339
+from cloudgrpc.errors import InvalidField
 from cloudgrpc.meta.files.trash import RestoreTarget
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
@@ -20,6 +21,7 @@ if TYPE_CHECKING:
     from cloudgrpc.actions.files.versions import Versions
     from cloudgrpc.meta.accounts.accounts import Caller
     from cloudgrpc.meta.events.history import Happening
+    from cloudgrpc.meta.files.losses import Loss
     from cloudgrpc.meta.files.versions import Content
 
 
@@ -75,6 +77,7 @@ class HistoryService(NoticeCalls):
             reaches_others=preview.reaches_others,
             options=request.options,
             rewind_id=preview.rewind_id,
+            change_token=preview.change_token,
         )
 
     async def Rewind(self, request: pb.RewindRequest, caller: Caller) -> pb.RewindResponse:
@@ -83,7 +86,7 @@ class HistoryService(NoticeCalls):
         else:
             folder_id = serializers.folder_id(request.folder_id)
             moment = micros_of(request.moment, "moment")
-            outcome = await self._rewinds.rewind(caller, folder_id, moment, _options(request.options))
+            outcome = await self._rewinds.rewind(caller, folder_id, moment, _options(request.options), request.if_match)
         return pb.RewindResponse(
             success=True, left=outcome.left_count, is_finished=outcome.is_finished, rewind_id=outcome.rewind_id
         )
@@ -94,8 +97,22 @@ class HistoryService(NoticeCalls):
         await self._rewinds.dismiss(caller, request.key_id)
         return pb.DismissMassChangeResponse(success=True)
 
-    async def EmptyTrash(self, _request: pb.EmptyTrashRequest, caller: Caller) -> pb.EmptyTrashResponse:
-        emptied = await self._trash.empty(caller)
+    async def PreviewDeletion(self, request: pb.PreviewDeletionRequest, caller: Caller) -> pb.PreviewDeletionResponse:
+        has_versions = request.HasField("older_versions_of")
+        if bool(request.file_ids) + request.trash + has_versions != 1:
+            raise InvalidField(field="file_ids", reason="set exactly one of file_ids, trash and older_versions_of")
+        if request.trash:
+            losses = [await self._trash.preview_empty(caller)]
+        elif has_versions:
+            entry_id = serializers.folder_id(request.older_versions_of)
+            losses = [await self._versions.preview_delete_older(caller, entry_id)]
+        else:
+            entry_ids = [serializers.file_id(file_id) for file_id in request.file_ids]
+            losses = list(await self._trash.preview_purge(caller, entry_ids))
+        return pb.PreviewDeletionResponse(success=True, losses=map(_loss, losses))
+
+    async def EmptyTrash(self, request: pb.EmptyTrashRequest, caller: Caller) -> pb.EmptyTrashResponse:
+        emptied = await self._trash.empty(caller, request.if_match)
         return pb.EmptyTrashResponse(
             success=True, message="The trash is empty.", entries=emptied.entries, bytes=emptied.size_bytes
         )
@@ -117,13 +134,13 @@ class HistoryService(NoticeCalls):
         )
 
     async def DeleteVersion(self, request: pb.DeleteVersionRequest, caller: Caller) -> pb.DeleteVersionResponse:
-        await self._versions.delete(caller, serializers.file_id(request.file_id), request.version)
+        await self._versions.delete(caller, serializers.file_id(request.file_id), request.version, request.if_match)
         return pb.DeleteVersionResponse(success=True, message=f"Version {request.version} was permanently deleted.")
 
     async def DeleteOlderVersions(
         self, request: pb.DeleteOlderVersionsRequest, caller: Caller
     ) -> pb.DeleteOlderVersionsResponse:
-        deleted = await self._versions.delete_older(caller, serializers.folder_id(request.file_id))
+        deleted = await self._versions.delete_older(caller, serializers.folder_id(request.file_id), request.if_match)
         return pb.DeleteOlderVersionsResponse(success=True, versions=deleted.versions, bytes=deleted.freed_bytes)
 
     async def ListHistory(self, request: pb.ListHistoryRequest, caller: Caller) -> pb.ListHistoryResponse:
@@ -147,6 +164,18 @@ def _trash_entry(entry: TrashedEntry) -> pb.TrashEntry:
         ends_at=rfc3339(entry.ends_at),
         file_size=trashed.size_bytes,
         owner_email=trashed.owner_email,
+        change_token=trashed.change_token,
+    )
+
+
+def _loss(loss: Loss) -> pb.Loss:
+    return pb.Loss(
+        file_id=loss.entry_id,
+        change_token=loss.change_token,
+        bytes=loss.size_bytes,
+        files=loss.file_count,
+        folders=loss.folder_count,
+        versions=loss.version_count,
     )
 
 
@@ -166,6 +195,7 @@ def _version_entry(content: Content) -> pb.VersionEntry:
         is_newest=content.is_newest,
         is_extra=content.is_extra,
         is_unpublished=content.is_unpublished,
+        change_token=content.change_token,
         attributes=serializers.file_attributes(content.attributes),
     )
 

@@ -1,0 +1,66 @@
+"""Make the change tokens that guard irreversible actions, like HTTP's ETag and If-Match.
+
+A list or preview comes with a token, which is a digest of what the action would destroy. The client sends it back as
+`if_match`, and the action is rejected if the token is different by then. Nothing is stored.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+from cloudgrpc.errors import PreconditionFailed
+from cloudgrpc.meta import prepared
+from cloudgrpc.meta.files import stamps, tree
+from cloudgrpc.meta.files.models import Entry
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterable
+
+    from cloudgrpc.meta.accounts.models import Account
+
+
+def check(if_match: str, current_token: Callable[[], str], name: str) -> None:
+    """Compare a client's token with the current one. An empty `if_match` always passes. Raises: PreconditionFailed."""
+    if if_match and if_match != current_token():
+        raise PreconditionFailed(name=name)
+
+
+def entry_token(entry: Entry) -> str:
+    """Return the token for deleting a file or folder, which may be in the trash."""
+    top_id, _ = tree.way_from_top(entry.entry_id)[0]
+    trashed_at = Entry.get_by_id(top_id).trashed_at
+    return listed_entry_token(entry.entry_id, entry.stamp, trashed_at, stamps.fingerprint())
+
+
+def listed_entry_token(entry_id: str, stamp: int, trashed_at: int | None, fingerprint: str) -> str:
+    """Return the same token as `entry_token`, from columns that a list has already read.
+
+    `trashed_at` may be that of a folder above the entry. Restoring that folder doesn't change the entry's own stamp.
+    """
+    return stamps.digest(entry_id, stamp, trashed_at, fingerprint)
+
+
+def trash_token(account_id: str) -> str:
+    """Return the token for emptying a drive's trash."""
+    return stamps.digest(account_id, sorted(_trashed_stamps(account_id)), stamps.fingerprint())
+
+
+def versions_token(versions: Iterable[tuple[str, str]]) -> str:
+    """Return the token for deleting previous versions. Each pair has the IDs of one and of its file's newest version.
+
+    IDs are never reused, not even after a backup is restored, so this needs no fingerprint.
+    """
+    return stamps.digest(sorted(versions))
+
+
+def account_token(account: Account, root_stamp: int, fingerprint: str) -> str:
+    """Return the token for deleting an account. It covers the files, and whatever shows that the account is in use."""
+    # A quota that follows the disks changes without anyone using the account.
+    quota_bytes = None if account.follows_disks else account.quota_bytes
+    status = account.email, account.last_login_at, account.disabled_at, account.closes_at
+    return stamps.digest(account.account_id, root_stamp, account.used_bytes, quota_bytes, status, fingerprint)
+
+
+@prepared.rows(tuple[str, int])
+def _trashed_stamps(account_id: str) -> Any:
+    return Entry.select(Entry.entry_id, Entry.stamp).where(Entry.account == account_id, Entry.trashed_at.is_null(False))

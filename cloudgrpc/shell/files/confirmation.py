@@ -1,0 +1,87 @@
+"""Ask before a permanent deletion, say how much it destroys, and limit it to what the user was shown.
+
+With a gateway that is too old to count the loss, the question has no amounts and the deletion has no precondition.
+"""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from typing import TYPE_CHECKING, TypeVar
+
+from cloudgrpc.client import losses
+from cloudgrpc.core.units import format_size
+from cloudgrpc.errors import NotOffered, PreconditionFailed
+from cloudgrpc.terminal import render, terminal
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Mapping, Sequence
+
+    from cloudgrpc.client.session import Session
+    from cloudgrpc.pb import cloud_storage_pb2 as pb
+
+T = TypeVar("T")
+
+# A change token that never matches, for an item that the question didn't count.
+NOT_SHOWN = "not-shown"
+
+
+def needs_confirmation(paths: Sequence[str]) -> bool:
+    """Return whether to ask before deleting these paths. A single file needs no confirmation, and nor does a script.
+
+    Paths of folders must end with a slash.
+    """
+    return (len(paths) > 1 or any(path.endswith("/") for path in paths)) and terminal.can_ask()
+
+
+def confirm_entries(session: Session, paths: Mapping[str, str]) -> dict[str, str] | None:
+    """Ask whether to delete files and folders, whose paths are given by ID.
+
+    Return their change tokens by ID, or None if the user declines.
+    """
+    try:
+        counted = losses.preview_entries(session, list(paths))
+    except NotOffered:
+        return {} if agreed_to_delete(list(paths.values()), []) else None
+    if not agreed_to_delete(list(paths.values()), counted):
+        return None
+    return dict.fromkeys(paths, NOT_SHOWN) | {loss.file_id: loss.change_token for loss in counted}
+
+
+def agreed_to_delete(paths: Sequence[str], counted: Sequence[pb.Loss]) -> bool:
+    """Ask whether to delete these paths, with the total of their losses. Paths of folders must end with a slash."""
+    folder_count = sum(path.endswith("/") for path in paths)
+    what = paths[0] if len(paths) == 1 else _files_and_folders(len(paths) - folder_count, folder_count)
+    amounts = [format_size(sum(loss.bytes for loss in counted))]
+    if folder_count:
+        what += " and its contents" if folder_count == 1 else " and their contents"
+        amounts.insert(0, f"{render.count(sum(loss.files for loss in counted), 'file')} in total")
+    if counted:
+        what += f" ({', '.join(amounts)})"
+    return terminal.confirm(f"Permanently delete {what}? This cannot be undone.")
+
+
+def delete_if_confirmed(preview: Callable[[], pb.Loss], delete: Callable[[str], T], what: str, where: str) -> T | None:
+    """Ask, then call `delete` with the change token. Return its result, or None if the user declines.
+
+    If the loss changes while the user is deciding, ask again with the new amounts. `where` follows the amounts in the
+    question, such as "in the trash". `what` replaces them if the gateway can't count.
+    """
+    while True:
+        try:
+            loss = preview()
+        except NotOffered:
+            is_confirmed = terminal.confirm(f"Permanently delete {what} {where}? This cannot be undone.")
+            return delete("") if is_confirmed else None
+        items = render.count(loss.versions, "previous version") if loss.versions else ""
+        items = items or _files_and_folders(loss.files, loss.folders)
+        question = f"Permanently delete {items} {where} ({format_size(loss.bytes)})? This cannot be undone."
+        if items and not terminal.confirm(question):
+            return None
+        with suppress(PreconditionFailed):
+            return delete(loss.change_token)
+        print("Something changed while you were deciding, so nothing has been deleted yet.")
+
+
+def _files_and_folders(file_count: int, folder_count: int) -> str:
+    counts = {"file": file_count, "folder": folder_count}
+    return " and ".join(render.count(count, noun) for noun, count in counts.items() if count)
