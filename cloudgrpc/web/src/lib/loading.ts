@@ -1,5 +1,9 @@
 /** Load data for a component. */
 import { useEffect, useRef, useState } from "preact/hooks";
+import { isOnline } from "./api.ts";
+
+// Returning to a tab fires several events, which should cause only one reload.
+const RETURN_DELAY_MS = 100;
 
 export interface Loaded<T> {
   data?: T;
@@ -21,4 +25,37 @@ export function useLoaded<T>(load: () => Promise<T>, key: unknown = ""): Loaded<
   const reload = () => load().then(set, fail);
   useEffect(() => void reload(), [key]);
   return { ...state.key === key && state, reload, set };
+}
+
+/** Like `useLoaded`, for data that others can change. It reloads when the tab regains focus or the connection returns. */
+export function useFresh<T>(load: () => Promise<T>, key: unknown = ""): Loaded<T> {
+  const loaded = useLoaded(load, key);
+  const reload = useRef(loaded.reload);
+  reload.current = loaded.reload;
+  useEffect(() => onReturn(() => reload.current()), []);
+  return loaded;
+}
+
+/** Call `listener` whenever the tab regains focus or the connection returns. Return a function that stops this. */
+function onReturn(listener: () => void): () => void {
+  let timer = 0;
+  const schedule = () => {
+    clearTimeout(timer);
+    timer = setTimeout(() => document.hidden || listener(), RETURN_DELAY_MS);
+  };
+  let wasOnline = isOnline.peek();
+  const unsubscribe = isOnline.subscribe((online) => {
+    if (online && !wasOnline) schedule();
+    wasOnline = online;
+  });
+  addEventListener("focus", schedule);
+  addEventListener("online", schedule);
+  document.addEventListener("visibilitychange", schedule);
+  return () => {
+    clearTimeout(timer);
+    unsubscribe();
+    removeEventListener("focus", schedule);
+    removeEventListener("online", schedule);
+    document.removeEventListener("visibilitychange", schedule);
+  };
 }

@@ -608,6 +608,7 @@ export interface DeleteFileRequest {
   fileId?: string;
   permanent?: boolean;
   expectedVersion?: number;
+  ifMatch?: string;
 }
 
 export interface DeleteFileResponse {
@@ -620,6 +621,7 @@ export interface DeleteFolderRequest {
   folderId?: string;
   permanent?: boolean;
   recursive?: boolean;
+  ifMatch?: string;
 }
 
 export interface DeleteFolderResponse {
@@ -928,6 +930,7 @@ export interface TrashEntry {
   endsAt?: string;
   fileSize?: string;
   ownerEmail?: string;
+  changeToken?: string;
 }
 
 export interface RestoreFileRequest {
@@ -955,13 +958,35 @@ export interface RestoreSinceResponse {
   failed?: number;
 }
 
-export type EmptyTrashRequest = object;
+export interface EmptyTrashRequest {
+  ifMatch?: string;
+}
 
 export interface EmptyTrashResponse {
   success?: boolean;
   message?: string;
   entries?: number;
   bytes?: string;
+}
+
+export interface PreviewDeletionRequest {
+  fileIds?: string[];
+  trash?: boolean;
+  olderVersionsOf?: string;
+}
+
+export interface PreviewDeletionResponse {
+  success?: boolean;
+  losses?: Loss[];
+}
+
+export interface Loss {
+  fileId?: string;
+  changeToken?: string;
+  bytes?: string;
+  files?: number;
+  folders?: number;
+  versions?: number;
 }
 
 export interface PreviewRewindRequest {
@@ -986,6 +1011,7 @@ export interface PreviewRewindResponse {
   reachesOthers?: boolean;
   options?: RewindOptions;
   rewindId?: string;
+  changeToken?: string;
 }
 
 export interface RewindChange {
@@ -1005,6 +1031,7 @@ export interface RewindRequest {
   moment?: string;
   options?: RewindOptions;
   rewindId?: string;
+  ifMatch?: string;
 }
 
 export interface RewindResponse {
@@ -1045,6 +1072,7 @@ export interface VersionEntry {
   isExtra?: boolean;
   attributes?: FileAttributes;
   isUnpublished?: boolean;
+  changeToken?: string;
 }
 
 export interface RestoreVersionRequest {
@@ -1062,6 +1090,7 @@ export interface RestoreVersionResponse {
 export interface DeleteVersionRequest {
   fileId?: string;
   version?: number;
+  ifMatch?: string;
 }
 
 export interface DeleteVersionResponse {
@@ -1071,6 +1100,7 @@ export interface DeleteVersionResponse {
 
 export interface DeleteOlderVersionsRequest {
   fileId?: string;
+  ifMatch?: string;
 }
 
 export interface DeleteOlderVersionsResponse {
@@ -1331,6 +1361,7 @@ export interface AlbumInfo {
   coverVersion?: number;
   firstTakenAt?: string;
   lastTakenAt?: string;
+  changeToken?: string;
 }
 
 export interface ListAlbumsRequest {
@@ -1372,6 +1403,7 @@ export interface ChangeAlbumResponse {
 
 export interface DeleteAlbumRequest {
   albumId?: string;
+  ifMatch?: string;
 }
 
 export interface DeleteAlbumResponse {
@@ -1995,6 +2027,7 @@ export interface UserInfo {
   closesAt?: string;
   reservedBytes?: string;
   sessions?: number;
+  changeToken?: string;
 }
 
 export interface ListNodesRequest {
@@ -2524,6 +2557,7 @@ export interface RenameUserResponse {
 export interface RemoveUserRequest {
   user?: string;
   confirmation?: string;
+  ifMatch?: string;
 }
 
 export interface RemoveUserResponse {
@@ -3170,6 +3204,7 @@ export interface Requests {
   "HistoryService/RestoreFile": RestoreFileRequest;
   "HistoryService/RestoreSince": RestoreSinceRequest;
   "HistoryService/EmptyTrash": EmptyTrashRequest;
+  "HistoryService/PreviewDeletion": PreviewDeletionRequest;
   "HistoryService/PreviewRewind": PreviewRewindRequest;
   "HistoryService/Rewind": RewindRequest;
   "HistoryService/DismissMassChange": DismissMassChangeRequest;
@@ -3288,6 +3323,7 @@ export interface Answers {
   "HistoryService/RestoreFile": RestoreFileResponse;
   "HistoryService/RestoreSince": RestoreSinceResponse;
   "HistoryService/EmptyTrash": EmptyTrashResponse;
+  "HistoryService/PreviewDeletion": PreviewDeletionResponse;
   "HistoryService/PreviewRewind": PreviewRewindResponse;
   "HistoryService/Rewind": RewindResponse;
   "HistoryService/DismissMassChange": DismissMassChangeResponse;
@@ -3446,6 +3482,7 @@ export const READS: Method[] = [
   "FileService/ListFavourites",
   "HistoryService/ListNotices",
   "HistoryService/ListTrash",
+  "HistoryService/PreviewDeletion",
   "HistoryService/PreviewRewind",
   "HistoryService/ListVersions",
   "HistoryService/ListHistory",

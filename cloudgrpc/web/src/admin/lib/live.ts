@@ -1,7 +1,7 @@
 /** Keep what the console shows up to date. */
 import { batch, signal } from "@preact/signals";
 import { useEffect } from "preact/hooks";
-import { type Loaded, useLoaded } from "../../lib/loading.ts";
+import { type Loaded, useFresh } from "../../lib/loading.ts";
 import type { ListNodesResponse, NodeInfo, SystemStatusResponse } from "../../lib/rpc_types.ts";
 import { call } from "./api.ts";
 
@@ -51,10 +51,10 @@ export function changed(): void {
   look();
 }
 
-/** Like `useLoaded`, and again after each change and from time to time. */
+/** Like `useFresh`, and again after each change and from time to time. */
 export function useLive<T>(load: () => Promise<T>, filter: unknown = "", everyMs = LIST_MS): Loaded<T> {
   const key = JSON.stringify(filter);
-  const loaded = useLoaded(load, key);
+  const loaded = useFresh(load, key);
   useEffect(() => {
     const before = changes.peek();
     const unsubscribe = changes.subscribe((count) => void (count > before && loaded.reload()));

@@ -6,7 +6,7 @@ import { call } from "../../lib/api.ts";
 import { errorText } from "../../lib/errors.ts";
 import { listed, size } from "../../lib/format.ts";
 import { type Message, msg, plural, t, translate } from "../../lib/language.ts";
-import { useLoaded } from "../../lib/loading.ts";
+import { useFresh } from "../../lib/loading.ts";
 import { withoutMarks } from "../../lib/marks.ts";
 import { address } from "../../lib/router.ts";
 import { Empty, Shown } from "../../ui/answers.tsx";
@@ -75,7 +75,7 @@ export function CleanupPage(): JSX.Element {
 
 /** Deleting frees nothing yet, so say what does. */
 function TrashHint(): JSX.Element {
-  const usage = useLoaded(() => call("StorageService/GetStorageUsage", {}));
+  const usage = useFresh(() => call("StorageService/GetStorageUsage", {}));
   useAfterChanges(usage.reload);
   return (
     <p class="hint">
@@ -88,7 +88,14 @@ function TrashHint(): JSX.Element {
 }
 
 function FileList({ list }: { list: ListName }): JSX.Element {
-  const loaded = useLoaded(() => withNextPage(list, UNREAD));
+  const shownCount = useRef(0);
+  const loaded = useFresh(async () => {
+    // A reload keeps as many rows as "Show more" has added.
+    let read = await withNextPage(list, UNREAD);
+    while (read.nextPageToken && read.groups.length < shownCount.current) read = await withNextPage(list, read);
+    return read;
+  });
+  shownCount.current = loaded.data?.groups.length ?? 0;
   useAfterChanges(loaded.reload);
   const work = useWork();
   const { groups, nextPageToken } = loaded.data ?? UNREAD;

@@ -4,7 +4,7 @@ import { useState } from "preact/hooks";
 import { call } from "../../lib/api.ts";
 import { when } from "../../lib/format.ts";
 import { language, t } from "../../lib/language.ts";
-import { useLoaded } from "../../lib/loading.ts";
+import { useFresh } from "../../lib/loading.ts";
 import { withoutMarks } from "../../lib/marks.ts";
 import type { NoticeEntry } from "../../lib/rpc_types.ts";
 import { start } from "../../lib/session.ts";
@@ -15,7 +15,7 @@ import { FieldError } from "../../ui/parts.tsx";
 import { announcement, unread } from "./bell.tsx";
 
 export function NoticesPage(): JSX.Element {
-  const loaded = useLoaded(async () => {
+  const loaded = useFresh(async () => {
     const list = await call("HistoryService/ListNotices", { language: language.value });
     const numbers = (list.notices ?? []).filter((one) => !one.isRead).map((one) => one.number ?? 0);
     if (numbers.length) call("HistoryService/ReadNotices", { numbers }).then(() => unread.value = 0, () => {});

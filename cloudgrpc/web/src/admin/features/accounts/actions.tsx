@@ -1,13 +1,14 @@
 /** Invite people, and create, change and delete accounts. */
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
+import { isError } from "../../../lib/api.ts";
 import { size } from "../../../lib/format.ts";
-import { t } from "../../../lib/language.ts";
+import { plural, t } from "../../../lib/language.ts";
 import { go } from "../../../lib/router.ts";
 import type { UserInfo } from "../../../lib/rpc_types.ts";
 import { call, num } from "../../lib/api.ts";
 import { cluster, useLive } from "../../lib/live.ts";
-import { sizeOf } from "../../lib/texts.ts";
+import { errorText, sizeOf } from "../../lib/texts.ts";
 import { Check, Field, Lines, ReasonField } from "../../ui/fields.tsx";
 import { OwnTextFields, ownTextsOf } from "../../ui/own_texts.tsx";
 import { question } from "../../ui/questions.tsx";
@@ -178,6 +179,9 @@ export function removeUser(user: UserInfo): Promise<unknown> {
     title: t("Delete the account?"),
     lines: [
       summary(user),
+      t(plural("It has {n} file outside the trash.", "It has {n} files outside the trash."), {
+        n: num(user.fileCount),
+      }),
       t("Its files are deleted at once and permanently."),
       cluster.value.hasNoSales ? undefined : t("Its payments are kept."),
     ],
@@ -185,7 +189,13 @@ export function removeUser(user: UserInfo): Promise<unknown> {
     button: t("Delete"),
     isLoss: true,
     submit: async () => {
-      await call("RemoveUser", { user: user.userId, confirmation: user.email });
+      try {
+        await call("RemoveUser", { user: user.userId, confirmation: user.email, ifMatch: user.changeToken });
+      } catch (error) {
+        // This closes the outdated dialog, so that the admin sees the account's new state.
+        if (isError(error, "precondition_failed")) return errorText(error);
+        throw error;
+      }
       go("/admin/people", { replace: true });
     },
   });

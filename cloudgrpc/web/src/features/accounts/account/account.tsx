@@ -5,7 +5,7 @@ import { type Answers, call } from "../../../lib/api.ts";
 import { errorText } from "../../../lib/errors.ts";
 import { day, when } from "../../../lib/format.ts";
 import { plural, t } from "../../../lib/language.ts";
-import { useLoaded } from "../../../lib/loading.ts";
+import { useFresh } from "../../../lib/loading.ts";
 import { withoutMarks } from "../../../lib/marks.ts";
 import type { AccessKeyInfo } from "../../../lib/rpc_types.ts";
 import { account, offer, refreshAccount, refreshPurchases, start } from "../../../lib/session.ts";
@@ -162,7 +162,7 @@ type Connected = NonNullable<Answers["AuthService/ListSessions"]["sessions"]>[nu
 
 function Devices({ onEnded }: { onEnded: () => void }): JSX.Element {
   const isOpen = !account.value?.closesAt;
-  const devices = useLoaded(async (): Promise<Connected[]> => {
+  const devices = useFresh(async (): Promise<Connected[]> => {
     const [{ sessions = [] }, keys = []] = await Promise.all([
       call("AuthService/ListSessions", {}),
       isOpen ? call("AuthService/ListAccessKeys", {}).then(({ keys }) => keys) : [],

@@ -3,7 +3,7 @@ import type { JSX } from "preact";
 import { call } from "../../../lib/api.ts";
 import { day, when } from "../../../lib/format.ts";
 import { t } from "../../../lib/language.ts";
-import { useLoaded } from "../../../lib/loading.ts";
+import { useFresh } from "../../../lib/loading.ts";
 import { start } from "../../../lib/session.ts";
 import { Shown } from "../../../ui/answers.tsx";
 import { ask } from "../../../ui/dialogs.tsx";
@@ -14,7 +14,7 @@ import { addPasskey, canUsePasskeys, choice, choose, PasskeyError, signalAccepte
 import { deviceName } from "./devices.ts";
 
 export function Passkeys(): JSX.Element | null {
-  const listed = useLoaded(async () => {
+  const listed = useFresh(async () => {
     const { passkeys = [], options } = await call("AuthService/ListPasskeys", {});
     // The list is loaded again after a removal, so the browser forgets that passkey at once.
     signalAccepted(options);

@@ -3,7 +3,7 @@ import type { JSX } from "preact";
 import { call } from "../../../lib/api.ts";
 import { errorText } from "../../../lib/errors.ts";
 import { t } from "../../../lib/language.ts";
-import { useLoaded } from "../../../lib/loading.ts";
+import { useFresh, useLoaded } from "../../../lib/loading.ts";
 import type { AccessKeyInfo } from "../../../lib/rpc_types.ts";
 import { Shown } from "../../../ui/answers.tsx";
 import { ask, openDialog, toast } from "../../../ui/dialogs.tsx";
@@ -15,7 +15,7 @@ import { endKeys } from "./ending.tsx";
 import { KeyFields, KeyList, optionsOf, showKey } from "./parts.tsx";
 
 export function AccessKeys(): JSX.Element {
-  const listed = useLoaded(() => call("AuthService/ListAccessKeys", {}));
+  const listed = useFresh(() => call("AuthService/ListAccessKeys", {}));
   const end = async ({ keyId, name = "" }: AccessKeyInfo) => {
     const text = t("Programs that use it stop at once. The files stay.");
     if (!await ask({ title: t("End the key {name}?", { name }), text, button: t("End the key") })) return;

@@ -4,23 +4,18 @@ import { call } from "../../../lib/api.ts";
 import { errorText } from "../../../lib/errors.ts";
 import { size } from "../../../lib/format.ts";
 import { t } from "../../../lib/language.ts";
+import { lossText } from "../../../lib/losses.ts";
 import { refreshStorage, storage } from "../../../lib/session.ts";
 import { ask, toast } from "../../../ui/dialogs.tsx";
 import { useWork } from "../../../ui/forms.ts";
 
 export function DeleteOlder({ reload }: { reload: () => unknown }): JSX.Element {
   const work = useWork();
-  const remove = async () => {
-    const text = t("Each file keeps its current content. This cannot be undone.");
-    if (!await ask({ title: t("Delete all older versions?"), text, button: t("Delete permanently") })) return;
+  const remove = () =>
     work.run(async () => {
-      await call("HistoryService/DeleteOlderVersions", {}).then(
-        ({ bytes }) => toast(t("{size} are free again.", { size: size(bytes) })),
-        (error) => toast(errorText(error)),
-      );
+      await deletePreviousVersions().catch((error) => toast(errorText(error)));
       await Promise.all([reload(), refreshStorage()]);
     });
-  };
   return (
     <div class="buttons">
       <button type="button" class="button" aria-disabled={work.isBusy} onClick={remove}>
@@ -28,6 +23,15 @@ export function DeleteOlder({ reload }: { reload: () => unknown }): JSX.Element 
       </button>
     </div>
   );
+}
+
+async function deletePreviousVersions(): Promise<void> {
+  const { losses: [loss] = [] } = await call("HistoryService/PreviewDeletion", { olderVersionsOf: "" });
+  if (!loss.versions) return;
+  const text = `${t("Each file keeps its current content.")} ${lossText([loss])}`;
+  if (!await ask({ title: t("Delete all older versions?"), text, button: t("Delete permanently") })) return;
+  const { bytes } = await call("HistoryService/DeleteOlderVersions", { ifMatch: loss.changeToken });
+  toast(t("{size} are free again.", { size: size(bytes) }));
 }
 
 export async function setAutoFree(enabled: boolean): Promise<void> {

@@ -5,7 +5,7 @@ import { type Answers, call } from "../../../lib/api.ts";
 import { size } from "../../../lib/format.ts";
 import { type Kind, kindOf } from "../../../lib/kinds.ts";
 import { type Message, msg, t, translate } from "../../../lib/language.ts";
-import { useLoaded } from "../../../lib/loading.ts";
+import { useFresh } from "../../../lib/loading.ts";
 import { useShortage } from "../../../lib/needed.ts";
 import { hasNoShop, isSelling, refreshPurchases, refreshStorage, storage } from "../../../lib/session.ts";
 import { Shown } from "../../../ui/answers.tsx";
@@ -33,7 +33,7 @@ const NAMES: Record<Exclude<Kind, "folder">, Message> = {
 const GAP = 0.3; // percent of the bar, between two kinds
 
 export function StoragePage(): JSX.Element {
-  const usage = useLoaded(() => call("StorageService/GetStorageUsage", {}));
+  const usage = useFresh(() => call("StorageService/GetStorageUsage", {}));
   useEffect(() => void refreshPurchases(), []);
   const reload = () => void Promise.allSettled([usage.reload(), refreshStorage()]);
   return (

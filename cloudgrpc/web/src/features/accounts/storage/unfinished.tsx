@@ -4,7 +4,7 @@ import { call } from "../../../lib/api.ts";
 import { errorText } from "../../../lib/errors.ts";
 import { size, when } from "../../../lib/format.ts";
 import { t } from "../../../lib/language.ts";
-import { useLoaded } from "../../../lib/loading.ts";
+import { useFresh } from "../../../lib/loading.ts";
 import { withoutMarks } from "../../../lib/marks.ts";
 import type { UploadStatus } from "../../../lib/rpc_types.ts";
 import { Shown } from "../../../ui/answers.tsx";
@@ -12,7 +12,7 @@ import { ask, toast } from "../../../ui/dialogs.tsx";
 import { Icon } from "../../../ui/parts.tsx";
 
 export function UnfinishedUploads({ onChange }: { onChange: () => void }): JSX.Element {
-  const uploads = useLoaded(inOwnDrive);
+  const uploads = useFresh(inOwnDrive);
   const discard = async ({ uploadId, filename = "" }: UploadStatus) => {
     const title = t("Discard the upload of {name}?", { name: withoutMarks(filename) });
     if (!await ask({ title, text: t("What has arrived so far is lost."), button: t("Discard") })) return;

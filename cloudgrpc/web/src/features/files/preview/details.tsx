@@ -5,7 +5,8 @@ import { call } from "../../../lib/api.ts";
 import { errorText } from "../../../lib/errors.ts";
 import { countdown, moment, size, written } from "../../../lib/format.ts";
 import { t } from "../../../lib/language.ts";
-import { useLoaded } from "../../../lib/loading.ts";
+import { useFresh } from "../../../lib/loading.ts";
+import { lossText } from "../../../lib/losses.ts";
 import { withoutMarks } from "../../../lib/marks.ts";
 import { address, go, pathTo } from "../../../lib/router.ts";
 import { account, refreshStorage } from "../../../lib/session.ts";
@@ -74,15 +75,15 @@ export function takenAt(media: Media): string {
 
 function Versions({ entry, viewed, back, changed }: Props): JSX.Element {
   const { id: fileId, parent: { permission } } = entry;
-  const loaded = useLoaded(() => call("HistoryService/ListVersions", { fileId }), entry.version);
+  const loaded = useFresh(() => call("HistoryService/ListVersions", { fileId }), entry.version);
   const work = useWork();
   const view = (version?: number) => {
     go(addressOf(entry, back) + (version ? `&version=${version}` : ""), { replace: true });
     scrollTo(0, 0);
   };
-  const change = (method: "RestoreVersion" | "DeleteVersion", version: number, words: string) =>
+  const change = (method: "RestoreVersion" | "DeleteVersion", version: number, words: string, ifMatch?: string) =>
     work.run(async () => {
-      toast(await call(`HistoryService/${method}`, { fileId, version }).then(() => words, errorText));
+      toast(await call(`HistoryService/${method}`, { fileId, version, ifMatch }).then(() => words, errorText));
       if (address.value.parts[0] === fileId) view();
       Promise.allSettled([refresh(), changed(), loaded.reload(), refreshStorage()]);
     });
@@ -96,12 +97,13 @@ function Versions({ entry, viewed, back, changed }: Props): JSX.Element {
     change("RestoreVersion", n, t("Version {n} is the current one again.", { n }));
   };
   const remove = async (n: number) => {
+    const { fileSize, changeToken } = loaded.data?.versions?.find(({ version }) => version === n) ?? {};
     const question = {
       title: t("Delete version {n}", { n }),
-      text: t("This cannot be undone."),
+      text: lossText([{ versions: 1, bytes: fileSize }]),
       button: t("Delete permanently"),
     };
-    if (await ask(question)) change("DeleteVersion", n, t("Version {n} is deleted.", { n }));
+    if (await ask(question)) change("DeleteVersion", n, t("Version {n} is deleted.", { n }), changeToken);
   };
   return (
     <Shown of={loaded}>

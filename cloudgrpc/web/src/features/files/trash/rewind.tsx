@@ -1,7 +1,7 @@
 /** Put a folder back to an earlier moment, after showing what that changes. */
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { type Answers, call } from "../../../lib/api.ts";
+import { type Answers, call, isError } from "../../../lib/api.ts";
 import { errorText, isGatewayError } from "../../../lib/errors.ts";
 import { localInput, size, when } from "../../../lib/format.ts";
 import { msg, plural, t, translate } from "../../../lib/language.ts";
@@ -49,6 +49,7 @@ function Rewind({ folderId, name, suggestedMs, close }: Props): JSX.Element {
   const [reveal, setReveal] = useState(false);
   const [trashPhotos, setTrashPhotos] = useState(false);
   const [left, setLeft] = useState(0);
+  const [outdatedCount, setOutdatedCount] = useState(0);
   const work = useWork();
 
   const isChosen = isUndo || typed !== "";
@@ -57,7 +58,7 @@ function Rewind({ folderId, name, suggestedMs, close }: Props): JSX.Element {
     const moment = isUndo ? "" : new Date(typed || serverNow() - MINUTE_MS).toISOString();
     return call("HistoryService/PreviewRewind", { folderId, moment, options: { reveal, trashPhotos } });
   };
-  const loaded = useLoaded(load, [isUndo, typed, reveal, trashPhotos].join());
+  const loaded = useLoaded(load, [isUndo, typed, reveal, trashPhotos, outdatedCount].join());
   const preview = isChosen ? loaded.data : undefined;
   const lastRewoundAt = loaded.data?.lastRewoundAt;
   const hasChanges = CHANGING.some((action) => preview?.counts?.[action]);
@@ -68,7 +69,13 @@ function Rewind({ folderId, name, suggestedMs, close }: Props): JSX.Element {
     setTrashPhotos(false);
     change();
   };
-  const start = () => work.run(() => rewind(preview!, close, setLeft));
+  const start = () =>
+    work.run(() =>
+      rewind(preview!, close, setLeft).catch((error) => {
+        choose(() => setOutdatedCount(outdatedCount + 1));
+        throw error;
+      })
+    );
   const title = name ? t("Rewind “{name}”", { name }) : t("Rewind all files");
   const list = (action: Action) => preview && <Changes key={action} preview={preview} action={action} />;
   return (
@@ -228,12 +235,13 @@ function effectOf(preview: Preview | undefined): string {
   return t(plural("Move {n} file to the trash", "Move {n} files to the trash"), { n: trashed });
 }
 
-/** Carry out a previewed rewind, and report how it ended. */
+/** Carry out a previewed rewind, and report how it ended. It throws only if the preview is outdated. */
 async function rewind(preview: Preview, closePreview = () => {}, onLeft = (_: number) => {}): Promise<void> {
   let left: number;
   try {
     left = await callUntilFinished(preview, onLeft);
   } catch (error) {
+    if (isError(error, "precondition_failed")) throw error;
     // The gateway may have rewound all the same, so neither the preview nor its consents hold for a second try.
     closePreview();
     await openDialog((close) => <Failure error={error} close={close} />);
@@ -247,10 +255,10 @@ async function rewind(preview: Preview, closePreview = () => {}, onLeft = (_: nu
 
 /** Return the number of changes that could not be made. */
 async function callUntilFinished(preview: Preview, onLeft: (count: number) => void): Promise<number> {
-  const { folderId, moment, options } = preview;
+  const { folderId, moment, options, changeToken: ifMatch } = preview;
   let rewindId = preview.rewindId;
   for (;;) {
-    const reply = await call("HistoryService/Rewind", { folderId, moment, options, rewindId });
+    const reply = await call("HistoryService/Rewind", { folderId, moment, options, rewindId, ifMatch });
     const left = reply.left ?? 0;
     onLeft(left);
     if (reply.isFinished) return left;

@@ -1,13 +1,16 @@
 /** Deleted files: bring them back, or delete them permanently. */
 import type { JSX } from "preact";
-import { useEffect, useMemo, useState } from "preact/hooks";
-import { type Answers, call, isOnline } from "../../../lib/api.ts";
+import { useMemo, useRef, useState } from "preact/hooks";
+import { type Answers, call } from "../../../lib/api.ts";
+import { inBatches } from "../../../lib/batches.ts";
 import { byName } from "../../../lib/collation.ts";
 import { errorText } from "../../../lib/errors.ts";
 import { daysBetween, daysLeft, size } from "../../../lib/format.ts";
 import { kindOf } from "../../../lib/kinds.ts";
 import { plural, t } from "../../../lib/language.ts";
-import { useLoaded } from "../../../lib/loading.ts";
+import { useFresh } from "../../../lib/loading.ts";
+import { lossText } from "../../../lib/losses.ts";
+import type { Loss } from "../../../lib/rpc_types.ts";
 import { refreshStorage, serverNow, storage } from "../../../lib/session.ts";
 import { Empty, Shown } from "../../../ui/answers.tsx";
 import { ask, toast } from "../../../ui/dialogs.tsx";
@@ -22,19 +25,23 @@ import { showRewind } from "./rewind.tsx";
 type Trashed = NonNullable<Answers["HistoryService/ListTrash"]["entries"]>[number];
 
 const PAGE = 200;
+const IDS_PER_PREVIEW = 1000;
+const CANCELLED = Symbol();
 
 interface Trash {
   entries: Trashed[];
-  bytes: number;
+  /** What emptying the trash would destroy. */
+  loss: Loss;
   next: string;
 }
 
-async function readTrash(): Promise<Trash> {
-  const [list, usage] = await Promise.all([
-    withNextPage({ entries: [], bytes: 0, next: "" }),
-    call("StorageService/GetStorageUsage", {}),
-  ]);
-  return { ...list, bytes: Number(usage.trashBytes ?? 0) };
+/** Read at least `minCount` items, so that a reload keeps what "Show more" has added. */
+async function readTrash(minCount: number): Promise<Trash> {
+  // The change token is read first, so that it never covers an item that the list lacks.
+  const { losses: [loss] = [] } = await call("HistoryService/PreviewDeletion", { trash: true });
+  let trash = await withNextPage({ entries: [], loss, next: "" });
+  while (trash.next && trash.entries.length < minCount) trash = await withNextPage(trash);
+  return trash;
 }
 
 async function withNextPage(trash: Trash): Promise<Trash> {
@@ -49,29 +56,23 @@ function isOwn({ ownerEmail }: Trashed): boolean {
 }
 
 export function TrashPage(): JSX.Element {
-  const trash = useLoaded(readTrash, storage.value?.massDeletions.length);
+  const shownCount = useRef(0);
+  const trash = useFresh(() => readTrash(shownCount.current), storage.value?.massDeletions.length);
   const work = useWork();
-  // A failed reload leaves the old list, which may lack files that "Empty the trash" would delete.
-  useEffect(() => {
-    if (isOnline.value && trash.error) work.run(trash.reload);
-  }, [isOnline.value]);
   const entries = trash.data?.entries ?? [];
-  /** Do something, then show what is left. */
-  const change = (action: () => Promise<unknown>) =>
+  shownCount.current = entries.length;
+  const change: Change = (action) =>
     work.run(async () => {
-      await action().catch((error) => toast(errorText(error)));
+      const result = await action().catch((error) => toast(errorText(error)));
+      if (result === CANCELLED) return;
       await trash.reload();
       refreshStorage();
     });
   const empty = async () => {
-    const isSure = await ask({
-      title: t("Empty the trash?"),
-      text: t("This cannot be undone."),
-      button: t("Empty the trash"),
-    });
-    if (!isSure) return;
+    const { loss } = trash.data!;
+    if (!await ask({ title: t("Empty the trash?"), text: lossText([loss]), button: t("Empty the trash") })) return;
     change(async () => {
-      const { bytes } = await call("HistoryService/EmptyTrash", {});
+      const { bytes } = await call("HistoryService/EmptyTrash", { ifMatch: loss.changeToken });
       toast(t("{size} are free again.", { size: size(bytes) }));
     });
   };
@@ -96,7 +97,7 @@ export function TrashPage(): JSX.Element {
         )}
       </div>
       <Shown of={trash}>
-        {({ bytes, next }) =>
+        {({ loss, next }) =>
           entries.length
             ? (
               <>
@@ -108,7 +109,7 @@ export function TrashPage(): JSX.Element {
                     ),
                     {
                       n: daysBetween(entries[0].deletedAt, entries[0].endsAt),
-                      size: size(bytes),
+                      size: size(loss.bytes),
                     },
                   )}
                   {!entries.every(isOwn) &&
@@ -130,6 +131,7 @@ export function TrashPage(): JSX.Element {
   );
 }
 
+/** Do something, then show what is left, unless the action returns CANCELLED. */
 type Change = (action: () => Promise<unknown>) => void;
 
 interface RowsProps {
@@ -184,7 +186,7 @@ function Rows({ entries, change, isWhole, readAll }: RowsProps): JSX.Element {
             <button
               type="button"
               class="button plain"
-              onClick={() => remove(picked.filter(isOwn), change)}
+              onClick={() => change(() => remove(picked.filter(isOwn)))}
             >
               <Icon name="trash" />
               <span>{t("Delete permanently")}</span>
@@ -258,7 +260,7 @@ function Row({ entry, change, isPicked, pick }: RowProps): JSX.Element {
           class="only-wide"
           name={t("Delete “{name}” permanently?", { name })}
           title={t("Delete permanently")}
-          onClick={() => remove([entry], change)}
+          onClick={() => change(() => remove([entry]))}
         />
       )}
     </li>
@@ -287,13 +289,24 @@ async function restore(entries: Trashed[]): Promise<void> {
   }
 }
 
-async function remove(entries: Trashed[], change: Change): Promise<void> {
+async function remove(entries: Trashed[]): Promise<unknown> {
+  const losses: Loss[] = [];
+  for (const fileIds of inBatches(entries.map(({ fileId = "" }) => fileId), IDS_PER_PREVIEW)) {
+    const preview = await call("HistoryService/PreviewDeletion", { fileIds });
+    losses.push(...preview.losses ?? []);
+  }
+  const currentTokens = new Set(losses.map(({ changeToken }) => changeToken));
+  if (entries.some(({ changeToken }) => !currentTokens.has(changeToken))) {
+    return toast(t("The trash has changed, so nothing was deleted. Check the updated list."));
+  }
+
   const title = entries.length === 1
     ? t("Delete “{name}” permanently?", { name: entries[0].name ?? "" })
     : t(plural("Delete {n} item permanently?", "Delete {n} items permanently?"), { n: entries.length });
-  if (!await ask({ title, text: t("This cannot be undone."), button: t("Delete permanently") })) return;
-  change(async () => {
-    const outcome = await forEach(entries, ({ fileId }) => call("FileService/DeleteFile", { fileId, permanent: true }));
-    await report(outcome, t("Deleted permanently: {n}.", { n: outcome.done.length }));
-  });
+  if (!await ask({ title, text: lossText(losses), button: t("Delete permanently") })) return CANCELLED;
+  const outcome = await forEach(
+    entries,
+    ({ fileId, changeToken }) => call("FileService/DeleteFile", { fileId, permanent: true, ifMatch: changeToken }),
+  );
+  await report(outcome, t("Deleted permanently: {n}.", { n: outcome.done.length }));
 }

@@ -2,8 +2,8 @@
 import type { JSX } from "preact";
 import { call } from "../../../lib/api.ts";
 import { errorText } from "../../../lib/errors.ts";
-import { t } from "../../../lib/language.ts";
-import { useLoaded } from "../../../lib/loading.ts";
+import { plural, t } from "../../../lib/language.ts";
+import { useFresh } from "../../../lib/loading.ts";
 import { withoutMarks } from "../../../lib/marks.ts";
 import { address, go } from "../../../lib/router.ts";
 import { Empty, Failed, Shown } from "../../../ui/answers.tsx";
@@ -21,7 +21,7 @@ export function AlbumsPage(): JSX.Element {
 }
 
 function All(): JSX.Element {
-  const albums = useLoaded(allAlbums);
+  const albums = useFresh(allAlbums);
   return (
     <>
       <div class="head">
@@ -44,10 +44,18 @@ function Album({ albumId }: { albumId: string }): JSX.Element {
       use: (name) => call("SharingService/ChangeAlbum", { albumId, name }).then(refresh),
     });
   const remove = async () => {
-    const question = { title: t("Delete “{name}”?", { name }), text: t("Its links end. Your files stay.") };
+    const n = (album?.fileCount ?? 0) + (album?.folderCount ?? 0);
+    const contents = t(plural("This album has {n} item.", "This album has {n} items."), { n });
+    const text = `${contents} ${t("Its links end. Your files stay.")}`;
+    const question = { title: t("Delete “{name}”?", { name }), text };
     if (!await ask({ ...question, button: t("Delete the album") })) return;
-    await call("SharingService/DeleteAlbum", { albumId })
-      .then(() => go("/albums", { replace: true }), (failure) => toast(errorText(failure)));
+    await call("SharingService/DeleteAlbum", { albumId, ifMatch: album?.changeToken }).then(
+      () => go("/albums", { replace: true }),
+      (failure) => {
+        toast(errorText(failure));
+        refresh();
+      },
+    );
   };
   const more = [[
     { icon: "plus", text: t("Add photos"), run: () => go(timelineAddress({}, albumId)) },

@@ -8,7 +8,7 @@ import type { JSX } from "preact";
 import { useRef, useState } from "preact/hooks";
 import { call } from "../../../lib/api.ts";
 import { t } from "../../../lib/language.ts";
-import { useLoaded } from "../../../lib/loading.ts";
+import { useFresh, useLoaded } from "../../../lib/loading.ts";
 import type { LinkInfo } from "../../../lib/rpc_types.ts";
 import { start } from "../../../lib/session.ts";
 import { Shown } from "../../../ui/answers.tsx";
@@ -53,7 +53,7 @@ async function knownLinks(file: Shareable): Promise<Known> {
 
 function Sharing({ file }: { file: Shareable }): JSX.Element {
   const found = useLoaded(() => knownLinks(file));
-  const shares = useLoaded(async () => file.fileId ? await sharesOf(file.fileId) : []);
+  const shares = useFresh(async () => file.fileId ? await sharesOf(file.fileId) : []);
   const [hidesPosition, setHidesPosition] = useState(true); // never remembered: the next link is for somebody else
   // On a slow line, a second button may create its link while the first still waits. Both links must be listed.
   const latest = useRef(found.data);

@@ -3,7 +3,7 @@ import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { call } from "../../../lib/api.ts";
 import { t } from "../../../lib/language.ts";
-import { useLoaded } from "../../../lib/loading.ts";
+import { useFresh, useLoaded } from "../../../lib/loading.ts";
 import { withoutMarks } from "../../../lib/marks.ts";
 import { Shown } from "../../../ui/answers.tsx";
 import { openDialog } from "../../../ui/dialogs.tsx";
@@ -60,7 +60,7 @@ function PhotoSharing({ close }: { close: () => void }): JSX.Element {
 }
 
 function Members({ folderId }: { folderId: string }): JSX.Element {
-  const shares = useLoaded(() => sharesOf(folderId));
+  const shares = useFresh(() => sharesOf(folderId));
   return <People fileId={folderId} shares={shares} />;
 }
 
