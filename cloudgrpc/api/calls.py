@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any
 from cloudgrpc.core.accounts.access_keys import is_access_key
 from cloudgrpc.core.accounts.operators import Operator, Role
 from cloudgrpc.core.nodes.peers import VISITOR, Visitor
-from cloudgrpc.errors import CloudError, Internal, NotOffered
+from cloudgrpc.errors import CloudError, ImportSessionLimited, Internal, NotOffered
 from cloudgrpc.network.rpc_rules import name_of, needs_next_role, rules
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.system import clock
@@ -60,6 +60,17 @@ WHILE_STOPPED = (
             "AdminService/RestoreNewerState",
         )
     ),
+)
+# An import's session may read, and do what an access key can. Beyond that it may only call these RPCs, so it can't
+# create a key, passkey, link or share that outlives it.
+IMPORT_RPCS = frozenset(
+    {
+        "FileService/SetHidden",
+        "FileService/SetOnThisDayChoices",
+        "FileService/SetScreenshotsHidden",
+        "SharingService/ChangeAlbum",
+        "SharingService/CreateAlbum",
+    }
 )
 ROLES = {pb.Rule.VIEW_ROLE: Role.VIEW, pb.Rule.OPERATE_ROLE: Role.OPERATE, pb.Rule.OWN_ROLE: Role.OWN}
 NEXT_ROLE = {Role.VIEW: Role.OPERATE, Role.OPERATE: Role.OWN}
@@ -134,11 +145,18 @@ class Guard:
             case pb.Rule.ANY_SESSION_OR_KEY if is_access_key(token):
                 return await accounts.key_holder(token)
             case pb.Rule.ANY_SESSION | pb.Rule.ANY_SESSION_OR_KEY:
-                return await accounts.owner(token)
+                return _check_import_scope(await accounts.owner(token), method, rule)
             case pb.Rule.SESSION | pb.Rule.ANYBODY_OR_SESSION:
-                return await accounts.caller(token)
+                return _check_import_scope(await accounts.caller(token), method, rule)
         # The remaining callers are machines, which only NodeService identifies.
         raise NotOffered(method=method.name)
+
+
+def _check_import_scope(caller: Caller, method: MethodDescriptor, rule: pb.Rule) -> Caller:
+    """Return the caller of an RPC that needs a session. Raises: ImportSessionLimited."""
+    if caller.is_import and rule.effect != pb.Rule.READS and name_of(method) not in IMPORT_RPCS:
+        raise ImportSessionLimited
+    return caller
 
 
 def _token_in(request: Any) -> str:

@@ -257,6 +257,13 @@ class SessionNeeded(NotAllowed):
     shown_in = Shown.IN_ENGLISH
 
 
+class ImportSessionLimited(NotAllowed):
+    code = "import_session_limited"
+    words = "An import session can only work with files and albums."
+    hint = "Ask the account's owner to sign in and do this."
+    shown_in = Shown.IN_ENGLISH
+
+
 class ServerSecretsNeeded(NotAllowed):
     code = "server_secrets_needed"
     words = "An import needs the secrets of the gateway's machine. An admin key is not enough."

@@ -96,3 +96,25 @@ def test_a_sign_in_outlasts_a_year_only_for_people_who_get_no_codes(make_cluster
             owner_of(drive, mother)
     else:
         assert owner_of(drive, mother) == MOTHER
+
+
+def test_wrong_pairing_codes_are_rate_limited(make_cluster):
+    drive = make_cluster(nodes=1, drive_new_account_mb=1, limits_tries_per_hour=3, movable=True, **CALM)
+    phone = first_device(drive)
+    for _ in range(3):
+        with code_is_refused():
+            prove(drive, "aaaa-bbbb-cccc")
+    with refused("RESOURCE_EXHAUSTED", "too_many_tries"):
+        prove(drive, pairing_code(drive, phone))
+
+    drive.pass_time(3600)
+    for _ in range(4):
+        assert prove(drive, pairing_code(drive, phone))
+
+
+def test_pairing_notifies_user(calm):
+    email = "noah@no-mail.invalid"
+    phone = first_device(calm, email)
+    prove(calm, pairing_code(calm, phone), email)
+    listed = calm.history.ListNotices(pb.ListNoticesRequest(session_token=phone), timeout=CALL_S)
+    assert [notice.kind for notice in listed.notices] == ["device_paired"]

@@ -37,6 +37,7 @@ from cloudgrpc.errors import (
     ProofMissing,
     SessionEnded,
     SessionNeeded,
+    TooManyTries,
 )
 from cloudgrpc.meta.accounts import (
     accounts,
@@ -46,6 +47,7 @@ from cloudgrpc.meta.accounts import (
     notice_lists,
     operator_links,
     pairing,
+    rate_limits,
     sessions,
 )
 from cloudgrpc.meta.accounts.mail_budget import Grant
@@ -238,10 +240,15 @@ class Accounts:
         visitor = VISITOR.get()
         token = secrets.token_urlsafe(TOKEN_BYTES)
         proof = self.proof_digest(token)
+        # The attempt is counted in its own transaction, because a wrong code rolls back the one that checks it.
+        limits = [self._tries.for_all(address, visitor), *self._tries.for_failures(address, visitor)]
+        if wait_us := await self._db.run(rate_limits.take, limits):
+            raise TooManyTries(seconds=in_seconds(wait_us))
         if len(code) == PAIRING_CODE_LETTERS:
             await self._db.run(pairing.verify, address, self._digest("pairing code", code), proof, visitor)
         else:
             await self._db.run(operator_links.use, address, self.operator_link_digest(code), proof, visitor)
+        await self._db.run(rate_limits.refund, limits)
         return token, self.devices.token_with(visitor, address, secrets.token_hex(16))
 
     async def make_pairing_code(self, caller: Caller) -> tuple[str, int]:
@@ -345,7 +352,8 @@ class Accounts:
         caller = await self._db.look(accounts.find_caller, digest)
         ACCOUNT.set(caller.account_id)
         self._rate_limiter.take(digest)
-        self._touch(digest, sessions.touch, digest, renewal_us(caller.email, gives_codes=self._gives_codes))
+        valid_us = SESSION_US if caller.is_import else renewal_us(caller.email, gives_codes=self._gives_codes)
+        self._touch(digest, sessions.touch, digest, valid_us)
         return caller
 
     async def close(self) -> None:

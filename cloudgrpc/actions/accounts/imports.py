@@ -7,6 +7,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from cloudgrpc.core.accounts import server_proof
+from cloudgrpc.core.accounts.clients import IMPORT_CLIENT
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.files.paths import check_name
 from cloudgrpc.errors import ServerSecretsNeeded
@@ -15,9 +16,6 @@ from cloudgrpc.meta.accounts import imports
 if TYPE_CHECKING:
     from cloudgrpc.actions.accounts.accounts import Accounts
     from cloudgrpc.meta.db import Database
-
-# The owner sees this name in her list of sessions.
-CLIENT = "cloudgrpc admin import"
 
 
 class Imports:
@@ -29,12 +27,12 @@ class Imports:
     async def begin(self, user: str, folder_name: str, proof: bytes, operator: str) -> str:
         """Return the token of a session that expires a day after its last use.
 
-        Raises: ServerSecretsNeeded, InvalidField, UserUnknown, AccountDisabled.
+        Raises: ServerSecretsNeeded, InvalidField, UserUnknown, AccountDisabled, AccountClosed.
         """
         if not hmac.compare_digest(proof, server_proof.for_import(self._digest_key, user)):
             raise ServerSecretsNeeded
         check_name(folder_name, "folder_name")
         token, lasting = self._accounts.new_session(user, stays=True)
-        session = replace(lasting, valid_us=DAY_US, visitor=replace(lasting.visitor, client=CLIENT))
+        session = replace(lasting, valid_us=DAY_US, visitor=replace(lasting.visitor, client=IMPORT_CLIENT))
         await self._db.run(imports.begin, user, session, folder_name, operator)
         return token

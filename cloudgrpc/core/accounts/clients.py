@@ -2,6 +2,9 @@
 
 SHELL_PREFIX = "shell "
 
+# The client name of an import's session, which the gateway sets itself. A client that claims it only restricts itself.
+IMPORT_CLIENT = "cloudgrpc admin import"
+
 
 def shell_name(version: str, host: str) -> str:
     return f"{SHELL_PREFIX}{version} on {host}"

@@ -273,6 +273,16 @@ class SignInLinkUsed(Notice):
     at: int
 
 
+class DevicePaired(Notice):
+    code = "device_paired"
+    words = "{at:minute}"
+    page = "/account"
+    follows_account = False
+    subject = "A new device signed in with a pairing code"
+    closing = "If this wasn't you, go to Account and sign out all other devices."
+    at: int
+
+
 class FilesExported(Notice):
     code = "files_exported"
     words = "Since {at:day}"

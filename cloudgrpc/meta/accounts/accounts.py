@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.accounts import otp, parties
-from cloudgrpc.core.accounts.clients import is_shell
+from cloudgrpc.core.accounts.clients import IMPORT_CLIENT, is_shell
 from cloudgrpc.core.accounts.otp import SentCode, Verdict
 from cloudgrpc.core.accounts.rate_limit import in_seconds
 from cloudgrpc.core.accounts.site import DEFAULTS, SiteSettings
@@ -65,6 +65,8 @@ class Caller:
     key: KeyScope | None = None
     # The same as `session_id` if the shell or the library has opened the session, and otherwise "".
     shell_id: str = ""
+    # The session was opened by an admin, for `admin import`.
+    is_import: bool = False
 
 
 @dataclass(frozen=True)
@@ -433,6 +435,7 @@ def _caller(row: _SessionRow, moment: int) -> Caller:
         read_at=moment,
         # A session of the command-line shell or the library counts as a device, so that mass changes are traced to it.
         shell_id=row.session_id if is_shell(row.client) else "",
+        is_import=row.client == IMPORT_CLIENT,
     )
 
 

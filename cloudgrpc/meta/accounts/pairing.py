@@ -10,8 +10,10 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from cloudgrpc.core import event_kinds as kinds
+from cloudgrpc.core.accounts.notices import DevicePaired
 from cloudgrpc.core.accounts.sessions import PAIRING_VALID_US
 from cloudgrpc.errors import PairingCodeEnded
+from cloudgrpc.meta.accounts import notices
 from cloudgrpc.meta.accounts.models import Account, Session
 from cloudgrpc.meta.db import locked, now
 from cloudgrpc.meta.events import events
@@ -31,11 +33,12 @@ def make(person: Person, session_id: str, digest: str, visitor: Visitor) -> int:
 
 
 def verify(email: str, digest: str, proof_digest: str, visitor: Visitor) -> None:
-    """Exchange a code for a verification token. Raises: PairingCodeEnded."""
+    """Exchange a code for a verification token, and notify the user. Raises: PairingCodeEnded."""
     account = locked(Account.select().where(Account.email == email)).first()
     if account is None or not _replace(account.account_id, digest, proof_digest):
         raise PairingCodeEnded(email=email)
     events.record(kinds.PairingCodeUsed(email=email), account_id=account.account_id, visitor=visitor)
+    notices.add(email, DevicePaired(at=now()))
 
 
 def use_token(account_id: str, proof_digest: str) -> bool:
