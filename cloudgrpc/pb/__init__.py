@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: f38f1f7af9def3d7aaa22efb337522dd8dfa52b9d3064563c822e58b7fadc5d0
+# sha256 of the proto: 72a267b19cef0af67316e95cf94b05a17984b495c204ad01177ed89e833487c0

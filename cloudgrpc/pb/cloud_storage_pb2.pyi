@@ -8085,7 +8085,7 @@ class StorageInfoResponse(_message.Message):
     usage_percentage: _builtins.float
     auto_free: _builtins.bool
     freeable_bytes: _builtins.int
-    """the part of used_bytes that auto_free can give to an upload; 0 while it is off"""
+    """the part of used_bytes that gives way to an upload: by auto_free, or others' unsent bytes"""
     @_builtins.property
     def mass_deletions(self) -> _containers.RepeatedCompositeFieldContainer[Global___MassDeletion]:
         """not for access keys"""

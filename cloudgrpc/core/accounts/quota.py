@@ -81,6 +81,12 @@ class Balance:
             self, reserved_bytes=self.reserved_bytes + size_bytes, credit_bytes=self.credit_bytes + credit_bytes
         )
 
+    def releasing(self, size_bytes: int, credit_bytes: int, *, has_credit_ended: bool) -> Balance:
+        """Return the balance without an unfinished upload."""
+        if has_credit_ended:
+            return replace(self.reserving(-size_bytes, 0), ended_credit_bytes=self.ended_credit_bytes - credit_bytes)
+        return self.reserving(-size_bytes, -credit_bytes)
+
 
 @dataclass(frozen=True)
 class Shortage:

@@ -29,12 +29,16 @@ from cloudgrpc.meta.db import rows
 from cloudgrpc.meta.files import holds, item_counts, past, tree
 from cloudgrpc.meta.files.models import Entry
 from cloudgrpc.meta.payments.models import Plan
+from cloudgrpc.meta.transfers import reservations
 from cloudgrpc.meta.transfers.models import Upload
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from cloudgrpc.meta.files.tree import Person
+
+# One claim aborts at most this many uploads, to keep its transaction short. A retried upload aborts the next ones.
+MAX_ABORTED_UPLOADS = 200
 
 
 @dataclass(frozen=True)
@@ -61,6 +65,8 @@ class Addition:
     pushes_out: bool = False
     # This is the account that makes the change, if that is known.
     actor_id: str = ""
+    # Other people's unfinished uploads don't count against the owner's limit on uploads.
+    is_by_owner: bool = False
 
 
 def balance_of(owner_id: str) -> Balance:
@@ -118,13 +124,13 @@ def reserve(claims: Sequence[Claim]) -> list[Claim | CloudError]:
 
     A claim's credit is the size of the old versions that its commit will push out. A claim that does not fit may still
     overdraw the quota, if older data can be deleted for it at its commit. It is then granted with the uncovered bytes
-    as a credit that has ended.
+    as a credit that has ended. Before that, other people's unsent uploads give way to the owner's claim.
     """
     before = {owner_id: balance_of(owner_id) for owner_id in {claim.owner_id for claim in claims}}
     after = dict(before)
     outcomes = list[Claim | CloudError]()
     for claim in claims:
-        balance = after[claim.owner_id]
+        balance = after[claim.owner_id] = _reclaim_unsent(after[claim.owner_id], claim)
         if balance.may_reserve(claim.size_bytes, claim.credit_bytes):
             after[claim.owner_id] = balance.reserving(claim.size_bytes, claim.credit_bytes)
             outcomes.append(claim)
@@ -154,8 +160,10 @@ def charge(person: Person, owner_id: str, name: str, size: int, freed: int = 0, 
     `freed`: the bytes that the same transaction will release. It must then call `auto_free.repay`, and
     `auto_free.make_way` for an overdraft by a new version of `file_id`.
     """
-    balance = balance_of(owner_id)
     claim = Claim(owner_id, name, size, freed, person.account_id == owner_id, file_id=file_id)
+    before = balance_of(owner_id)
+    balance = before if before.fits(size - freed) else _reclaim_unsent(before, claim)
+    unreserve(owner_id, before.reserved_bytes - balance.reserved_bytes)
     is_overdrawn = not balance.fits(size - freed)
     if is_overdrawn and not _may_overdraw(balance, claim, size):
         raise _exceeded(balance, claim, size - freed)
@@ -185,7 +193,11 @@ def admit(additions: Sequence[Addition]) -> list[CloudError | None]:
     refusals = list[CloudError | None]()
     for one in additions:
         quota_bytes, held = drives[one.owner_id]
-        if excess := items.exceeded(held, one.items, quota_bytes, pushes_out=one.pushes_out):
+        excess = items.exceeded(held, one.items, quota_bytes, pushes_out=one.pushes_out)
+        if excess and one.is_by_owner:
+            own = replace(held, uploads=held.uploads - reservations.count_by_others(one.owner_id))
+            excess = items.exceeded(own, one.items, quota_bytes, pushes_out=one.pushes_out)
+        if excess:
             refusals.append(_too_many(*excess, whose(one.owner_id, one.actor_id)))
         else:
             drives[one.owner_id] = quota_bytes, held + one.items
@@ -242,6 +254,28 @@ def _too_many(field: str, limit: int, owner: str | None) -> CloudError:
     if field == "versions":
         return TooManyVersions(most=limit, owner=owner)
     return TooManyUploads(most=limit, owner=owner)
+
+
+def _reclaim_unsent(balance: Balance, claim: Claim) -> Balance:
+    """Abort other people's uploads if their unsent bytes are what keeps the owner's claim from fitting.
+
+    Return the balance without these uploads. The caller must write its `reserved_bytes` to the account.
+    """
+    if not claim.is_by_owner or balance.may_reserve(claim.size_bytes, claim.credit_bytes):
+        return balance
+    unsent = reservations.unsent_by_others(claim.owner_id)
+    if not unsent:
+        return balance
+    best_case = balance.reserving(-sum(one.unsent_bytes for one in unsent), 0)
+    fits = best_case.may_reserve(claim.size_bytes, claim.credit_bytes)
+    if not fits and not _may_overdraw(best_case, claim, claim.size_bytes):
+        return balance
+    for reservation in unsent[:MAX_ABORTED_UPLOADS]:
+        if upload := reservations.abort(reservation.upload_id):
+            balance = balance.releasing(upload.size_bytes, upload.credit_bytes, has_credit_ended=not upload.entry_id)
+        if balance.may_reserve(claim.size_bytes, claim.credit_bytes):
+            break
+    return balance
 
 
 def _may_overdraw(balance: Balance, claim: Claim, size_bytes: int, credit_bytes: int = 0) -> bool:

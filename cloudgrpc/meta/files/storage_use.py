@@ -12,6 +12,7 @@ from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.db import prefer_indexes
 from cloudgrpc.meta.files import totals, tree
 from cloudgrpc.meta.files.models import Entry
+from cloudgrpc.meta.transfers import reservations
 
 if TYPE_CHECKING:
     from cloudgrpc.meta.files.tree import Person
@@ -25,7 +26,8 @@ class StorageUsage:
     # This includes what open uploads have reserved.
     used_bytes: int
     auto_free: bool = False
-    # The owner's uploads may take this part of `used_bytes`. It is 0 without `auto_free`.
+    # The owner's uploads may take this part of `used_bytes`. It is what other people have reserved but not sent, and
+    # with `auto_free` also the trash and previous versions.
     freeable_bytes: int = 0
 
     @property
@@ -55,6 +57,8 @@ def storage_usage(account_id: str) -> StorageUsage:
     """Return the account's quota and how much of it is used."""
     account = Account.get_by_id(account_id)
     freeable_bytes = account.used_bytes - _live_bytes(account.root_id) if account.auto_free else 0
+    if account.reserved_bytes:
+        freeable_bytes += sum(one.unsent_bytes for one in reservations.unsent_by_others(account_id))
     return StorageUsage(
         account.quota_bytes, account.used_bytes + account.reserved_bytes, account.auto_free, freeable_bytes
     )

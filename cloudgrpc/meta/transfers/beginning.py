@@ -165,6 +165,7 @@ def _begin_round(
             one.target.items + NEW_UPLOAD,
             one.claim.credit_bytes > 0,
             one.upload.request.person.account_id,
+            is_by_owner=one.claim.is_by_owner,
         )
         for one in admitted
     ]

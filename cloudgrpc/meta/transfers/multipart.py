@@ -30,6 +30,7 @@ from cloudgrpc.meta.nodes.models import Node
 from cloudgrpc.meta.replication import unused
 from cloudgrpc.meta.transfers import beginning, committing, uploads
 from cloudgrpc.meta.transfers.models import Receipt, Upload, UploadChunk, UploadPart
+from cloudgrpc.meta.transfers.reservations import IS_BY_OWNER
 from cloudgrpc.meta.transfers.upload_targets import find_target
 from cloudgrpc.meta.transfers.uploads import UploadRequest, UploadRow, attempt, only
 
@@ -126,7 +127,9 @@ def begin_part(
     running = [part for part in parts if part.number == number and not part.is_whole]
     _drop(row.upload_id, running)
     others = [part for part in parts if part not in running]
-    if _parts_of_drive(row.account_id) >= (limit := quota.limit_of(row.account_id, items.PARTS)):
+    # Other people's parts must not use up the owner's limit.
+    count_parts = _parts_of_owner if row.actor_id == row.account_id else _parts_of_drive
+    if count_parts(row.account_id) >= (limit := quota.limit_of(row.account_id, items.PARTS)):
         raise TooManyParts(most=limit, owner=quota.whose(row.account_id, row.actor_id))
     start_bytes = rules.guess_start(number, size_bytes, others)
     slot = rules.lead_slot(start_bytes, size_bytes, others)
@@ -381,6 +384,15 @@ def _all_parts(upload_id: str) -> Any:
 
 @prepared.number
 def _parts_of_drive(owner_id: str) -> Any:
+    return _count_parts(owner_id)
+
+
+@prepared.number
+def _parts_of_owner(owner_id: str) -> Any:
+    return _count_parts(owner_id).where(IS_BY_OWNER)
+
+
+def _count_parts(owner_id: str) -> Any:
     return UploadPart.select(fn.COUNT(SQL("*"))).join(Upload).where(Upload.account == owner_id, _IS_OPEN)
 
 

@@ -14,8 +14,10 @@ from peewee import fn
 
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
 from cloudgrpc.errors import TooManySlow, UploadMoved
+from cloudgrpc.meta.db import rows
 from cloudgrpc.meta.transfers import upload_sessions, uploads
 from cloudgrpc.meta.transfers.models import Upload, UploadTail
+from cloudgrpc.meta.transfers.reservations import IS_BY_OWNER
 
 if TYPE_CHECKING:
     from cloudgrpc.meta.files.tree import Person
@@ -98,6 +100,9 @@ def _is_between(upload_id: str, start: int, end: int) -> Any:
 
 
 def _other_tails(upload_id: str) -> int:
-    owner_id = Upload.select(Upload.account).where(Upload.upload_id == upload_id).scalar()
+    """Count the drive's other paused uploads. For an upload by the owner, only the owner's count."""
+    ((owner_id, is_by_owner),) = rows(Upload.select(Upload.account, IS_BY_OWNER).where(Upload.upload_id == upload_id))
     is_other = (Upload.account == owner_id) & (Upload.state == "open") & (Upload.upload_id != upload_id)
+    if is_by_owner:
+        is_other &= IS_BY_OWNER
     return int(UploadTail.select(UploadTail.upload).join(Upload).where(is_other).distinct().count())

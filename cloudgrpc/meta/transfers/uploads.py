@@ -12,19 +12,18 @@ from __future__ import annotations
 from dataclasses import dataclass, fields
 from typing import TYPE_CHECKING, Any, ParamSpec, TypeVar
 
-from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, Attributes
 from cloudgrpc.errors import CloudError, UploadEnded
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts import quota
 from cloudgrpc.meta.clock.confirmed import confirmed_now
-from cloudgrpc.meta.db import is_postgres, locked, now
+from cloudgrpc.meta.db import is_postgres, now
 from cloudgrpc.meta.encryption import sealing
-from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files import tree
 from cloudgrpc.meta.replication import unused
+from cloudgrpc.meta.transfers import reservations
 from cloudgrpc.meta.transfers import upload_queries as queries
-from cloudgrpc.meta.transfers.models import Upload, UploadPart
+from cloudgrpc.meta.transfers.models import Upload
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -178,17 +177,10 @@ def abandon(upload_id: str) -> bool:
     Its reserved quota becomes free, and its chunks become orphans, which are deleted later.
     """
     lock_drive(upload_id)
-    upload = locked(Upload.select().where((Upload.upload_id == upload_id) & (Upload.state == "open"))).first()
+    upload = reservations.abort(upload_id)
     if upload is None:
         return False
-    # Clearing the request_id lets a retry use it.
-    Upload.update(state="abandoned", request_id=None).where(Upload.upload_id == upload_id).execute()
     quota.unreserve(upload.account_id, upload.size_bytes)
-    unused.discard(upload_id)
-    queries.forget_tail(upload_id)
-    UploadPart.delete().where(UploadPart.upload == upload_id).execute()
-    actor_id = upload.actor_id if upload.actor_id != upload.account_id else ""
-    events.record(kinds.UploadAbandoned(name=upload.name), account_id=upload.account_id, actor_id=actor_id)
     return True
 
 

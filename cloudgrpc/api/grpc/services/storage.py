@@ -22,7 +22,7 @@ class StorageService(CleanupCalls):
     async def GetStorageInfo(self, _request: pb.StorageInfoRequest, caller: Caller) -> pb.StorageInfoResponse:
         """Return the caller's quota and its use, and the mass deletions or overwrites that their devices have made.
 
-        `freeable_bytes` is the part of `used_bytes` that `auto_free` may delete to make an upload fit.
+        `freeable_bytes` is the part of `used_bytes` that gives way to the owner's uploads.
         """
         storage = await self._files.storage_usage(caller)
         return pb.StorageInfoResponse(

@@ -1,0 +1,74 @@
+"""Find and end the unfinished uploads that take up room in a drive.
+
+Anyone who may upload to a drive can reserve its whole quota without sending a byte. So the owner has priority over
+whatever other people have reserved but not sent. This needs no idle timeout, which a trickle of bytes would defeat.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import Any
+
+from peewee import SQL, fn
+
+from cloudgrpc.core import event_kinds as kinds
+from cloudgrpc.meta import prepared
+from cloudgrpc.meta.db import locked
+from cloudgrpc.meta.events import events
+from cloudgrpc.meta.replication import unused
+from cloudgrpc.meta.transfers import upload_queries
+from cloudgrpc.meta.transfers.models import Upload, UploadChunk, UploadPart
+
+# The sender is the drive's owner. A link's visitor uploads under the owner's account, but doesn't count.
+IS_BY_OWNER = (Upload.actor_id == Upload.account) & (Upload.link_id == "")
+
+
+@dataclass(frozen=True)
+class Reservation:
+    """Someone else's unfinished upload, and how much of the quota it holds for bytes that haven't arrived."""
+
+    upload_id: str
+    unsent_bytes: int
+
+
+def unsent_by_others(owner_id: str) -> list[Reservation]:
+    """Return the reservations that give way to the owner, the largest first."""
+    reservations = [one for one in _by_others(owner_id) if one.unsent_bytes > 0]
+    return sorted(reservations, key=lambda one: (-one.unsent_bytes, one.upload_id))
+
+
+@prepared.number
+def count_by_others(owner_id: str) -> Any:
+    return Upload.select(fn.COUNT(Upload.upload_id)).where(_is_open_by_others(owner_id))
+
+
+def abort(upload_id: str) -> Upload | None:
+    """End an open upload and return it, or None if it wasn't open. Its chunks become orphans.
+
+    The caller must have locked the drive, and must release the upload's quota.
+    """
+    query = Upload.select().where((Upload.upload_id == upload_id) & (Upload.state == "open"))
+    upload: Upload | None = locked(query).first()
+    if upload is None:
+        return None
+    # Clearing the request_id lets a retry use it.
+    Upload.update(state="abandoned", request_id=None).where(Upload.upload_id == upload_id).execute()
+    unused.discard(upload_id)
+    upload_queries.forget_tail(upload_id)
+    UploadPart.delete().where(UploadPart.upload == upload_id).execute()
+    actor_id = upload.actor_id if upload.actor_id != upload.account_id else ""
+    events.record(kinds.UploadAbandoned(name=upload.name), account_id=upload.account_id, actor_id=actor_id)
+    return upload
+
+
+def _is_open_by_others(owner_id: str) -> Any:
+    # The state is a literal, so that the partial index is used.
+    return (Upload.account == owner_id) & (Upload.state == SQL("'open'")) & ~IS_BY_OWNER
+
+
+@prepared.rows(Reservation)
+def _by_others(owner_id: str) -> Any:
+    total = fn.COALESCE(fn.SUM(UploadChunk.length), 0).cast("BIGINT")
+    sent_bytes = UploadChunk.select(total).where(UploadChunk.upload == Upload.upload_id)
+    unsent_bytes = Upload.size_bytes - Upload.credit_bytes - sent_bytes
+    return Upload.select(Upload.upload_id, unsent_bytes.alias("unsent_bytes")).where(_is_open_by_others(owner_id))
