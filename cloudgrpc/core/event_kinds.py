@@ -201,6 +201,9 @@ class UploadAbandoned(AccountEvent):
     code = "upload.abandoned"
     words = "an upload of {name} was abandoned"
     name: str
+class SidecarTooLarge(OfPath):
+    code = "sidecar.too_large"
+    words = "{path} is too large for a sidecar file, so it won't date or hide its photo"
 class FolderMade(OfPath):
     code = "folder.made"
     words = "folder {path} was created"

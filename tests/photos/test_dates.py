@@ -106,7 +106,7 @@ def test_takeouts_side_files_date_their_photos_whichever_comes_first(anna, is_si
         anna.upload("package.json", b"{}")
         anna.upload("broken.jpg.json", b'{"photoTakenTime": [')
         for days, name in zip((0, 1, 2, 0, 3), sides, strict=True):
-            side = {"photoTakenTime": {"timestamp": str(VALENTINE_S + days * 86_400)}}
+            side = {"description": "x" * 100_000, "photoTakenTime": {"timestamp": str(VALENTINE_S + days * 86_400)}}
             anna.upload(f"{name}.json", json.dumps(side).encode())
         anna.cluster.wait(lambda: all(side_files_read(anna).values()))
 

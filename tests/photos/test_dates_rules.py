@@ -111,9 +111,8 @@ SIDE_NAMES = json.loads((ROOT / "cloudgrpc/web/src/features/backup/takeout/side_
 
 @pytest.mark.parametrize(("side", "name"), SIDE_NAMES["fitting"] + SIDE_NAMES["fittingWithoutEnding"])
 def test_a_side_file_and_its_photo_find_each_other(side, name):
-    assert takeout.fit(side, name, is_motion=name.endswith("MP4"))
-    assert name.startswith(takeout.start_of(side))
-    assert side.startswith(takeout.start_of(name))
+    assert side in takeout.sidecar_names(name, is_motion=name.endswith("MP4"))
+    assert any(first <= name < end for first, end in takeout.photo_ranges(side))
 
 
 def test_a_side_file_is_known_by_its_name_alone_only_if_that_has_the_ending_of_a_photo():
@@ -123,4 +122,4 @@ def test_a_side_file_is_known_by_its_name_alone_only_if_that_has_the_ending_of_a
 
 @pytest.mark.parametrize(("side", "name"), [*SIDE_NAMES["notFitting"], ("a.jpg.json", "a.mp4")])
 def test_a_side_file_does_not_date_a_photo_of_a_similar_name(side, name):
-    assert not takeout.fit(side, name)
+    assert side not in takeout.sidecar_names(name)

@@ -6,7 +6,8 @@ Google names them by these rules:
 - A photo that was uploaded without an ending has `a.json`, although Google names it `a.jpg`.
 - A name is cut to 51 characters, keeping ".json".
 - The number of a duplicate moves to the end: `a(1).jpg` has `a.jpg(1).json`.
-- An edited copy such as `a-edited.jpg` or `a-effects.jpg` shares the side file of its original.
+- An edited copy shares the side file of its original. Its name has a hyphen and a word in the user's language, such as
+  `a-edited.jpg` or `a-bewerkt.jpg`. Any word counts, but a photo's own side file always comes first.
 - The video of a Live Photo shares the side file of its picture.
 
 The page applies the same rules before an import, in `side_names.ts`. Both are tested with one table of cases.
@@ -16,29 +17,32 @@ from __future__ import annotations
 
 import json
 import re
+import unicodedata
 from dataclasses import dataclass
 
 from cloudgrpc.core.photos.media import kind_of
 
-MAX_BYTES = 64 << 10
+# Parsing a file of this size blocks the gateway for a few milliseconds. It must fit into one chunk.
+MAX_BYTES = 1 << 20
 
 # A name that was cut has at least this many bytes before ".json".
 CUT_BYTES = 45
-# No name is cut within this many bytes, so a photo and its side file have them in common.
-COMMON_BYTES = 30
+# A name that was cut has at most this many characters before ".json".
+MAX_CUT_LETTERS = 51
 # Larger timestamps lie centuries away, and would overflow the database's column.
 MAX_TIMESTAMP_S = 1 << 33
 
 _SUFFIX = ".supplemental-metadata"
-_WORDS_FOR_EDITED = ("edited", "modifié", "bearbeitet", "editado", "effects")
+# A name has at most this many suffixes such as "-edited", as in "a-EFFECTS-edited.jpg".
+_MAX_EDITS = 2
+# No name contains this last character of Unicode, so it ends a range of names with the same prefix.
+_LAST_CHARACTER = "\U0010ffff"
 _ENDINGS_OF_STILLS = (".HEIC", ".heic", ".JPG", ".jpg")
 
 _SIDE_NAME = re.compile(r"(?P<stem>.+?)(?P<number>\(\d+\))?\.json", re.DOTALL)
 _PHOTO_NAME = re.compile(r"(?P<stem>.*?)(?P<number>\(\d+\))?(?P<ending>\.[^.]*)?", re.DOTALL)
 # This matches "-edited" in "a-edited.jpg" and in "a-edited(1).jpg".
-_LAST_WORD = re.compile(r"-(?P<word>\w+)(?=(\(\d+\))?\.\w+$)")
-# This matches all in which the two names may differ: numbers, a word such as "-edited", and the endings.
-_VARYING_END = re.compile(r"(\(\d+\))?(-[^-.\d]+)?(\(\d+\))?\.3?[a-zA-Z].*", re.DOTALL)
+_LAST_WORD = re.compile(r"(?<=.)-(?P<word>[^-.()]+)(?=(\(\d+\))?\.\w+$)")
 
 
 @dataclass(frozen=True)
@@ -71,31 +75,58 @@ def is_side_file(name: str, size_bytes: int) -> bool:
     return kind_of(photo_name, "") in {"picture", "video"}
 
 
-def start_of(name: str) -> str:
-    """Return the prefix that the names of a photo and of its side file have in common, given either name."""
-    start = _VARYING_END.sub("", name, count=1) or name[:1]
-    return start.encode()[:COMMON_BYTES].decode(errors="ignore")
+def sidecar_names(name: str, *, is_motion: bool = False) -> dict[str, bool]:
+    """Return every name that a photo's sidecar file may have, the likeliest first.
 
-
-def fit(side_name: str, name: str, *, is_motion: bool = False) -> int:
-    """Return how well a side file's name fits a photo's name. 0 is not at all, and a higher number is better.
-
-    A photo may have several candidate names, such as its own and that of its unedited original, and an earlier
-    candidate scores higher. `is_motion` means that the file is the video of a Live Photo, whose side file is named
-    after the still picture.
+    The value says whether the photo's name is truncated in it, so that it may fit other photos too. `is_motion` means
+    that the file is the video of a Live Photo.
     """
-    side = _SIDE_NAME.fullmatch(side_name)
+    names: dict[str, bool] = {}
+    for original, number in _originals(name, is_motion=is_motion):
+        full_stem = original + _SUFFIX
+        for length in range(len(full_stem), len(original) - 1, -1):
+            names.setdefault(f"{full_stem[:length]}{number}.json", False)
+        for length in range(min(len(original) - 1, MAX_CUT_LETTERS), 0, -1):
+            if not _may_be_cut(original[:length]):
+                break
+            names.setdefault(f"{original[:length]}{number}.json", True)
+    return names
+
+
+def photo_ranges(sidecar_name: str) -> list[tuple[str, str]]:
+    """Return the ranges of names that contain every photo a sidecar file fits. Each range excludes its end."""
+    side = _SIDE_NAME.fullmatch(sidecar_name)
     if side is None:
-        return 0
-    side_stem = side["stem"]
-    side_number = side["number"] or ""
-    candidates = _originals(name, is_motion=is_motion)
-    for place, (original, number) in enumerate(candidates):
-        is_prefix = (original + _SUFFIX).startswith(side_stem)
-        is_long_enough = len(side_stem) >= len(original) or _may_be_cut(side_stem)
-        if is_prefix and is_long_enough and side_number == number:
-            return len(candidates) - place
-    return 0
+        return []
+    stem, number = side.groups("")
+    ranges = [truncated_range(sidecar_name)] if _may_be_cut(stem) else []
+    # The photo's own stem is what remains without Google's suffix and the file extension. Either may be missing.
+    before_last_part, _, last_part = stem.rpartition(".")
+    photo_stems = [stem, before_last_part]
+    if _SUFFIX.startswith(f".{last_part}"):
+        photo_stems.append(before_last_part.rpartition(".")[0])
+    for photo_stem in filter(None, photo_stems):
+        # The second range has the edited copies, and skips numbered names such as "IMG-0001.jpg".
+        ranges += [(f"{photo_stem}.", f"{photo_stem}/"), (f"{photo_stem}-A", f"{photo_stem}.")]
+        if number:
+            ranges.append((photo_stem + number, photo_stem + number + _LAST_CHARACTER))
+        else:
+            # This is a photo without a file extension.
+            ranges.append((photo_stem, f"{photo_stem} "))
+    return ranges
+
+
+def truncated_range(sidecar_name: str) -> tuple[str, str]:
+    """Return the range of the names that Google would have truncated to this sidecar file's name."""
+    side = _SIDE_NAME.fullmatch(sidecar_name)
+    stem = side["stem"] if side else sidecar_name
+    return stem, stem + _LAST_CHARACTER
+
+
+def is_same_shot(name: str, other_name: str) -> bool:
+    """Return whether two names differ only as those of a photo, its edited copies and its Live Photo video do."""
+    stems = {_name_parts(_unedited_names(one)[-1])[0] for one in (name, other_name)}
+    return len(stems) == 1
 
 
 def facts_in(content: bytes) -> SideFacts:
@@ -117,32 +148,40 @@ def _originals(name: str, *, is_motion: bool) -> list[tuple[str, str]]:
     The number is that of a duplicate, such as "(1)", or "". `is_motion` means that the file is the video of a Live
     Photo, so the names of its still picture are added.
     """
-    photo = _PHOTO_NAME.fullmatch(_without_edited(name))
-    if photo is None:
-        return []
-    stem, number, ending = photo.groups("")
-    originals = [(name, ""), (stem + ending, number)]
-    if is_motion:
-        originals += [(stem + still_ending, number) for still_ending in _ENDINGS_OF_STILLS]
-    originals += [(stem, number), (stem + number, "")]
-    return originals
+    originals = []
+    for unedited in _unedited_names(name):
+        stem, number, ending = _name_parts(unedited)
+        originals += [(unedited, ""), (stem + ending, number)]
+        # An edited copy may have another format than its original, such as a GIF that was made from a JPEG.
+        if is_motion or unedited != name:
+            originals += [(stem + still_ending, number) for still_ending in _ENDINGS_OF_STILLS]
+        originals += [(stem, number), (stem + number, "")]
+    return list(dict.fromkeys(originals))
+
+
+def _name_parts(name: str) -> tuple[str, ...]:
+    """Split "a(1).jpg" into "a", "(1)" and ".jpg"."""
+    photo = _PHOTO_NAME.fullmatch(name)
+    return photo.groups("") if photo else (name, "", "")
 
 
 def _may_be_cut(stem: str) -> bool:
     return len(stem.encode()) >= CUT_BYTES
 
 
-def _without_edited(name: str) -> str:
-    """Return a name without the word that marks an edited copy."""
-    last = _LAST_WORD.search(name)
-    if last is None:
-        return name
-    last_word = last["word"].lower()
-    # In a long name, Google cuts this word too.
-    if len(name.encode()) > CUT_BYTES:
-        is_edited = any(word.startswith(last_word) for word in _WORDS_FOR_EDITED)
-    else:
-        is_edited = last_word in _WORDS_FOR_EDITED
-    if not is_edited:
-        return name
-    return name[: last.start()] + name[last.end() :]
+def _unedited_names(name: str) -> list[str]:
+    """Return a name, followed by the names of the photos that it may be an edited copy of."""
+    names = [name]
+    for _ in range(_MAX_EDITS):
+        last = _LAST_WORD.search(names[-1])
+        # In a long name, Google truncates the word too.
+        if last is None or not _is_word(last["word"], min_letters=1 if _may_be_cut(name) else 2):
+            break
+        names.append(names[-1][: last.start()] + names[-1][last.end() :])
+    return names
+
+
+def _is_word(text: str, *, min_letters: int) -> bool:
+    """Return whether a text has only letters of any script, their combining marks, and spaces between them."""
+    has_only_letters = all(letter == " " or unicodedata.category(letter)[0] in "LM" for letter in text)
+    return has_only_letters and len(text) >= min_letters and text[0] != " "

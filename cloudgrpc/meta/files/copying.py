@@ -15,7 +15,7 @@ from cloudgrpc.errors import CopyTooLarge, FolderCycle, InvalidField, NameTaken,
 from cloudgrpc.meta.accounts import quota
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.encryption import sealing
-from cloudgrpc.meta.files import auto_free, purging, tree, versions
+from cloudgrpc.meta.files import auto_free, provenance, purging, tree, versions
 from cloudgrpc.meta.files.changes import inside, record
 from cloudgrpc.meta.files.models import Entry, Version
 from cloudgrpc.meta.files.names import name_columns
@@ -283,7 +283,7 @@ def _twins(source_id: str, top_id: str, descendants: Sequence[_Descendant], rewr
 def _make_top(source: Reached, target: Reached, name: str) -> str:
     """Create the row of the copied file, or of the top folder, still without contents. Return its ID."""
     moment = now()
-    original = Entry.get_by_id(source.entry_id)
+    original = provenance.original_for_copy(source.entry_id)
     entry = Entry.create(
         entry_id=new_id(),
         account=target.owner_id,

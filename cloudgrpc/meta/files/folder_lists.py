@@ -97,7 +97,7 @@ def page(
     last = (found[-1]["kind"], found[-1][order], found[-1]["entry_id"]) if has_more else None
     is_only_page = after is None and not has_more
     renames = 0 if is_only_page else rename_count(folder.entry_id)
-    side_ids = set() if with_side_files else side_files.among(files)
+    side_ids = set() if with_side_files else side_files.owners_among(files)
     listed = [file for file in files if file.file_id not in side_ids]
     return Page(folders, listed, last, rename_count=renames, side_file_count=len(side_ids))
 

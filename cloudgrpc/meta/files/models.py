@@ -74,9 +74,12 @@ class Entry(Table):
     # When the entry was permanently deleted. Its contents do not have this set.
     purged_at = BigIntegerField(null=True)
 
-    # These three mean the same as in Version. Only folders use them, because a file has them in each version.
+    # These two mean the same as in Version. Only folders use them, because a file has them in each version.
     modified_ns = BigIntegerField(null=True)
     mode = IntegerField(null=True)
+
+    # For a folder, this means the same as in Version. For a file, it means that someone other than the owner last
+    # renamed or moved it, or that it's a copy of someone else's file. See `files.provenance`.
     is_foreign = BooleanField(default=False)
 
     # When the entry was last moved into a shared folder. `sharing.shared_versions` hides older versions by this.

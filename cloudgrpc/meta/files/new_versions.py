@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any
 from peewee import Value, ValuesList, chunked
 
 from cloudgrpc.meta import prepared
+from cloudgrpc.meta.files import provenance
 from cloudgrpc.meta.files.models import Entry, Extent, Version
 from cloudgrpc.meta.models import fields_of
 from cloudgrpc.meta.photos import captions, media
@@ -121,7 +122,7 @@ def _entry_values(twin: Any, owner_id: str, moment: int, *, is_foreign: bool) ->
         Entry.version_id: twin.c.version_id,
         Entry.created_at: moment,
         Entry.modified_at: moment,
-        Entry.is_foreign: Entry.is_foreign | is_foreign,
+        Entry.is_foreign: provenance.is_copy_foreign(Entry) | is_foreign,
     }
 
 

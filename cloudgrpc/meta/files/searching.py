@@ -13,6 +13,7 @@ from cloudgrpc.meta.db import prefer_indexes, rows
 from cloudgrpc.meta.files import descriptions, favourites, files, tree
 from cloudgrpc.meta.files.ancestry import Ancestry
 from cloudgrpc.meta.files.models import Entry, Version
+from cloudgrpc.meta.files.provenance import is_owners_own
 from cloudgrpc.meta.photos import hidden
 from cloudgrpc.meta.photos.models import Media, SideFile
 
@@ -184,10 +185,10 @@ def _ids_below(folder_id: str) -> list[str] | None:
 
 
 def _may_be_offered(owner_id: str) -> Any:
-    """Return the condition that `Entry` is no hidden photo, and no side file of Google, which may describe one."""
+    """Return the condition that `Entry` is no hidden photo, and none of the owner's sidecar files from Google."""
     photo = Media.select(Media.version).where(Media.version == Entry.version_id, Media.kind != "pdf")
     side_file = SideFile.select(SideFile.version).where(SideFile.version == Entry.version_id)
-    is_side_file = fn.EXISTS(side_file.where(SideFile.taken_at.is_null(False)))
+    is_side_file = fn.EXISTS(side_file.where(SideFile.taken_at.is_null(False), is_owners_own(Entry)))
     # For an EXISTS within an OR, PostgreSQL may read the photos of all accounts.
     is_no_photo = fn.COALESCE(photo, "") == ""
     return (is_no_photo | hidden.is_shown(owner_id)) & ~is_side_file

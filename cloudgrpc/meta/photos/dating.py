@@ -9,31 +9,30 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
-from peewee import fn
-
+from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core import faults
 from cloudgrpc.core.files.paths import name_key
 from cloudgrpc.core.jobs import SIDE_FILE
 from cloudgrpc.core.photos import dates, takeout
-from cloudgrpc.core.photos.takeout import SideFacts
+from cloudgrpc.core.photos.side_files import has_side_name
 from cloudgrpc.errors import InvalidField
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.db import now
+from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files import stamps, tree
 from cloudgrpc.meta.files.changes import reach_to_change
 from cloudgrpc.meta.files.models import Entry, Version
+from cloudgrpc.meta.files.provenance import is_owners_own
 from cloudgrpc.meta.jobs import queue
-from cloudgrpc.meta.photos import live_photos, media
+from cloudgrpc.meta.photos import live_photos, media, sidecar_matching
 from cloudgrpc.meta.photos.models import Media, SideFile
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
     from datetime import tzinfo
 
+    from cloudgrpc.core.photos.takeout import SideFacts
     from cloudgrpc.meta.files.tree import Person
-
-# No name has this last character of Unicode. So all names with a prefix sort before the prefix followed by it.
-LAST_CHARACTER = "\U0010ffff"
 
 # These are the values of `Media.dated_by`, by rising rank.
 SOURCES = ("", "side", "owner")
@@ -71,8 +70,9 @@ def redate(version_id: str, written: Sequence[str] = (), *, imported_at: int | N
     photo = _photo(version_id)
     if photo is None:
         return False
-    _queue_side_files(photo.owner_id, photo.parent_id or "", name_key(photo.name))
-    side = _best_side_file(photo)
+    side = sidecar_matching.facts_for(
+        photo.owner_id, photo.parent_id or "", name_key(photo.name), is_motion=photo.is_motion
+    )
     is_newly_hidden = side.hides_photo and _hide_unless_chosen(photo.entry_id) > 0
     best = _best_date(photo, written, side.taken_at if imported_at is None else imported_at)
     prepared.update_row(
@@ -134,41 +134,28 @@ def note_side_file(version_id: str, owner_id: str, facts: SideFacts) -> None:
         SideFile.version, version_id, is_read=True, taken_at=facts.taken_at, hides_photo=facts.hides_photo
     )
     queue.remove(SIDE_FILE, version_id)
-    place = _folder_and_name(version_id)
-    if facts.taken_at is None or place is None:
+    place = _place_if_owners_own(version_id)
+    if place is None:
         return
     parent_id, side_name = place
-    prefix = takeout.start_of(side_name)
-    for photo_id, name, is_motion in _photos_between(parent_id, prefix, prefix + LAST_CHARACTER):
-        if not takeout.fit(side_name, name, is_motion=is_motion):
-            continue
-        has_changed = redate(photo_id)
-        if has_changed:
-            stamps.touch(parent_id)
+    changed_ids = [photo_id for photo_id in sidecar_matching.photos_of(parent_id, side_name) if redate(photo_id)]
+    if changed_ids:
+        stamps.touch(parent_id)
 
 
-def note_stored(owner_id: str, parent_id: str, name: str, size_bytes: int) -> None:
+def note_stored(file: media.Described, parent_id: str, path: str, *, is_by_owner: bool) -> None:
     """Queue a new file such as `a.json` to be read as a side file, if its photo was uploaded before it.
 
-    Most files of such a name have nothing to do with photos, so `media.add` has passed over it. Every commit of an
-    upload calls this, which runs no SQL unless the file is a small JSON file.
+    Most files of such a name have nothing to do with photos, so `media.add` has passed over it. If the owner's sidecar
+    file is too large to read, their history says so. Every commit of an upload calls this, which runs no SQL unless the
+    file is a JSON file.
     """
-    if not takeout.is_small_json(name, size_bytes) or takeout.is_side_file(name, size_bytes):
-        return
-    side_name = name_key(name)
-    prefix = takeout.start_of(side_name)
-    for _, photo_name, _ in _photos_between(parent_id, prefix, prefix + LAST_CHARACTER):
-        if takeout.fit(side_name, photo_name):
-            _queue_side_files(owner_id, parent_id, photo_name)
-            return
-
-
-def _queue_side_files(owner_id: str, parent_id: str, photo_name: str) -> None:
-    """Queue the files beside a photo that fit it as side files, but whose names alone have not shown that."""
-    prefix = takeout.start_of(photo_name)
-    for version_id, name, size_bytes in _other_json_between(parent_id, prefix, prefix + LAST_CHARACTER):
-        if takeout.is_small_json(name, size_bytes) and takeout.fit(name, photo_name):
-            media.add_side_file(version_id, owner_id)
+    name = name_key(file.name)
+    if not takeout.is_small_json(name, file.size_bytes):
+        if is_by_owner and file.size_bytes and name.endswith(".json") and has_side_name(name):
+            events.record(kinds.SidecarTooLarge(path=path), account_id=file.owner_id, by="")
+    elif not takeout.is_side_file(file.name, file.size_bytes) and sidecar_matching.photos_of(parent_id, name):
+        sidecar_matching.queue_named(file.owner_id, parent_id, [name])
 
 
 def _best_date(photo: _Photo, written: Sequence[str], side_utc_at: int | None) -> _Date:
@@ -196,31 +183,12 @@ def _date_in_content(photo: _Photo, written: Sequence[str], zone: tzinfo) -> int
     return read_at
 
 
-def _best_side_file(photo: _Photo) -> SideFacts:
-    """Return what the side file says that fits the photo best."""
-    name = name_key(photo.name)
-    prefix = takeout.start_of(name)
-    fitting = []
-    for side_name, utc_at, hides_photo in _side_files_between(photo.parent_id or "", prefix, prefix + LAST_CHARACTER):
-        if fit := takeout.fit(side_name, name, is_motion=photo.is_motion):
-            fitting.append((fit, utc_at, hides_photo))
-    if not fitting:
-        return SideFacts()
-    _, utc_at, hides_photo = max(fitting)
-    return SideFacts(utc_at, hides_photo)
-
-
 def _date_in_side_file(photo: _Photo, utc_at: int | None, zone: tzinfo) -> int | None:
     """Return the local time of a side file's date, or else the date from a side file that is no longer there."""
     local_at = dates.local(utc_at, photo.stored_at, zone)
     if local_at is None and photo.dated_by == "side":
         return photo.taken_at
     return local_at
-
-
-def _is_named_between(parent_id: str, first: str, last: str) -> Any:
-    is_in_folder = (Entry.parent == parent_id) & Entry.trashed_at.is_null()
-    return is_in_folder & (Entry.name_key >= first) & (Entry.name_key < last)
 
 
 @prepared.row(_Photo)
@@ -248,34 +216,13 @@ def _corrected_at(entry_id: str) -> Any:
 
 
 @prepared.row(tuple[str, str])
-def _folder_and_name(version_id: str) -> Any:
+def _place_if_owners_own(version_id: str) -> Any:
+    """Return the folder and name of the file whose newest version this is, unless it's someone else's work."""
     query = Version.select(Entry.parent, Entry.name_key).join(Entry)
-    return query.where(Version.version_id == version_id, Entry.parent.is_null(False))
-
-
-@prepared.rows(tuple[str, str, bool])
-def _photos_between(parent_id: str, first: str, last: str) -> Any:
-    query = Entry.select(Media.version, Entry.name_key, Media.is_motion)
-    return query.join(Media, on=(Media.version == Entry.version_id)).where(_is_named_between(parent_id, first, last))
+    query = query.where(Version.version_id == version_id, Entry.version_id == Version.version_id)
+    return query.where(Entry.parent.is_null(False), is_owners_own(Entry))
 
 
 @prepared.change
 def _hide_unless_chosen(entry_id: str) -> Any:
     return Entry.update(is_hidden=True).where(Entry.entry_id == entry_id, Entry.is_hidden.is_null())
-
-
-@prepared.rows(tuple[str, int, bool])
-def _side_files_between(parent_id: str, first: str, last: str) -> Any:
-    query = Entry.select(Entry.name_key, SideFile.taken_at, SideFile.hides_photo)
-    query = query.join(SideFile, on=(SideFile.version == Entry.version_id))
-    return query.where(SideFile.taken_at.is_null(False), _is_named_between(parent_id, first, last))
-
-
-@prepared.rows(tuple[str, str, int])
-def _other_json_between(parent_id: str, first: str, last: str) -> Any:
-    """Return the version, name and size of each JSON file in a range of names that is not known as a side file."""
-    is_known = fn.EXISTS(SideFile.select(SideFile.version).where(SideFile.version == Entry.version_id))
-    is_json = fn.SUBSTR(Entry.name_key, fn.LENGTH(Entry.name_key) - len(".json") + 1) == ".json"
-    query = Entry.select(Version.version_id, Entry.name_key, Version.size_bytes)
-    query = query.join(Version, on=(Version.version_id == Entry.version_id))
-    return query.where(_is_named_between(parent_id, first, last), is_json, ~is_known)

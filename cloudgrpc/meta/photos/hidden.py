@@ -1,7 +1,8 @@
 """Define which photos are hidden from timelines and searches, as conditions on `Entry`.
 
 An entry is hidden by its owner's mark, or by a default that the owner has not overruled. The defaults cover folders
-with a file `.nomedia`, folders of thumbnails, and on request screenshots. A hidden folder hides all that is below it.
+in which the owner has put a file `.nomedia`, folders of thumbnails, and on request screenshots. A hidden folder hides
+all that is below it.
 
 Only the marks are stored. Each query derives the rest from small partial indexes, so a move, a copy or a rewind has
 nothing to keep in step. Hiding does not change who may read a file.
@@ -16,6 +17,7 @@ from peewee import SQL, Value, fn
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.db import is_postgres
 from cloudgrpc.meta.files.models import Entry
+from cloudgrpc.meta.files.provenance import is_placed_by_owner
 
 # These constants are written as in the partial indexes, which SQLite does not match with parameters.
 _NO_MEDIA = SQL("'.nomedia'")
@@ -75,6 +77,7 @@ def _top_ids(owner_id: str, kind: str) -> Any:
 
     marker = Entry.alias("marker")
     parent_ids = marker.select(marker.parent).where(marker.account == owner_id, marker.name_key == _NO_MEDIA)
+    parent_ids = parent_ids.where(is_placed_by_owner(marker))
     # A stray `.nomedia` in the root folder, which has no name, must not empty the whole timeline.
     with_marker = top.select(top.entry_id).where(
         is_in(top.entry_id, parent_ids), top.is_hidden.is_null(), top.name != ""

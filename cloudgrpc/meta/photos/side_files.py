@@ -1,4 +1,7 @@
-"""Find the side files of photos among stored files: by their names, or because the gateway has read a date in them."""
+"""Find the side files of photos among stored files: by their names, or because the gateway has read a date in them.
+
+Only the owner's own sidecar files affect photos, and only those are left out of lists. Links withhold everyone's.
+"""
 
 from __future__ import annotations
 
@@ -6,10 +9,12 @@ from collections import Counter
 from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.core.photos.side_files import has_side_name
+from cloudgrpc.core.photos.takeout import MAX_BYTES
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.db import rows
 from cloudgrpc.meta.files import tree
 from cloudgrpc.meta.files.models import Entry
+from cloudgrpc.meta.files.provenance import is_owners_own
 from cloudgrpc.meta.photos.models import SideFile
 
 if TYPE_CHECKING:
@@ -23,6 +28,12 @@ def among(files: Sequence[File]) -> set[str]:
     return _ids_among({file.file_id: file.name for file in files})
 
 
+def owners_among(files: Sequence[File]) -> set[str]:
+    """Return the IDs of the sidecar files that a list leaves out: the owner's own, unless they're too large to read."""
+    readable = [file for file in files if not (file.name.endswith(".json") and file.size_bytes > MAX_BYTES)]
+    return set(_owners_among(sorted(among(readable))))
+
+
 def count_below(folder_ids: Sequence[str]) -> int:
     """Count the side files below these folders. This reads all their names, so the caller must bound their number."""
     count = 0
@@ -34,7 +45,7 @@ def count_below(folder_ids: Sequence[str]) -> int:
 
 
 def counts_in(folder_ids: Sequence[str]) -> Counter[str]:
-    """Count the side files that lie directly in each of these folders."""
+    """Count the owner's side files that lie directly in each of these folders."""
     candidates = _candidates_in(folder_ids)
     side_ids = _ids_among({file_id: name for file_id, name, _ in candidates})
     return Counter(folder_id for file_id, _, folder_id in candidates if file_id in side_ids)
@@ -43,7 +54,14 @@ def counts_in(folder_ids: Sequence[str]) -> Counter[str]:
 @prepared.rows(tuple[str, str, str])
 def _candidates_in(folder_ids: Sequence[str]) -> Any:
     files = Entry.select(Entry.entry_id, Entry.name, Entry.parent).where(Entry.parent.in_(folder_ids))
-    return files.where(Entry.kind == "file", Entry.name.endswith(".json") | Entry.name.endswith(".xmp"))
+    return files.where(
+        Entry.kind == "file", Entry.name.endswith(".json") | Entry.name.endswith(".xmp"), is_owners_own(Entry)
+    )
+
+
+@prepared.rows(str)
+def _owners_among(ids: Sequence[str]) -> Any:
+    return Entry.select(Entry.entry_id).where(Entry.entry_id.in_(ids), is_owners_own(Entry))
 
 
 def _ids_among(names_by_id: Mapping[str, str]) -> set[str]:

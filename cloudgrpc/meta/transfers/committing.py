@@ -116,10 +116,13 @@ class OpenUpload:
         return self
 
     @property
+    def is_by_owner(self) -> bool:
+        return self.account_id == self.owner_id and not self.link_id
+
+    @property
     def claim(self) -> quota.Claim:
-        is_by_owner = self.account_id == self.owner_id and not self.link_id
         return quota.Claim(
-            self.owner_id, self.name, self.size_bytes, self.credit_bytes, is_by_owner, not self.credited_id
+            self.owner_id, self.name, self.size_bytes, self.credit_bytes, self.is_by_owner, not self.credited_id
         )
 
 
@@ -359,7 +362,7 @@ def _write(checked: Sequence[_Checked], keep: int) -> dict[str, Answer]:
     queries.forget_chunks_of_all(list(added))
     for one in checked:
         sizes[one.upload.owner_id] += one.upload.size_bytes
-        dating.note_stored(one.upload.owner_id, one.upload.parent_id, one.upload.name, one.upload.size_bytes)
+        dating.note_stored(one.upload, one.upload.parent_id, one.target.owner_path, is_by_owner=one.upload.is_by_owner)
     for owner_id, size_bytes in sizes.items():
         quota.settle(owner_id, size_bytes)
     devices.note_stored([_stored_file(one.upload) for one in checked], moment)

@@ -2,14 +2,19 @@
 
 from __future__ import annotations
 
+import json
 from typing import TYPE_CHECKING
+from urllib.parse import urlsplit
 
 from drive_model.history import step
-from drive_model.model import PHOTO_ENDING, SIDE_FILE_ENDING, Entry
+from drive_model.invariants import require
+from drive_model.model import PHOTO_ENDING, SIDE_FILE_ENDING, TOP_FOLDER, Entry
 from drive_model.steps.files import MAX_ENTRIES, write
 
 if TYPE_CHECKING:
     from drive_model.history import History
+
+LOCKED_SIDECAR = json.dumps({"photoTakenTime": {"timestamp": "1000000000"}, "inLockedFolder": True}).encode()
 
 
 @step(2, focused=25)
@@ -29,3 +34,41 @@ def hide_or_show(history: History) -> None:
     history.say(f"{owner} {'hides' if entry.is_hidden else 'shows'} {history.model.path(entry)}")
     history.call(owner, "SetHidden", file_ids=[entry.entry_id], is_hidden=entry.is_hidden)
     history.check()
+
+
+@step(1, focused=12)
+def send_foreign_sidecar(history: History) -> None:
+    """A visitor or member sends a file that would hide a photo if it were the owner's. The owner then deletes it."""
+    model = history.model
+    owner = history.owner()
+    photo = history.pick([one for one in model.shown_photos(owner) if one.parent_id != TOP_FOLDER])
+    history.need(model.surely_fits(owner, len(LOCKED_SIDECAR)))
+    member = history.writer_in(owner, photo.parent_id)
+    history.need(member != owner or not (model.accounts[owner].are_links_suspended or model.suspect))
+    name = history.pick([f"{photo.name}.json", ".nomedia"])
+    history.say(f"{'a visitor' if member == owner else member} sends {name} next to {owner}'s {model.path(photo)}")
+
+    dates = _timeline_dates(history, owner)
+    if member == owner:
+        _send_through_link(history, owner, photo.parent_id, name)
+    else:
+        history.users[member].upload(name, LOCKED_SIDECAR, folder=photo.parent_id)
+    unread = "SELECT 1 FROM side_file JOIN entry USING (version_id) WHERE NOT is_read AND parent_id IS NOT NULL"
+    history.drive.eventually(lambda: not history.drive.cluster.rows(unread), f"{name} is read")
+    require(_timeline_dates(history, owner) == dates, 2, f"someone else's {name} changed {owner}'s timeline")
+    files = history.call(owner, "ListFiles", folder_id=photo.parent_id, without_side_files=True).files
+    sent_ids = [file.file_id for file in files if file.filename == name]
+    require(len(sent_ids) == 1, 2, f"{owner} can't see {name}")
+    history.call(owner, "DeleteFile", file_id=sent_ids[0], permanent=True)
+    history.check()
+
+
+def _send_through_link(history: History, owner: str, folder_id: str, name: str) -> None:
+    link = history.users[owner].link(folder_id, access="drop")
+    status, _ = history.drive.http("PUT", f"{urlsplit(link.url).path}?name={name}", LOCKED_SIDECAR)
+    require(status < 300, 2, f"the visitor's upload was rejected with {status}")
+    history.users[owner].end_link(link.link_id)
+
+
+def _timeline_dates(history: History, owner: str) -> dict[str, str]:
+    return {one.file.file_id: one.file.media.taken_at for one in history.call(owner, "ListPhotos").found}

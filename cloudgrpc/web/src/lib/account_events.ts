@@ -66,6 +66,7 @@ const EVENTS: Record<keyof AccountEvents, Message> = {
   "share.ended": msg("{path} no longer shared with {email}"),
   "share.ended/expired": msg("Share of {path} with {email} expired"),
   "share.made": msg("{path} shared with {email}"),
+  "sidecar.too_large": msg("{path} is too large for a sidecar file, so it won’t date or hide its photo"),
   "storage.auto_free": msg("“Make room automatically” changed"),
   "storage.freed": msg("Oldest trash and versions deleted to make room for {path}"),
   "storage.removed": msg("{bytes:size} deleted, because the account was long over its storage"),

@@ -7,12 +7,12 @@
  */
 import { isPhoto } from "../../../lib/kinds.ts";
 import type { Item } from "../kept.ts";
-import { fitsTitle, sideNamesOf } from "./side_names.ts";
+import { fitsTitle, shotOf, sideNamesOf } from "./side_names.ts";
 
 // The gateway reads no larger side file either.
-const MAX_JSON_BYTES = 64 << 10;
-// This matches "metadata.json", "métadonnées.json", "Metadaten.json" and their like.
-const ALBUM_FILE = /^(m[eé]tad\p{L}+|метадан\p{L}+)(\(\d+\))?\.json$/iu;
+const MAX_JSON_BYTES = 1 << 20;
+// An album's file is named in the user's language, so it's recognised by having a title alone or with one of these.
+const ALBUM_FIELDS = ["albumData", "description", "access", "date", "enrichments", "sharedAlbumComments"];
 // Some exports give the folder of a year a title too, such as "Photos from 2019" or "Photos de 2019".
 const YEAR_TITLE = /^(Ph|F)otos?\s(from|de|del|von)\s\d{4}$/;
 // This folder marks its files as locked even if their side files are missing.
@@ -64,6 +64,14 @@ interface Fields {
   albumData?: { title?: unknown };
 }
 
+/** A photo, and its side file if it has one. */
+interface Matched {
+  name: string;
+  item: Item;
+  side?: Item;
+  fields?: Fields;
+}
+
 export async function contentsOf(items: Item[]): Promise<Contents> {
   const contents: Contents = {
     photos: [],
@@ -89,11 +97,8 @@ async function addFolder(contents: Contents, files: Map<string, Item>): Promise<
   const others = new Set(files.values());
   const unreadable = new Set<Item>();
   const photos: Item[] = [];
-  for (const [name, item] of files) {
-    if (item.aside === "hidden" || !isPhoto(item.file)) continue;
+  for (const { name, item, side, fields } of await withSideFiles(files)) {
     others.delete(item);
-    const side = findSideFile(name, files);
-    const fields = side && await fieldsOf(side);
     if (side) others.delete(side);
     if (fields && isTrashed(name, fields)) {
       contents.trashed.push(item);
@@ -108,13 +113,17 @@ async function addFolder(contents: Contents, files: Map<string, Item>): Promise<
     else unreadable.add(side);
   }
 
-  const albumFile = [...others].find(({ file }) => ALBUM_FILE.test(file.name.normalize("NFC")));
-  if (albumFile) {
-    others.delete(albumFile);
-    const fields = await fieldsOf(albumFile);
-    if (!fields) unreadable.add(albumFile);
-    const title = fields && titleOf(fields);
-    if (title && photos.length) contents.albums.push({ title, photos });
+  const jsonFiles = [...others].filter(({ file }) => file.name.endsWith(".json") && file.size <= MAX_JSON_BYTES);
+  const { album, broken } = await findAlbumFile(jsonFiles);
+  if (album) {
+    others.delete(album.item);
+    if (album.title && photos.length) contents.albums.push({ title: album.title, photos });
+  } else if (photos.length) {
+    // Any of these may have been the album's file.
+    for (const item of broken) {
+      others.delete(item);
+      unreadable.add(item);
+    }
   }
   for (const item of unreadable) contents.unreadable.push(item);
   for (const item of others) contents.others.push(item);
@@ -143,10 +152,46 @@ function isTrashed(photoName: string, { trashed, title }: Fields): boolean {
   return typeof title !== "string" || fitsTitle(photoName, title);
 }
 
-function findSideFile(photoName: string, files: Map<string, Item>): Item | undefined {
-  for (const name of sideNamesOf(photoName)) {
-    if (files.has(name)) return files.get(name);
+/** Return a folder's photos with their side files. A side file that fits several photos needs a title to choose one. */
+async function withSideFiles(files: Map<string, Item>): Promise<Matched[]> {
+  const photos = [...files]
+    .filter(([, item]) => item.aside !== "hidden" && isPhoto(item.file))
+    .map(([name, item]) => ({ name, item, ...findSideFile(name, files) }));
+  const shotsBySide = new Map<Item | undefined, Set<string>>();
+  for (const { name, side } of photos) shotsBySide.set(side, (shotsBySide.get(side) ?? new Set()).add(shotOf(name)));
+
+  const matched: Matched[] = [];
+  for (const { name, item, side, isTruncated } of photos) {
+    const fields = side && await fieldsOf(side);
+    const isAmbiguous = isTruncated && shotsBySide.get(side)?.size !== 1;
+    const isNamedInTitle = typeof fields?.title === "string" && fitsTitle(name, fields.title);
+    matched.push(isAmbiguous && !isNamedInTitle ? { name, item } : { name, item, side, fields });
   }
+  return matched;
+}
+
+function findSideFile(photoName: string, files: Map<string, Item>): { side?: Item; isTruncated: boolean } {
+  for (const { name, isTruncated } of sideNamesOf(photoName)) {
+    if (files.has(name)) return { side: files.get(name), isTruncated };
+  }
+  return { isTruncated: false };
+}
+
+/** Return the first JSON file that describes an album, and the files before it that can't be parsed. */
+async function findAlbumFile(items: Item[]): Promise<{ album?: { item: Item; title: string }; broken: Item[] }> {
+  const broken: Item[] = [];
+  for (const item of items) {
+    const fields = await fieldsOf(item);
+    if (!fields) broken.push(item);
+    else if (describesAlbum(fields)) return { album: { item, title: titleOf(fields) }, broken };
+  }
+  return { broken };
+}
+
+function describesAlbum(fields: Fields): boolean {
+  if (fields.photoTakenTime || typeof (fields.albumData?.title ?? fields.title) !== "string") return false;
+  const keys = Object.keys(fields);
+  return keys.length === 1 || keys.some((key) => ALBUM_FIELDS.includes(key));
 }
 
 /** Return an album's title, or "" for a year and for the untitled albums that Google makes of conversations. */

@@ -72,3 +72,35 @@ Deno.test("a file that cannot be read is named, and its photo is imported all th
   assertEquals(paths(unreadable), ["x/a.jpg.json", "x/b.json", "x/metadata.json"]);
   assertEquals([paths(photos), paths(others), sideFiles.size], [["x/a.jpg", "x/b.jpg"], ["x/elsewhere.jpg.json"], 0]);
 });
+
+Deno.test("an album file is recognised by its fields, whatever its name", async () => {
+  const { albums, others } = await read({
+    "旅行/a.jpg": "",
+    "旅行/elsewhere.jpg.json": JSON.stringify({ ...JSON.parse(SIDE), title: "elsewhere.jpg", description: "" }),
+    "旅行/メタデータ.json": '{"title": "旅行", "description": "", "access": "protected"}',
+    "Keep/b.jpg": "",
+    "Keep/note.json": '{"title": "Shopping", "textContent": "rice"}',
+  });
+  assertEquals(albums.map(({ title }) => title), ["旅行"]);
+  assertEquals(paths(others), ["Keep/note.json", "旅行/elsewhere.jpg.json"]);
+});
+
+Deno.test("a large sidecar file locks its photo and the edited copy, but no photo with its own", async () => {
+  const { locked } = await read({
+    "x/a.jpg": "",
+    "x/a-bewerkt.jpg": "",
+    "x/a-beach.jpg": "",
+    "x/a-beach.jpg.json": SIDE,
+    "x/a.jpg.json": JSON.stringify({ ...JSON.parse(SIDE), inLockedFolder: true, description: "x".repeat(100_000) }),
+  });
+  assertEquals(paths([...locked]), ["x/a-bewerkt.jpg", "x/a.jpg"]);
+});
+
+Deno.test("a truncated sidecar name that fits several photos applies only to the one in its title", async () => {
+  const start = "Screenshot_2023-07-04-18-30-12-345_com.whatsap";
+  const photos = { [`x/${start}p1.jpg`]: "", [`x/${start}p2.jpg`]: "" };
+  for (const [title, expected] of [[undefined, []], [`${start}p2.jpg`, [`x/${start}p2.jpg`]]]) {
+    const { facts } = await read({ ...photos, [`x/${start}.json`]: JSON.stringify({ ...JSON.parse(SIDE), title }) });
+    assertEquals(paths([...facts.keys()]), expected);
+  }
+});

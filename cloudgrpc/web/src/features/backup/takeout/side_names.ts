@@ -9,23 +9,33 @@ import { kindOf } from "../../../lib/kinds.ts";
 const SUFFIX = ".supplemental-metadata";
 // A name that Google has cut has at least this many bytes before ".json".
 const CUT_BYTES = 45;
-const WORDS_FOR_EDITED = ["edited", "modifié", "bearbeitet", "editado", "effects"];
+// A name that Google has cut has at most this many characters before ".json".
+const MAX_CUT_LETTERS = 51;
+// A name has at most this many suffixes such as "-edited", as in "a-EFFECTS-edited.jpg".
+const MAX_EDITS = 2;
 const ENDINGS_OF_STILLS = [".HEIC", ".heic", ".JPG", ".jpg"];
 
 const STEM_NUMBER_ENDING = /^(.*?)(\(\d+\))?(\.[^.]*)?$/s;
 // This matches "-edited" in "a-edited.jpg" and in "a-edited(1).jpg".
-const LAST_WORD = /-(\p{L}+)(?=(\(\d+\))?\.\w+$)/u;
+const LAST_WORD = /-([\p{L}\p{M}][\p{L}\p{M} ]*)(?=(\(\d+\))?\.\w+$)/u;
 
 const utf8 = new TextEncoder();
 
+/** A name that a photo's sidecar file may have. If the photo's name is truncated in it, it may fit other photos too. */
+export interface SidecarName {
+  name: string;
+  isTruncated: boolean;
+}
+
 /** Yield the names that a photo's side file may have, the likeliest first. Names are in the form NFC. */
-export function* sideNamesOf(name: string): Generator<string> {
+export function* sideNamesOf(name: string): Generator<SidecarName> {
   for (const [original, number] of originalsOf(name)) {
     const uncut = original + SUFFIX;
-    for (let length = uncut.length; length > 0; length--) {
-      const stem = uncut.slice(0, length);
-      if (length < original.length && utf8.encode(stem).length < CUT_BYTES) break;
-      yield `${stem}${number}.json`;
+    for (let length = uncut.length; length >= original.length; length--) {
+      yield { name: `${uncut.slice(0, length)}${number}.json`, isTruncated: false };
+    }
+    for (let length = Math.min(original.length - 1, MAX_CUT_LETTERS); mayBeCut(original.slice(0, length)); length--) {
+      yield { name: `${original.slice(0, length)}${number}.json`, isTruncated: true };
     }
   }
 }
@@ -35,25 +45,46 @@ export function* sideNamesOf(name: string): Generator<string> {
  * photos whose side files are cut to one name. Only letters and digits count, because Google replaces other characters.
  */
 export function fitsTitle(name: string, title: string): boolean {
-  const [, stem] = STEM_NUMBER_ENDING.exec(withoutEdited(name)) ?? [];
   const lettersOf = (text: string) => text.normalize("NFC").replace(/[^\p{L}\p{N}]/gu, "");
-  return lettersOf(title).startsWith(lettersOf(stem));
+  const [own, ...originals] = uneditedNames(name).map((one) => lettersOf(stemOf(one)));
+  return lettersOf(title).startsWith(own) || originals.includes(lettersOf(stemOf(title)));
+}
+
+/** Return what the names of a photo, its edited copies and its Live Photo video have in common. */
+export function shotOf(name: string): string {
+  const names = uneditedNames(name);
+  return stemOf(names[names.length - 1]);
 }
 
 /** Return the names after which a side file may be named, each with the number of a duplicate, such as "(1)". */
 function originalsOf(name: string): [string, string][] {
-  const [, stem, number = "", ending = ""] = STEM_NUMBER_ENDING.exec(withoutEdited(name)) ?? [];
-  // The video of a Live Photo shares the side file of its picture.
-  const stillEndings = kindOf(name) === "video" ? ENDINGS_OF_STILLS : [];
-  const numbered = [ending, ...stillEndings, ""].map((one): [string, string] => [stem + one, number]);
-  return [[name, ""], ...numbered, [stem + number, ""]];
+  return uneditedNames(name).flatMap((unedited): [string, string][] => {
+    const [, stem, number = "", ending = ""] = STEM_NUMBER_ENDING.exec(unedited) ?? [];
+    // The video of a Live Photo shares the side file of its picture, and an edited copy may have another format.
+    const stillEndings = kindOf(name) === "video" || unedited !== name ? ENDINGS_OF_STILLS : [];
+    const numbered = [ending, ...stillEndings, ""].map((one): [string, string] => [stem + one, number]);
+    return [[unedited, ""], ...numbered, [stem + number, ""]];
+  });
 }
 
-function withoutEdited(name: string): string {
-  const word = LAST_WORD.exec(name)?.[1].toLowerCase();
-  if (!word) return name;
-  // In a long name, Google cuts this word too.
-  const mayBeCut = utf8.encode(name).length > CUT_BYTES;
-  const isEdited = WORDS_FOR_EDITED.some((one) => mayBeCut ? one.startsWith(word) : one === word);
-  return isEdited ? name.replace(LAST_WORD, "") : name;
+/** Return a name, followed by the names of the photos that it may be an edited copy of. */
+function uneditedNames(name: string): string[] {
+  const names = [name];
+  // In a long name, Google truncates the word too.
+  const minLetters = mayBeCut(name) ? 1 : 2;
+  while (names.length <= MAX_EDITS) {
+    const edited = names[names.length - 1];
+    const last = LAST_WORD.exec(edited);
+    if (!last?.index || last[1].length < minLetters) break;
+    names.push(edited.replace(LAST_WORD, ""));
+  }
+  return names;
+}
+
+function stemOf(name: string): string {
+  return STEM_NUMBER_ENDING.exec(name)?.[1] ?? name;
+}
+
+function mayBeCut(stem: string): boolean {
+  return utf8.encode(stem).length >= CUT_BYTES;
 }

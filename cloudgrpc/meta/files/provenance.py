@@ -1,0 +1,44 @@
+"""Tell the owner's own files from those that a member or a link's visitor uploaded, changed, renamed or moved."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from peewee import fn
+
+from cloudgrpc.meta.accounts.models import Account
+from cloudgrpc.meta.files.models import Entry, Version
+
+_Authored = Version.alias("authored")
+_Owner = Account.alias("author")
+
+
+def is_owners_own(entry: Any) -> Any:
+    """Return the condition that a file's owner chose its name, folder and content. `entry` is `Entry` or an alias."""
+    return ~entry.is_foreign & _has_owners_version(entry, _Authored.version_id == entry.version_id)
+
+
+def is_placed_by_owner(entry: Any) -> Any:
+    """Return the condition that a file's owner put it there, even if someone else has overwritten it since."""
+    return ~entry.is_foreign & _has_owners_version(entry, _Authored.entry == entry.entry_id)
+
+
+def is_copy_foreign(entry: Any) -> Any:
+    """Return `is_foreign` for an entry's copy. The copy has a new author, so only this flag says whose work it was."""
+    return entry.is_foreign | ((entry.kind == "file") & ~is_owners_own(entry))
+
+
+def original_for_copy(entry_id: str) -> Entry:
+    """Return the attributes that a copy takes from an entry."""
+    query = Entry.select(Entry.modified_ns, Entry.mode, Entry.is_hidden, is_copy_foreign(Entry).alias("is_foreign"))
+    original: Entry = query.where(Entry.entry_id == entry_id).get()
+    return original
+
+
+def _has_owners_version(entry: Any, is_candidate: Any) -> Any:
+    # `Version.is_foreign` doesn't say who wrote the content, because a new version inherits it with the mode.
+    email = _Owner.select(_Owner.email).where(_Owner.account_id == entry.account)
+    # The concatenation keeps the database from searching the index of authors, which has all the owner's versions.
+    is_by_owner = _Authored.made_by.concat("") == email
+    # These are scalar subqueries, because PostgreSQL may turn an EXISTS into a scan of all versions.
+    return _Authored.select(fn.COUNT(_Authored.version_id)).where(is_candidate, is_by_owner) > 0

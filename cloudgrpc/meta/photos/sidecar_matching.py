@@ -1,0 +1,122 @@
+"""Find a photo's sidecar file, and a sidecar file's photos, with a bounded amount of work in a folder of any size."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Any
+
+from peewee import JOIN
+
+from cloudgrpc.core.photos import takeout
+from cloudgrpc.core.photos.takeout import SideFacts
+from cloudgrpc.meta import prepared
+from cloudgrpc.meta.files.models import Entry, Version
+from cloudgrpc.meta.files.provenance import is_owners_own
+from cloudgrpc.meta.photos import media
+from cloudgrpc.meta.photos.models import Media, SideFile
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+# Only this many entries are read from one range of names. A truncated name that begins this many is ambiguous.
+MAX_NEIGHBOURS = 100
+
+
+@dataclass(frozen=True)
+class Candidate:
+    """A file with a name that a photo's sidecar file may have. The last three fields are None until it's queued."""
+
+    version_id: str
+    name_key: str
+    size_bytes: int
+    is_owners_own: bool
+    is_read: bool | None
+    taken_at: int | None
+    hides_photo: bool | None
+
+
+@dataclass(frozen=True)
+class _Neighbour:
+    """An entry in a range of names. `version_id` is None unless it's a photo or video."""
+
+    name_key: str
+    version_id: str | None
+    is_motion: bool | None
+
+    def fits(self, sidecar_name: str) -> bool:
+        if self.version_id is None:
+            return False
+        return sidecar_name in takeout.sidecar_names(self.name_key, is_motion=bool(self.is_motion))
+
+
+def facts_for(owner_id: str, folder_id: str, photo_name: str, *, is_motion: bool) -> SideFacts:
+    """Return what the owner's best-fitting sidecar file says about a photo. An ambiguous one says nothing.
+
+    This also queues files such as `a.json`, which only the photo beside them reveals as sidecar files. Other people's
+    are read too, so that links can withhold them.
+    """
+    names = takeout.sidecar_names(photo_name, is_motion=is_motion)
+    found = {one.name_key: one for one in queue_named(owner_id, folder_id, list(names))}
+    for name, is_truncated in names.items():
+        sidecar = found.get(name)
+        if sidecar is None or not sidecar.is_owners_own:
+            continue
+        # The photo is dated again once this file has been read. Until then, a worse fit must not hide it.
+        if not sidecar.is_read:
+            break
+        if sidecar.taken_at is not None and not (is_truncated and _is_ambiguous(folder_id, name, photo_name)):
+            return SideFacts(sidecar.taken_at, bool(sidecar.hides_photo))
+    return SideFacts()
+
+
+def queue_named(owner_id: str, folder_id: str, names: Sequence[str]) -> list[Candidate]:
+    """Return the readable files with these names, and queue those that aren't known as sidecar files yet."""
+    found = [one for one in _candidates(folder_id, names) if takeout.is_small_json(one.name_key, one.size_bytes)]
+    for candidate in found:
+        if candidate.is_read is None:
+            media.add_side_file(candidate.version_id, owner_id)
+    return found
+
+
+def photos_of(folder_id: str, sidecar_name: str) -> list[str]:
+    """Return the version IDs of the photos that a sidecar file's name fits."""
+    neighbours = dict.fromkeys(
+        one for first, end in takeout.photo_ranges(sidecar_name) for one in _neighbours(folder_id, first, end)
+    )
+    return [one.version_id for one in neighbours if one.version_id and one.fits(sidecar_name)]
+
+
+def _is_ambiguous(folder_id: str, sidecar_name: str, photo_name: str) -> bool:
+    """Return whether a truncated name also fits a photo that isn't a variant of this one."""
+    neighbours = _neighbours(folder_id, *takeout.truncated_range(sidecar_name))
+    if len(neighbours) == MAX_NEIGHBOURS:
+        return True
+    return any(not takeout.is_same_shot(one.name_key, photo_name) and one.fits(sidecar_name) for one in neighbours)
+
+
+def _is_in_folder(folder_id: str) -> Any:
+    return (Entry.parent == folder_id) & (Entry.kind == "file") & Entry.trashed_at.is_null()
+
+
+@prepared.rows(Candidate)
+def _candidates(folder_id: str, names: Sequence[str]) -> Any:
+    query = Entry.select(
+        Version.version_id,
+        Entry.name_key,
+        Version.size_bytes,
+        is_owners_own(Entry).alias("is_owners_own"),
+        SideFile.is_read,
+        SideFile.taken_at,
+        SideFile.hides_photo,
+    )
+    query = query.join(Version, on=(Version.version_id == Entry.version_id))
+    query = query.join(SideFile, JOIN.LEFT_OUTER, on=(SideFile.version == Entry.version_id))
+    return query.where(_is_in_folder(folder_id), Entry.name_key.in_(names))
+
+
+@prepared.rows(_Neighbour)
+def _neighbours(folder_id: str, first: str, end: str) -> Any:
+    query = Entry.select(Entry.name_key, Media.version.alias("version_id"), Media.is_motion)
+    query = query.join(Media, JOIN.LEFT_OUTER, on=(Media.version == Entry.version_id))
+    query = query.where(_is_in_folder(folder_id), Entry.name_key >= first, Entry.name_key < end)
+    return query.order_by(Entry.name_key).limit(MAX_NEIGHBOURS)
