@@ -45,7 +45,7 @@ from cloudgrpc.meta.files.trash import RestoreTarget
 from cloudgrpc.meta.models import DATABASE, new_id
 from cloudgrpc.meta.monitoring import overview
 from cloudgrpc.meta.nodes import certificates, node_admin, nodes
-from cloudgrpc.meta.photos import hiding, timeline
+from cloudgrpc.meta.photos import hiding, sidecar_matching, timeline
 from cloudgrpc.meta.replication import consistency, copies, orphans, reclaiming, scrubs, spread
 from cloudgrpc.meta.replication.models import Copy
 from cloudgrpc.meta.replication.spread import Spare
@@ -345,6 +345,19 @@ def test_no_statement_of_sharing_searching_or_history_reads_a_whole_table_or_sor
         partial(sharing.end_expired, 10),
         sorts=False,
     )
+
+
+def test_sidecar_matching_searches_by_name(database: Meta, statements: Statements) -> None:
+    alice = database.enroll()
+    database.put(alice, "a.jpg", 10)
+    for lookup in (
+        partial(sidecar_matching.facts_for, alice.account_id, alice.root_id, "a.jpg", is_motion=False),
+        partial(sidecar_matching.photos_of, alice.root_id, "a.jpg.json"),
+    ):
+        check(database, statements, lookup)
+        if not database.is_postgres:
+            database.run(lookup)
+            assert "name_key" in database.run(plan_of, *statements.seen[-1])[0]
 
 
 def test_the_timeline_reads_no_whole_table(database: Meta, statements: Statements) -> None:
