@@ -45,7 +45,8 @@ def send_foreign_sidecar(history: History) -> None:
     history.need(model.surely_fits(owner, len(LOCKED_SIDECAR)))
     member = history.writer_in(owner, photo.parent_id)
     history.need(member != owner or not (model.accounts[owner].are_links_suspended or model.suspect))
-    name = history.pick([f"{photo.name}.json", ".nomedia"])
+    # A link replaces the leading dot of a name, so only a member can send `.nomedia`.
+    name = history.pick([f"{photo.name}.json", *([] if member == owner else [".nomedia"])])
     history.say(f"{'a visitor' if member == owner else member} sends {name} next to {owner}'s {model.path(photo)}")
 
     dates = _timeline_dates(history, owner)
