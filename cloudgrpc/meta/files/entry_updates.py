@@ -9,6 +9,7 @@ everything else consistent:
 - `albums` keeps an entry that returns from the trash out of links that were created in the meantime.
 - A hidden photo stays hidden when its content replaces another file's, or when it can't return to its hidden folder.
 - `media` queues previews when a new name or version makes a file a photo.
+- `Entry.is_foreign` records who placed a file, because only the owner's sidecar files may affect photos.
 - A permanent deletion frees its quota.
 
 Triggers maintain change tokens and folder sizes.
@@ -19,7 +20,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from enum import Enum, auto
 from functools import cached_property
-from typing import TYPE_CHECKING, Any, assert_never
+from typing import TYPE_CHECKING, Any, TypedDict, assert_never
 
 from peewee import SQL, Case, fn
 
@@ -288,8 +289,9 @@ def _move(update: MoveEntry, batch: _Batch) -> None:
     # A file keeps its modification time, which says when its content changed.
     modified_at = batch.moment if entry.is_folder else entry.modified_at
     columns = name_columns(update.name)
+    placement = _placement(update, entry.parent_id)
     prepared.update_row(
-        Entry.entry_id, entry.entry_id, parent=update.folder.entry_id, modified_at=modified_at, **columns
+        Entry.entry_id, entry.entry_id, parent=update.folder.entry_id, modified_at=modified_at, **columns, **placement
     )
     if update.name != entry.name:
         media.review(entry.version_id)
@@ -320,7 +322,7 @@ def _restore(update: RestoreEntry, batch: _Batch) -> None:
         for album_id in audiences.albums_linked_since(entry.account_id, update.trashed_at):
             albums.withdraw(album_id, entry)
     batch.record_state(update.person, entry.entry_id)
-    _make_live(entry.entry_id, update.folder.entry_id, update.name)
+    _make_live(entry.entry_id, update.folder.entry_id, update.name, _placement(update, former_folder_id))
     if update.is_displaced:
         hidden.keep_hidden(entry.account_id, entry.entry_id, former_folder_id)
     if update.name != entry.name:
@@ -336,7 +338,7 @@ def _take_place(update: TakePlace, batch: _Batch) -> None:
         _record_audience_change(document.entry_id, former_folder_id, update.live_document, folder)
     batch.record_state(update.person, document.entry_id)
     prepared.update_row(Entry.entry_id, update.successor.entry_id, parent=None)
-    _make_live(document.entry_id, folder_id, update.successor.name)
+    _make_live(document.entry_id, folder_id, update.successor.name, _Placement())
 
 
 def _record_audience_change(entry_id: str, from_id: str | None, live_entry: Reached | None, to: Reached) -> None:
@@ -349,10 +351,29 @@ def _record_audience_change(entry_id: str, from_id: str | None, live_entry: Reac
         withdrawals.note_move(live_entry, to)
 
 
-def _make_live(entry_id: str, folder_id: str, name: str) -> None:
+class _Placement(TypedDict, total=False):
+    is_foreign: bool
+
+
+def _placement(update: MoveEntry | RestoreEntry, former_folder_id: str | None) -> _Placement:
+    """Return the column that says who chose a file's name and folder, or nothing if neither changes."""
+    has_new_place = (update.folder.entry_id, update.name) != (former_folder_id, update.entry.name)
+    if update.entry.kind == "file" and has_new_place:
+        return _Placement(is_foreign=not update.folder.is_own)
+    return _Placement()
+
+
+def _make_live(entry_id: str, folder_id: str, name: str, placement: _Placement) -> None:
     columns = name_columns(name)
     prepared.update_row(
-        Entry.entry_id, entry_id, parent=folder_id, **columns, trashed_at=None, trashed_from_id=None, trashed_path=""
+        Entry.entry_id,
+        entry_id,
+        parent=folder_id,
+        **columns,
+        **placement,
+        trashed_at=None,
+        trashed_from_id=None,
+        trashed_path="",
     )
 
 
