@@ -3967,6 +3967,7 @@ export interface Events {
   "version.corrected": { path: string; file_id: string; version: number };
   "version.deleted": { path: string; file_id: string; version: number; bytes: number };
   "version.restored": { path: string; file_id: string; version: number; restored: number };
+  "sidecar.too_large": { path: string };
   "folder.made": { path: string; folder_id: string };
   "versions.ended": { path: string; bytes: number; file_id: string; versions: number };
   "versions.ended/full": { path: string; bytes: number; file_id: string; versions: number };
@@ -4401,6 +4402,7 @@ export interface AccountEvents {
   "version.corrected": { path: string; file_id: string; version: number };
   "version.deleted": { path: string; file_id: string; version: number; bytes: number };
   "version.restored": { path: string; file_id: string; version: number; restored: number };
+  "sidecar.too_large": { path: string };
   "folder.made": { path: string; folder_id: string };
   "versions.ended": { path: string; bytes: number; file_id: string; versions: number };
   "versions.ended/full": { path: string; bytes: number; file_id: string; versions: number };
