@@ -1,7 +1,7 @@
 """Run functions on the metadata database, each as one transaction, in the database's own threads.
 
-SQLite has one writer thread. It runs the queued calls in one commit, each in its own SAVEPOINT, and returns all results
-after the commit. Readers have their own connections. PostgreSQL has a pool with one connection per running call.
+SQLite has one writer thread. It runs the queued calls in one commit, and returns all results after the commit. Readers
+have their own connections. PostgreSQL has a pool with one connection per running call.
 """
 
 from __future__ import annotations
@@ -9,15 +9,11 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import functools
-import itertools
 import logging
-import math
 import os
-import queue
 import sqlite3
-import threading
 import time
-from concurrent.futures import Future
+from collections import defaultdict
 from contextvars import ContextVar
 from typing import TYPE_CHECKING, Any, ParamSpec, TypeVar
 
@@ -29,16 +25,18 @@ from cloudgrpc.errors import DatabaseDamaged, DatabaseUnavailable, SqliteTooOld
 from cloudgrpc.meta import connection, prepared
 from cloudgrpc.meta.events import event_notifier
 from cloudgrpc.meta.events.event_notifier import EventNotifier, PostgresNotifier
+from cloudgrpc.meta.lanes import Call, Lane
 from cloudgrpc.meta.models import DATABASE
 from cloudgrpc.meta.postgres_pool import PostgresPool
 from cloudgrpc.meta.postgres_session import UNLIMITED, Transaction
 from cloudgrpc.meta.postgres_statements import Statement
 from cloudgrpc.meta.postgres_transactions import Postponed, Transactions
 from cloudgrpc.system import clock
-from cloudgrpc.system.turns import PATIENCE, Patience, Turns
+from cloudgrpc.system.turns import Turns
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
+    from collections.abc import Callable
+    from concurrent.futures import Future
     from pathlib import Path
 
     from cloudgrpc import config
@@ -48,11 +46,18 @@ log = logging.getLogger(__name__)
 P = ParamSpec("P")
 T = TypeVar("T")
 
+# A call with its result or its error.
+_Answer = tuple[Call, Any, BaseException | None]
+
 READERS = 4
 WRITES_PER_COMMIT = 256
 
-# One commit takes only this many large uploads, because all other calls wait for the end of a commit that has begun.
-LARGE_UPLOADS_PER_COMMIT = 8
+# A batch of writes is committed early once it has used this much CPU time, because everyone waits for the commit.
+COMMIT_AFTER_CPU_S = 0.1
+
+# A write should change at most this many rows, including those that triggers change. The tests enforce the limit.
+# `actions.large_operations` explains how to split larger work into steps.
+MAX_CHANGED_ROWS = 25_000
 
 # Each connection to SQLite keeps this many statements compiled.
 STATEMENTS = 512
@@ -67,15 +72,14 @@ SQLITE_READS = 128
 
 LOCK_WAIT_S = 10
 
-# A postponed call pauses for a time between these two.
-SHORTEST_PAUSE_S = 0.05
-LONGEST_PAUSE_S = 1.0
-
 # Every transaction that the current task runs begins with this function, which may refuse it.
 PRECONDITION: ContextVar[Callable[[], None] | None] = ContextVar("precondition", default=None)
 
 # This is True while `Database.look` runs a function in the event loop.
 _IS_IN_LOOP: ContextVar[bool] = ContextVar("is_in_loop", default=False)
+
+# While a write runs in a savepoint: the value of SQLite's `total_changes` at which it has become too large for one.
+_SAVEPOINT_LIMIT: ContextVar[int | None] = ContextVar("savepoint_limit", default=None)
 
 _CLOCK_US = "(extract(epoch FROM clock_timestamp()) * 1000000)::bigint"
 _CLOCK = Statement(f"SELECT {_CLOCK_US}")
@@ -105,117 +109,17 @@ class _NeedsTempFiles(Exception):
     """A write is too large for SQLite's temporary storage in memory."""
 
 
-class Call:
-    """A function in the queue for the database, and the future that gets its result."""
-
-    def __init__(self, work: Callable[[], Any], *, is_read: bool) -> None:
-        self.work = work
-        self.is_read = is_read
-        self.patience = PATIENCE.get()
-        self.due_s = time.monotonic() + self.patience
-        self.future: Future[Any] = Future()
-        # Marking the future as running means that a queued call runs even if its caller is cancelled.
-        self.future.set_running_or_notify_cancel()
-        # The call was first postponed at this time of the monotonic clock.
-        self.postponed_s = 0.0
-
-    @property
-    def waited_s(self) -> float:
-        return time.monotonic() - self.postponed_s if self.postponed_s else 0.0
+class _TooLargeForSavepoint(Exception):
+    """A write must run again at the start of a transaction, where it needs no savepoint."""
 
 
-class Lane:
-    """A queue of calls and the threads that take them from it, up to `batch` at a time, in the order they are due."""
-
-    def __init__(self, name: str, threads: int, batch: int, serve: Callable[[list[Call]], None]) -> None:
-        self._calls: queue.PriorityQueue[tuple[float, int, Call | None]] = queue.PriorityQueue()
-        self._numbers = itertools.count()
-        self._batch = batch
-        self._serve = serve
-        self.is_closed = False
-        self._closing = threading.Lock()
-        # These are the IDs of the threads that are running calls.
-        self._busy: set[int] = set()
-        self._thread_names = [f"{name}-{n}" for n in range(threads)]
-        self._start_threads()
-
-    def _start_threads(self) -> None:
-        self._threads = [threading.Thread(target=self._loop, name=name, daemon=True) for name in self._thread_names]
-        for thread in self._threads:
-            thread.start()
-
-    def _end_threads(self, due_s: float) -> None:
-        """End the threads, and so close their connections, after the calls that are due before `due_s`."""
-        for _ in self._threads:
-            self._calls.put((due_s, next(self._numbers), None))
-        for thread in self._threads:
-            thread.join()
-
-    @contextlib.contextmanager
-    def disconnected(self) -> Iterator[None]:
-        """Wait for the running calls, and have no connection meanwhile. Queued calls run afterwards."""
-        self._end_threads(due_s=-math.inf)
-        try:
-            yield
-        finally:
-            self._start_threads()
-
-    def submit(self, work: Callable[[], T], *, is_read: bool = False) -> Future[T]:
-        """Queue a call and return the future of its result."""
-        call = Call(work, is_read=is_read)
-        self._put(call)
-        return call.future
-
-    def postpone(self, call: Call) -> None:
-        """Queue a call again after a pause, which grows with the time that it has waited."""
-        call.postponed_s = call.postponed_s or time.monotonic()
-        threading.Timer(min(SHORTEST_PAUSE_S + call.waited_s / 2, LONGEST_PAUSE_S), self._put, [call]).start()
-
-    def _put(self, call: Call) -> None:
-        with self._closing:
-            # No thread would take the call from the queue, and its caller would wait forever.
-            if self.is_closed:
-                call.future.set_exception(DatabaseUnavailable(reason="it is closed"))
-            else:
-                self._calls.put((call.due_s, next(self._numbers), call))
-
-    @property
-    def waiting(self) -> int:
-        """Return the number of calls that no thread has taken yet."""
-        return self._calls.qsize()
-
-    @property
-    def busy(self) -> int:
-        """Return the number of threads that are running calls."""
-        return len(self._busy)
-
-    @property
-    def threads(self) -> int:
-        return len(self._threads)
-
-    def close(self) -> None:
-        """Run the queued calls, then end the threads and close their connections."""
-        with self._closing:
-            self.is_closed = True
-        self._end_threads(due_s=math.inf)
-
-    def _loop(self) -> None:
-        """Serve batches of calls in this thread until the queue yields None, which ends the thread."""
-        is_open = True
-        while is_open:
-            calls = [self._calls.get()[-1]]
-            while calls[-1] is not None and len(calls) < self._batch and not self._calls.empty():
-                # All other calls wait for the end of a commit, so a large upload ends a batch early.
-                if calls[-1].patience is Patience.LARGE_UPLOAD and len(calls) >= LARGE_UPLOADS_PER_COMMIT:
-                    break
-                calls.append(self._calls.get()[-1])
-            is_open = calls[-1] is not None
-            todo = [call for call in calls if call is not None]
-            if todo:
-                self._busy.add(threading.get_ident())
-                self._serve(todo)
-                self._busy.discard(threading.get_ident())
-        DATABASE.close()
+class _SqliteEngine(peewee.SqliteDatabase):
+    def execute_sql(self, sql: str, *args: Any, **kwargs: Any) -> Any:
+        limit = _SAVEPOINT_LIMIT.get()
+        if limit is not None and self.connection().total_changes > limit:  # type: ignore[no-untyped-call]
+            _SAVEPOINT_LIMIT.set(None)
+            raise _TooLargeForSavepoint
+        return super().execute_sql(sql, *args, **kwargs)  # type: ignore[no-untyped-call]
 
 
 class Database:
@@ -457,7 +361,7 @@ async def _wait_until_done(future: Future[T]) -> T:
 
 def _open_sqlite(path: Path) -> Database:
     # Without IMMEDIATE, a transaction that reads before it writes could fail at once with "database is locked".
-    engine = peewee.SqliteDatabase(
+    engine = _SqliteEngine(
         str(path),
         pragmas=PRAGMAS,
         timeout=LOCK_WAIT_S,
@@ -474,28 +378,19 @@ def _open_sqlite(path: Path) -> Database:
 
 def _commit_together(
     engine: peewee.SqliteDatabase, notifier: EventNotifier, calls: list[Call], temp_store: str = "MEMORY"
-) -> None:
+) -> list[Call]:
     """Run a batch of writes in one transaction (group commit), so that they share one flush to the disk.
 
     No caller gets its result before the commit has succeeded. The notifier then wakes the listeners for events.
+    Return the calls that have to wait for the next commit.
     """
-    answers: list[tuple[Call, Any, BaseException | None]] = []
     event_notifier.forget()
     try:
         if engine.connect(reuse_if_open=True):
             # MEMORY by default, because otherwise each savepoint would write its pages to a file.
             DATABASE.execute_sql(f"PRAGMA temp_store = {temp_store}")
-        with engine.atomic():
-            for call in calls:
-                try:
-                    # Each call gets a savepoint, so that its failure does not undo the other calls.
-                    with engine.atomic():
-                        answers.append((call, call.work(), None))
-                except Exception as error:
-                    if not engine.connection().in_transaction:  # type: ignore[no-untyped-call]
-                        # The disk is full or failing, and SQLite has already rolled back the whole batch.
-                        raise
-                    answers.append((call, None, _translate_error(error)))
+        with engine.atomic() as transaction:
+            answers = _run_batch(engine, transaction, calls)
             _apply_entry_changes(engine.connection())  # type: ignore[no-untyped-call]
     except Exception as error:  # noqa: BLE001 - the batch was rolled back: all its callers get the error
         unavailable = _translate_error(error)
@@ -506,6 +401,63 @@ def _commit_together(
     if temp_store == "FILE":
         answers = [(call, result, _mention_temp_folder(failure)) for call, result, failure in answers]
     _deliver_answers(engine, notifier, answers)
+    return calls[len(answers) :]
+
+
+def _run_batch(engine: peewee.SqliteDatabase, transaction: Any, calls: list[Call]) -> list[_Answer]:
+    """Run calls in order until the transaction has taken long enough. Return the answers of those that have run."""
+    answers: list[_Answer] = []
+    has_work_to_keep = False
+    cpu_s_by_account = defaultdict[str, float](float)
+    for call in calls:
+        if call.starts_transaction and answers:
+            break
+        began_s = time.thread_time()
+        try:
+            result = _run_in_savepoint(engine, call) if has_work_to_keep else call.work()
+        except _TooLargeForSavepoint:
+            call.starts_transaction = True
+            break
+        except Exception as error:
+            if not engine.connection().in_transaction:  # type: ignore[no-untyped-call]
+                # The disk is full or failing, and SQLite has already rolled back the whole batch.
+                raise
+            if not has_work_to_keep:
+                # This also begins the next transaction.
+                transaction.rollback()
+            answers.append((call, None, _translate_error(error)))
+        else:
+            has_work_to_keep = True
+            answers.append((call, result, None))
+
+        cpu_s = time.thread_time() - began_s
+        cpu_s_by_account[call.account] += cpu_s
+        if sum(cpu_s_by_account.values()) > COMMIT_AFTER_CPU_S:
+            _yield_to_others(calls[len(answers) :], cpu_s_by_account, is_slow=cpu_s > COMMIT_AFTER_CPU_S)
+            break
+    return answers
+
+
+def _yield_to_others(waiting: list[Call], cpu_s_by_account: dict[str, float], *, is_slow: bool) -> None:
+    """Move the busiest account's calls to the back of the queue, so that many concurrent requests delay only it."""
+    busiest = max(cpu_s_by_account, key=cpu_s_by_account.__getitem__)
+    for call in waiting:
+        if call.account == busiest:
+            call.move_to_back(starts_transaction=is_slow)
+
+
+def _run_in_savepoint(engine: peewee.SqliteDatabase, call: Call) -> object:
+    """Run a call so that its failure doesn't undo the earlier calls of the transaction. Raises: _TooLargeForSavepoint.
+
+    Inside a savepoint, SQLite keeps the journal of every statement until the savepoint ends. In memory that journal is
+    a linked list, which each statement walks, so a large write would take quadratic time and gigabytes of memory.
+    """
+    with engine.atomic():
+        _SAVEPOINT_LIMIT.set(engine.connection().total_changes + MAX_CHANGED_ROWS)  # type: ignore[no-untyped-call]
+        try:
+            return call.work()
+        finally:
+            _SAVEPOINT_LIMIT.set(None)
 
 
 def _mention_temp_folder(failure: BaseException | None) -> BaseException | None:
@@ -519,9 +471,7 @@ def _mention_temp_folder(failure: BaseException | None) -> BaseException | None:
     )
 
 
-def _deliver_answers(
-    engine: peewee.SqliteDatabase, notifier: EventNotifier, answers: list[tuple[Call, Any, BaseException | None]]
-) -> None:
+def _deliver_answers(engine: peewee.SqliteDatabase, notifier: EventNotifier, answers: list[_Answer]) -> None:
     """Give the callers their results, and then run each call that has asked for temporary files on its own."""
     large_calls = []
     for call, result, failure in answers:

@@ -22,6 +22,7 @@ from cloudgrpc.meta.db import SQLITE_FILE
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.events.models import Event
 from cloudgrpc.meta.models import DATABASE, Lease
+from cloudgrpc.system.turns import ACCOUNT
 from support.metadata.meta_database import Meta, opened, settings_of
 from support.metadata.plain_events import Plain
 from support.waiting import PATIENCE_S
@@ -99,6 +100,62 @@ def test_callers_queued_behind_a_slow_one_are_committed_together(sqlite: Meta) -
     assert len(asyncio.run(crowd())) == 50
     assert commits.count("COMMIT") == 3  # one that set the trace, the slow one, and one for all fifty
     assert len(sqlite.run(names)) == 50
+
+
+def run_in_one_batch(sqlite: Meta, calls: list[tuple[str, Callable[[], object]]]) -> list[object]:
+    """Queue calls, each for an account, while the writer is busy. Return their results and errors."""
+    gate = Gate()
+
+    async def run_as(account: str, work: Callable[[], object]) -> object:
+        ACCOUNT.set(account)
+        return await sqlite.database.run(work)
+
+    async def run_all() -> list[object]:
+        blocker = asyncio.create_task(sqlite.database.run(gate.pass_through))
+        await gate.wait_entered()
+        tasks = [asyncio.create_task(run_as(account, work)) for account, work in calls]
+        await asyncio.sleep(0)
+        gate.open.set()
+        await blocker
+        return await asyncio.gather(*tasks, return_exceptions=True)
+
+    return asyncio.run(run_all())
+
+
+def test_failed_first_write_of_batch_is_rolled_back_alone(sqlite: Meta) -> None:
+    works = [functools.partial(note_and_fail, "a"), functools.partial(note, "b"), functools.partial(note_and_fail, "c")]
+    results = run_in_one_batch(sqlite, [("", work) for work in works])
+    assert [type(result) for result in results] == [Missing, str, Missing]
+    assert sqlite.run(names) == ["b"]
+
+
+def test_large_write_is_not_finished_inside_savepoint(sqlite: Meta) -> None:
+    series = f"SELECT 0 UNION ALL SELECT n + 1 FROM series WHERE n < {meta_db.MAX_CHANGED_ROWS}"
+
+    def large_write() -> int:
+        DATABASE.execute_sql(f"WITH RECURSIVE series (n) AS ({series}) INSERT INTO lease SELECT n, '', 0 FROM series")
+        note("large")
+        return statements[::-1].index("BEGIN IMMEDIATE")
+
+    statements: list[str] = []
+    sqlite.run(lambda: DATABASE.connection().set_trace_callback(statements.append))
+    works = [functools.partial(note, "before"), large_write, functools.partial(note, "after")]
+    # Only its own two statements follow the BEGIN.
+    assert run_in_one_batch(sqlite, [("", work) for work in works]) == ["before", 2, "after"]
+    assert len(sqlite.run(names)) == meta_db.MAX_CHANGED_ROWS + 4
+
+
+def test_slow_writes_of_one_account_let_other_accounts_go_first(sqlite: Meta) -> None:
+    order = []
+
+    def slow_write() -> None:
+        until_s = time.thread_time() + 1.1 * meta_db.COMMIT_AFTER_CPU_S
+        while time.thread_time() < until_s:
+            pass
+        order.append("slow")
+
+    run_in_one_batch(sqlite, [*[("busy", slow_write)] * 3, ("bystander", lambda: order.append("bystander"))])
+    assert order == ["slow", "bystander", "slow", "slow"]
 
 
 def test_write_that_requires_temp_files_takes_effect_once_among_concurrent_writes(sqlite: Meta) -> None:

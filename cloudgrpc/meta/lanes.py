@@ -1,0 +1,157 @@
+"""Queue the calls for the database's threads, in the order in which they are due (earliest deadline first)."""
+
+from __future__ import annotations
+
+import contextlib
+import itertools
+import math
+import queue
+import threading
+import time
+from concurrent.futures import Future
+from typing import TYPE_CHECKING, Any, TypeVar
+
+from cloudgrpc.errors import DatabaseUnavailable
+from cloudgrpc.meta.models import DATABASE
+from cloudgrpc.system.turns import ACCOUNT, PATIENCE, Patience
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator
+
+T = TypeVar("T")
+
+# One commit takes only this many large uploads, because all other calls wait for the end of a commit that has begun.
+LARGE_UPLOADS_PER_COMMIT = 8
+
+# A postponed call pauses for a time between these two.
+SHORTEST_PAUSE_S = 0.05
+LONGEST_PAUSE_S = 1.0
+
+
+class Call:
+    """A function in the queue for the database, and the future that gets its result."""
+
+    def __init__(self, work: Callable[[], Any], *, is_read: bool) -> None:
+        self.work = work
+        self.is_read = is_read
+        self.account = ACCOUNT.get()
+        self.patience = PATIENCE.get()
+        self.due_s = time.monotonic() + self.patience
+        self.future: Future[Any] = Future()
+        # Marking the future as running means that a queued call runs even if its caller is cancelled.
+        self.future.set_running_or_notify_cancel()
+        # The call was first postponed at this time of the monotonic clock.
+        self.postponed_s = 0.0
+        # Whether the call is too large or too slow to follow other calls in one commit.
+        self.starts_transaction = False
+
+    def move_to_back(self, *, starts_transaction: bool) -> None:
+        """Let the calls that have arrived in the meantime go first."""
+        self.due_s = time.monotonic() + self.patience
+        self.starts_transaction |= starts_transaction
+
+    @property
+    def waited_s(self) -> float:
+        return time.monotonic() - self.postponed_s if self.postponed_s else 0.0
+
+
+class Lane:
+    """A queue of calls and the threads that take them from it, up to `batch` at a time, in the order they are due.
+
+    `serve` runs a batch. It may return calls that it hasn't run, which are queued again.
+    """
+
+    def __init__(self, name: str, threads: int, batch: int, serve: Callable[[list[Call]], list[Call] | None]) -> None:
+        self._calls: queue.PriorityQueue[tuple[float, int, Call | None]] = queue.PriorityQueue()
+        self._numbers = itertools.count()
+        self._batch = batch
+        self._serve = serve
+        self.is_closed = False
+        self._closing = threading.Lock()
+        # These are the IDs of the threads that are running calls.
+        self._busy: set[int] = set()
+        self._thread_names = [f"{name}-{n}" for n in range(threads)]
+        self._start_threads()
+
+    def _start_threads(self) -> None:
+        self._threads = [threading.Thread(target=self._loop, name=name, daemon=True) for name in self._thread_names]
+        for thread in self._threads:
+            thread.start()
+
+    def _end_threads(self, due_s: float) -> None:
+        """End the threads, and so close their connections, after the calls that are due before `due_s`."""
+        for _ in self._threads:
+            self._calls.put((due_s, next(self._numbers), None))
+        for thread in self._threads:
+            thread.join()
+
+    @contextlib.contextmanager
+    def disconnected(self) -> Iterator[None]:
+        """Wait for the running calls, and have no connection meanwhile. Queued calls run afterwards."""
+        self._end_threads(due_s=-math.inf)
+        try:
+            yield
+        finally:
+            self._start_threads()
+
+    def submit(self, work: Callable[[], T], *, is_read: bool = False) -> Future[T]:
+        """Queue a call and return the future of its result."""
+        call = Call(work, is_read=is_read)
+        self._put(call)
+        return call.future
+
+    def postpone(self, call: Call) -> None:
+        """Queue a call again after a pause, which grows with the time that it has waited."""
+        call.postponed_s = call.postponed_s or time.monotonic()
+        threading.Timer(min(SHORTEST_PAUSE_S + call.waited_s / 2, LONGEST_PAUSE_S), self._put, [call]).start()
+
+    def _put(self, call: Call) -> None:
+        with self._closing:
+            # No thread would take the call from the queue, and its caller would wait forever.
+            if self.is_closed:
+                call.future.set_exception(DatabaseUnavailable(reason="it is closed"))
+            else:
+                self._calls.put((call.due_s, next(self._numbers), call))
+
+    @property
+    def waiting(self) -> int:
+        """Return the number of calls that no thread has taken yet."""
+        return self._calls.qsize()
+
+    @property
+    def busy(self) -> int:
+        """Return the number of threads that are running calls."""
+        return len(self._busy)
+
+    @property
+    def threads(self) -> int:
+        return len(self._threads)
+
+    def close(self) -> None:
+        """Run the queued calls, then end the threads and close their connections."""
+        with self._closing:
+            self.is_closed = True
+        self._end_threads(due_s=math.inf)
+
+    def _loop(self) -> None:
+        """Serve batches of calls in this thread until the queue yields None, which ends the thread."""
+        is_open = True
+        while is_open:
+            calls = [self._calls.get()[-1]]
+            while calls[-1] is not None and len(calls) < self._batch and not self._calls.empty():
+                # All other calls wait for the end of a commit, so a large upload ends a batch early.
+                if calls[-1].patience is Patience.LARGE_UPLOAD and len(calls) >= LARGE_UPLOADS_PER_COMMIT:
+                    break
+                calls.append(self._calls.get()[-1])
+            is_open = calls[-1] is not None
+            todo = [call for call in calls if call is not None]
+            if todo:
+                self._busy.add(threading.get_ident())
+                remaining = self._serve(todo)
+                # A thread that is ending can't leave calls in the queue, because it may be the last.
+                while remaining and not is_open:
+                    remaining = self._serve(remaining)
+                for call in remaining or ():
+                    self._calls.put((call.due_s, next(self._numbers), call))
+                self._busy.discard(threading.get_ident())
+        DATABASE.close()
