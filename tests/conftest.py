@@ -18,7 +18,7 @@ import pytest
 from hypothesis.internal.conjecture import providers
 
 from cloudgrpc.system import clock as program_clock
-from support import migrated_database, tiers
+from support import migrated_database, row_limit, tiers
 from support.clients.file_transfers import someone
 from support.cluster import Cluster
 from support.moved_clock import MovedClock
@@ -75,6 +75,7 @@ def pytest_configure(config: pytest.Config) -> None:
     config.stash[CONFIG_HOME] = config.stash[REAPER].new_folder("cloudgrpc-test-config-")
     os.environ["XDG_CONFIG_HOME"] = str(config.stash[CONFIG_HOME])
     os.environ["XDG_CACHE_HOME"] = str(config.stash[CONFIG_HOME] / "cache")
+    row_limit.install(row_limit.log_path())
 
 
 def pytest_unconfigure(config: pytest.Config) -> None:
@@ -319,6 +320,14 @@ def leaves_nothing_behind(request: pytest.FixtureRequest) -> Iterator[None]:
     yield
     left = [remainder for cluster in shared_clusters_of(request) for remainder in cluster.end_test()]
     assert not left, f"the test left this behind on a shared cluster: {', '.join(left)}"
+
+
+@pytest.fixture(autouse=True)
+def stays_below_row_limit() -> Iterator[None]:
+    """Fail a test in which a transaction changed too many rows, even if a background task swallowed the error."""
+    yield
+    violations = row_limit.take_violations()
+    assert not violations, violations
 
 
 @pytest.fixture

@@ -29,7 +29,7 @@ from cloudgrpc.core.database.node_backups import is_piece
 from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb import cloud_storage_pb2_grpc as stubs
-from support import migrated_database
+from support import migrated_database, row_limit
 from support.clients.grpc_user import CALL_S, User
 from support.faults.backdating import move_postgres_clock, wait_offline
 from support.moved_clock import MovedClock
@@ -515,6 +515,7 @@ class Cluster:
         # Earlier releases have no named rounds.
         if name == "gateway" and self.checkout == ROOT and not self.is_as_deployed:
             program.controls[launcher.ROUNDS_SOCKET] = str(self._rounds_socket)
+            program.controls[launcher.ROW_LIMIT_LOG] = str(row_limit.log_path())
         self.programs[name] = program
         return program
 

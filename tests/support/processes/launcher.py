@@ -4,6 +4,7 @@ Variables of the environment say which:
 
     TEST_CLOCK_FOLDER    the folder of the moved clock, by which the process runs
     TEST_ROUNDS_SOCKET   the socket on which a gateway takes requests to run a round of maintenance
+    TEST_ROW_LIMIT_LOG   the file in which a gateway lists the transactions that changed too many rows
     TEST_LAUNCHER        a Python file to run afterwards, instead of `-m cloudgrpc`
 """
 
@@ -16,6 +17,7 @@ from pathlib import Path
 
 CLOCK_FOLDER = "TEST_CLOCK_FOLDER"
 ROUNDS_SOCKET = "TEST_ROUNDS_SOCKET"
+ROW_LIMIT_LOG = "TEST_ROW_LIMIT_LOG"
 INNER_LAUNCHER = "TEST_LAUNCHER"
 
 
@@ -29,6 +31,10 @@ def main() -> None:
         from support.processes import rounds
 
         rounds.install(Path(os.environ[ROUNDS_SOCKET]))
+    if ROW_LIMIT_LOG in os.environ:
+        from support import row_limit
+
+        row_limit.install(Path(os.environ[ROW_LIMIT_LOG]))
     if INNER_LAUNCHER in os.environ:
         runpy.run_path(os.environ[INNER_LAUNCHER], run_name="__main__")
     else:
