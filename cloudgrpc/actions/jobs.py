@@ -19,6 +19,7 @@ from cloudgrpc.meta.jobs import queue
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
 
+    from cloudgrpc.core.jobs import JobKind
     from cloudgrpc.meta.db import Database
     from cloudgrpc.meta.jobs.queue import Attempt, FailureCount
 
@@ -63,9 +64,18 @@ class Jobs:
         finally:
             renewing.cancel()
 
+    async def run_due(self, kind: JobKind, do: Callable[[str], Awaitable[None]]) -> None:
+        """Call `do` with the subject of each due job. It must remove the job, or schedule it again."""
+        account_id = ""
+        while due := await self._db.read(queue.next_due, kind, account_id):
+            account_id = due.account_id
+            if attempt := await self._db.run(queue.take, kind, due.subject):
+                async with self.running(attempt):
+                    await do(due.subject)
+
     async def tidy(self) -> None:
         """Delete the jobs that were given up more than a day ago."""
-        if await self._db.read(queue.has_outdated):
+        while await self._db.read(queue.has_outdated):
             await self._db.run(queue.delete_outdated)
 
     async def concerns(self) -> list[Concern]:

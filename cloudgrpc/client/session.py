@@ -39,7 +39,7 @@ if TYPE_CHECKING:
 
 CALL_TIMEOUT_S = 10.0
 
-# This timeout is for calls that change a folder and all its contents in one transaction.
+# This timeout is for calls that change a folder and all its contents.
 TREE_TIMEOUT_S = 600.0
 
 # A gateway waits 20 s for its mail server, or as long as its settings say.

@@ -84,10 +84,19 @@ REWIND = JobKind("rewind", first_delay_us=MINUTE_US, max_faults=8, lease_us=MINU
 # The count of what a device has deleted or overwritten. It is never given up, because only it ends the device's hold.
 MASS_CHANGE = JobKind("mass_change", first_delay_us=MINUTE_US, lease_us=MINUTE_US)
 
+# The rest of a large operation, see `actions.large_operations`. These are never given up, because the drive would be
+# left inconsistent.
+CONTINUATION = JobKind("continuation", first_delay_us=MINUTE_US, lease_us=MINUTE_US)
+COPY = JobKind("copy", first_delay_us=MINUTE_US, lease_us=MINUTE_US)
+DELETION = JobKind("deletion", first_delay_us=MINUTE_US, lease_us=MINUTE_US)
+
 # Each failed attempt of these costs a download. Mails and SMS that wait have warnings of their own.
 DOWNLOADING_KINDS = (PREVIEW, VIDEO_COPY, DIGEST)
 
-KINDS = {kind.name: kind for kind in (PREVIEW, VIDEO_COPY, DIGEST, SIDE_FILE, MAIL, SMS, REWIND, MASS_CHANGE)}
+KINDS = {
+    kind.name: kind
+    for kind in (PREVIEW, VIDEO_COPY, DIGEST, SIDE_FILE, MAIL, SMS, REWIND, MASS_CHANGE, CONTINUATION, COPY, DELETION)
+}
 
 
 def postponement_us(age_us: int) -> int:

@@ -83,6 +83,13 @@ class CopyTooLarge(Limit):
     most: int
 
 
+class CopyInterrupted(Conflict):
+    code = "copy_interrupted"
+    words = "{name} changed while it was being copied. Nothing was copied or moved."
+    hint = "Try again."
+    name: str
+
+
 class FolderCycle(NotNow):
     code = "folder_cycle"
     words = "{name} cannot be moved or copied into itself."

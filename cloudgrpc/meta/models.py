@@ -24,6 +24,7 @@ from peewee import (
     IntegerField,
     Model,
     TextField,
+    Tuple,
 )
 
 # The metadata database of this process. `db.open_database` connects it.
@@ -31,6 +32,9 @@ DATABASE = DatabaseProxy()
 
 # New values by their columns, for an update that is put together in steps. mypy checks a key such as `Entry.name`.
 Columns: TypeAlias = "dict[Field[Any], object]"
+
+# How many rows of a table one step of a large operation changes.
+ROWS_PER_STEP = 1000
 
 
 def new_id() -> str:
@@ -47,6 +51,18 @@ class Table(Model):
 def fields_of(table: type[Table]) -> list[Any]:
     """Return the fields of a table in the order in which a query selects them."""
     return list(table._meta.sorted_fields)  # noqa: SLF001 - peewee has no public attribute for it
+
+
+def key_of(table: type[Table]) -> list[Any]:
+    """Return the fields of a table's primary key."""
+    meta: Any = table._meta  # noqa: SLF001 - peewee has no public attribute for it
+    return list(meta.get_primary_keys())
+
+
+def first_rows(table: type[Table], condition: Any) -> Any:
+    """Return a condition for at most `ROWS_PER_STEP` of the matching rows. UPDATE and DELETE have no portable LIMIT."""
+    key = key_of(table)
+    return Tuple(*key).in_(table.select(*key).where(condition).limit(ROWS_PER_STEP))
 
 
 class Cluster(Table):

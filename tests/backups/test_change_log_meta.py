@@ -16,6 +16,7 @@ from cloudgrpc.meta.accounts.models import SiteSetting
 from cloudgrpc.meta.database import backup, change_log, change_marks, change_triggers, folding, node_backups
 from cloudgrpc.meta.database.restoring import parts_of
 from cloudgrpc.meta.files import changes
+from cloudgrpc.meta.models import key_of
 from support.metadata.backups import another, faults_of, restore
 from support.metadata.meta_database import visitor
 from support.metadata.purchases import buy
@@ -80,7 +81,7 @@ def test_every_table_is_marked_unless_it_is_declared_as_left_out(database, log):
     existing = set(database.run(database.database.engine.get_tables)) - {"schema_step", "sqlite_sequence"}
     assert set(database.read(schema.marking_triggers).values()) == existing - left_out
     for table in backup.WITH_KEYS:
-        key = change_triggers.key_of(table)
+        key = key_of(table)
         assert 1 <= len(key) <= len(change_triggers.KEY_FIELDS), table
         assert {field.field_type for field in key} <= {"TEXT", "INT", "BIGINT", "AUTO"}, table
         database.sql(

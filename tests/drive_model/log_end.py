@@ -11,8 +11,8 @@ from cloudgrpc import config
 from cloudgrpc.actions.database.backup_reader import BackupReader
 from cloudgrpc.chunks.folder_reader import FolderReader
 from cloudgrpc.meta.database.backup import WITH_KEYS, columns_of, name_of
-from cloudgrpc.meta.database.change_triggers import key_of
 from cloudgrpc.meta.database.restoring import parts_of
+from cloudgrpc.meta.models import key_of
 from cloudgrpc.servers.gateway.self_backup import sealing_keys
 from drive_model.drive import BOXES, Finding
 

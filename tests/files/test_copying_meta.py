@@ -25,6 +25,7 @@ from cloudgrpc.meta.files import (
     chunk_lists,
     copying,
     files,
+    folder_copies,
     folder_lists,
     new_versions,
     purging,
@@ -153,7 +154,7 @@ def test_a_copy_into_a_shared_folder_is_the_owners_and_counts_for_the_owner(
 def test_a_copy_that_is_refused_changes_nothing(
     database: Meta, alice: Caller, bob: Caller, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(copying, "MAX_ENTRIES", 3)
+    monkeypatch.setattr(folder_copies, "MAX_ENTRIES", 3)
     top = database.mkdir(alice, "top")
     inner = database.mkdir(alice, "inner", top)
     file_id, taken = database.put(alice, "file", 10, parent_id=top), database.put(alice, "taken", 5)

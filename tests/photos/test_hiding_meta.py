@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import asyncio
 import json
 from datetime import date
 
 import pytest
 
+from cloudgrpc.actions.photos.hiding import Hiding
 from cloudgrpc.core.photos import dates, takeout
 from cloudgrpc.core.units import micros_of
 from cloudgrpc.errors import InvalidField, OwnerOnly
@@ -14,7 +16,7 @@ from cloudgrpc.meta import schema, schema_steps
 from cloudgrpc.meta.accounts import exports
 from cloudgrpc.meta.files import changes, copying, files, searching, trash
 from cloudgrpc.meta.files.copying import CopyTo
-from cloudgrpc.meta.photos import dating, hiding, imported_marks, on_this_day, timeline
+from cloudgrpc.meta.photos import dating, hiding, on_this_day, timeline
 from cloudgrpc.meta.photos.imported_marks import ImportedMarks
 from cloudgrpc.meta.photos.timeline import PhotoFilter
 from cloudgrpc.meta.sharing import sharing
@@ -114,7 +116,7 @@ def test_an_import_marks_stored_photos_but_keeps_what_the_owner_chose(database, 
     database.run(dating.correct, alice, chosen, IN_1987)
     database.run(hiding.mark, alice, [chosen], is_hidden=False)
     marks = [ImportedMarks(one, IN_2019, is_hidden=True, is_favourite=True) for one in (plain, chosen, theirs)]
-    assert database.run(imported_marks.apply, alice, marks).missing_ids == [theirs]
+    assert asyncio.run(Hiding(database.database).import_marks(alice, marks)).missing_ids == [theirs]
 
     assert (shown(database, alice), shown(database, bob)) == (["/chosen.jpg"], ["/theirs.jpg"])
     imported = file_of(database, alice, plain)

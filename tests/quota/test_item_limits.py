@@ -51,7 +51,9 @@ def dav(person: Caller, *names: str) -> DavRequest:
 def double(database: Meta, person: Caller, times: int) -> None:
     """Copy the folder `f` into itself, by way of a second folder."""
     for turn in range(times):
-        database.run(writing.copy, dav(person, "f"), writing.Destination(("g",), False, MIME), LIMITS)
+        database.run_copying(
+            lambda draft: writing.copy(dav(person, "f"), writing.Destination(("g",), False, MIME, draft=draft), LIMITS)
+        )
         database.run(writing.move, dav(person, "g"), writing.Destination(("f", f"{turn}"), False, MIME), LIMITS)
 
 
@@ -85,7 +87,9 @@ def test_copies_that_are_deleted_again_do_not_pile_up_until_upkeep_removes_them(
     folder = database.mkdir(alice, "f")
     double(database, alice, 9)
     for _ in range(8):
-        copied = database.run(copying.copy, alice, folder, copying.CopyTo("", "twin"), LIMITS, KEEP)
+        copied = database.run_copying(
+            lambda draft: copying.copy(alice, folder, copying.CopyTo("", "twin", draft=draft), LIMITS, KEEP)
+        )
         database.run(changes.purge, alice, copied.entry_id)
     assert database.rows("SELECT COUNT(*) FROM entry")[0][0] <= 3 * 2**9
     database.check_books(alice)
@@ -142,8 +146,9 @@ def test_at_the_limit_of_older_versions_a_new_one_must_push_out_an_old_one(datab
 def test_unfinished_uploads_are_limited_although_they_are_empty(database: Meta, alice: Caller) -> None:
     limit = items.UPLOADS.of(QUOTA)
     database.sql(
-        "INSERT INTO upload (upload_id, account_id, parent_id, name, mime_type, size_bytes, state, lease_until_at, "
-        f"created_at) SELECT n, '{alice.account_id}', '', '', '', 0, 'open', 0, 0 FROM {SERIES.format(limit - 1)} s"
+        "INSERT INTO upload (upload_id, account_id, actor_id, parent_id, name, mime_type, size_bytes, state, "
+        f"lease_until_at, created_at) SELECT n, '{alice.account_id}', '{alice.account_id}', '', '', '', 0, 'open', "
+        f"0, 0 FROM {SERIES.format(limit - 1)} s"
     )
     last = database.begin(alice, "last", 0)
     with pytest.raises(TooManyUploads):

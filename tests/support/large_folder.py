@@ -8,10 +8,14 @@ from typing import TYPE_CHECKING, Any
 
 from psycopg2.extras import execute_values
 
-from cloudgrpc.meta.models import new_id
+from cloudgrpc.meta.files.models import Entry, Extent, Version
+from cloudgrpc.meta.models import fields_of, new_id
+from cloudgrpc.meta.photos.models import Media
 from cloudgrpc.text.collation import sort_key
 
 if TYPE_CHECKING:
+    from collections.abc import Sequence
+
     from support.clients.grpc_user import User
     from support.cluster import Cluster
 
@@ -48,3 +52,61 @@ def fill(cluster: Cluster, user: User, folder: str, count: int) -> None:
         cursor.execute(
             f"UPDATE account SET used_bytes = {count * FILE_BYTES}, {counters} WHERE account_id = '{user.user_id}'"
         )
+
+
+def clone_statements(file_id: str, folder_ids: Sequence[str], count: int, name: str = "clone-") -> list[str]:
+    """Return the SQL that clones a stored file `count` times, spread evenly over folders of its own drive.
+
+    The clones are complete, and share the file's chunks as copies do. Their names are `name`, a number and ".jpg".
+    """
+    folders = ", ".join(f"({number}, '{folder_id}')" for number, folder_id in enumerate(folder_ids))
+    # Multiplying by a large prime scatters the IDs over the indexes, as random ones are.
+    scattered = "CAST(n * 2654435761 - n * 2654435761 / 4294967296 * 4294967296 AS TEXT)"
+    series = f"""
+        WITH RECURSIVE numbers (n) AS (
+            SELECT CAST(0 AS BIGINT) UNION ALL SELECT n + 1 FROM numbers WHERE n + 1 < {count}),
+        folders (folder_number, folder_id) AS (VALUES {folders}),
+        clones AS (
+            SELECT n, {scattered} || 'a{new_id()[:21]}' AS clone_id, folder_id FROM numbers JOIN folders
+            ON folder_number = n * {len(folder_ids)} / {count})"""
+    clone_name = f"'{name}' || n || '.jpg'"
+    changed = {
+        "entry_id": "clone_id",
+        "version_id": "clone_id",
+        "parent_id": "folder_id",
+        **dict.fromkeys(("name", "name_key", "sort_key"), clone_name),
+    }
+    version_id = f"(SELECT version_id FROM entry WHERE entry_id = '{file_id}')"
+    statements = []
+    for model in (Entry, Version, Extent, Media):
+        table = model._meta.table_name
+        columns = [field.column_name for field in fields_of(model) if field.column_name != "entry_number"]
+        values = ", ".join(changed.get(column, f"original.{column}") for column in columns)
+        is_original = f"entry_id = '{file_id}'" if model is Entry else f"version_id = {version_id}"
+        statements.append(
+            f"INSERT INTO {table} ({', '.join(columns)}) {series}"
+            f" SELECT {values} FROM {table} original CROSS JOIN clones WHERE original.{is_original}"
+        )
+    size_bytes = f"(SELECT size_bytes FROM version WHERE version_id = {version_id})"
+    statements.append(
+        f"""UPDATE account SET used_bytes = used_bytes + {count} * {size_bytes},
+            entry_count = entry_count + {count}, version_count = version_count + {count}
+        WHERE account_id = (SELECT account_id FROM entry WHERE entry_id = '{file_id}')"""
+    )
+    return statements
+
+
+def trash_each_statement(folder_id: str) -> str:
+    """Return the SQL that moves each entry of a folder to the trash on its own."""
+    return f"""UPDATE entry
+        SET parent_id = NULL, trashed_at = created_at, trashed_from_id = parent_id, trashed_path = '/'
+        WHERE parent_id = '{folder_id}'"""
+
+
+def execute(cluster: Cluster, statements: Sequence[str]) -> None:
+    """Change a cluster's database in one transaction, and update the folder sizes as the gateway's commit would."""
+    with cluster.transaction("rw") as cursor:
+        for statement in statements:
+            cursor.execute(statement)
+        if not cluster.database:
+            cursor.execute("INSERT INTO entry_change (entry_id, added_bytes) VALUES ('', 0)")

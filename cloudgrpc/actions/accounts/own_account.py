@@ -94,4 +94,5 @@ class OwnAccount:
         for account_id in await self._db.read(closed_accounts.due, REMOVED_AT_ONCE):
             if await self._db.run(closed_accounts.remove, account_id):
                 log.info("removed a closed account after its grace period")
-        await self._db.run(closed_accounts.forget, REMOVED_AT_ONCE)
+        while await self._db.run(closed_accounts.forget, REMOVED_AT_ONCE):
+            pass

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
+from cloudgrpc.actions.large_operations import LargeOperations, finish_deletions
 from cloudgrpc.actions.page_tokens import read_token, write_token
 from cloudgrpc.core import faults
 from cloudgrpc.core.files import paths
@@ -47,9 +49,10 @@ MAX_WHOLE_LIST = 40_000
 
 
 class Files:
-    def __init__(self, database: Database, settings: Drive, gate: Gate) -> None:
+    def __init__(self, database: Database, settings: Drive, gate: Gate, large_operations: LargeOperations) -> None:
         self._db = database
         self._gate = gate
+        self._large_operations = large_operations
         self._limits = limits_of(settings)
 
     async def make_folder(
@@ -139,13 +142,16 @@ class Files:
             paths.check_name(to.name, "new_name")
         charge = await self._db.read(charge_for_copy, person, entry_id, to.folder_id)
         with self._gate.charging(charge):
-            return await self._db.run(saves.copy, person, entry_id, to, self._limits)
+            return await self._large_operations.run_copying(
+                lambda draft: saves.copy(person, entry_id, replace(to, draft=draft), self._limits)
+            )
 
     async def delete(self, person: Person, entry_id: str, how: Removal, *, permanent: bool) -> bool:
         """Delete an entry, and return whether it is in the trash. Raises: see `changes.trash` and `changes.purge`."""
         if not permanent:
             return await self._db.run(saves.delete, person, entry_id, how, self._limits)
         await self._db.run(changes.purge, person, entry_id, how)
+        await finish_deletions(self._db, person.account_id)
         return False
 
     async def storage_usage(self, person: Person) -> StorageUsage:

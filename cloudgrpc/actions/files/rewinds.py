@@ -13,16 +13,12 @@ from cloudgrpc.core.files.rewind_changes import Amount
 from cloudgrpc.core.files.rewinding import CAUTIOUS
 from cloudgrpc.errors import Missing, RewindSuperseded
 from cloudgrpc.meta.files import former_states, holds, mass_changes, rewinding
-from cloudgrpc.meta.jobs import queue
 
 if TYPE_CHECKING:
-    from collections.abc import Awaitable, Callable
-
     from cloudgrpc.actions.jobs import Jobs
     from cloudgrpc.config import Drive
     from cloudgrpc.core.files.rewind_changes import Change
     from cloudgrpc.core.files.rewinding import Options
-    from cloudgrpc.core.jobs import JobKind
     from cloudgrpc.meta.db import Database
     from cloudgrpc.meta.files.rewinding import Job, Plan
     from cloudgrpc.meta.files.tree import Person
@@ -127,20 +123,11 @@ class Rewinds:
 
     async def round(self) -> None:
         """Report mass changes, continue interrupted rewinds, and end old holds and states. Upkeep calls this."""
-        await self._run_due(jobs.MASS_CHANGE, self._count_changes)
-        await self._run_due(jobs.REWIND, self._continue)
+        await self._jobs.run_due(jobs.MASS_CHANGE, self._count_changes)
+        await self._jobs.run_due(jobs.REWIND, self._continue)
         await self._db.run(holds.end_expired)
         while await self._db.run(former_states.sweep, SWEPT_AT_ONCE) == SWEPT_AT_ONCE:
             pass
-
-    async def _run_due(self, kind: JobKind, do: Callable[[str], Awaitable[None]]) -> None:
-        """Call `do` with the subject of each due job. It must remove the job, or schedule it again."""
-        account_id = ""
-        while due := await self._db.read(queue.next_due, kind, account_id):
-            account_id = due.account_id
-            if attempt := await self._db.run(queue.take, kind, due.subject):
-                async with self._jobs.running(attempt):
-                    await do(due.subject)
 
     async def _count_changes(self, subject: str) -> None:
         await self._db.run(mass_changes.check_subject, subject)

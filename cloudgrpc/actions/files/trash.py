@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from cloudgrpc.actions.files.files import limits_of
+from cloudgrpc.actions.large_operations import finish_deletions
 from cloudgrpc.actions.page_tokens import read_token, write_token
 from cloudgrpc.core.files import paths
 from cloudgrpc.core.paging import check_page_size
@@ -87,6 +88,7 @@ class Trash:
     async def purge(self, person: Person, entry_id: str) -> None:
         """Permanently delete one entry of the trash. Raises: NotInTrash."""
         await self._db.run(trash.purge, person, entry_id)
+        await finish_deletions(self._db, person.account_id)
 
     async def preview_purge(self, person: Person, entry_ids: Sequence[str]) -> Sequence[Loss]:
         """Count what permanently deleting each entry would destroy, in the trash or not. Raises: InvalidField."""
@@ -105,6 +107,7 @@ class Trash:
         while (emptied := await self._db.run(trash.empty, person, until, TAKEN_AT_ONCE)).entries:
             entries += emptied.entries
             size += emptied.size_bytes
+        await finish_deletions(self._db, person.account_id)
         return trash.Emptied(entries, size)
 
     async def end_old(self) -> None:
@@ -117,5 +120,6 @@ class Trash:
 
     async def sweep(self, owner_id: str = "") -> None:
         """Remove the rows of permanently deleted entries, in one drive or in all. Upkeep calls this every round."""
+        await finish_deletions(self._db, owner_id)
         while await self._db.run(purging.sweep, SWEPT_AT_ONCE, owner_id):
             pass

@@ -8,6 +8,7 @@ from cloudgrpc.actions.page_tokens import read_token, write_token
 from cloudgrpc.core.files.link_terms import check_album_name
 from cloudgrpc.core.paging import check_page_size, how_many_fit
 from cloudgrpc.core.photos.search import check_words
+from cloudgrpc.meta.files.tree import batches
 from cloudgrpc.meta.links import albums, links
 
 if TYPE_CHECKING:
@@ -36,10 +37,16 @@ class Albums:
     ) -> ListedAlbum:
         """Rename an album unless `name` is None, and change its members. Raises: see `albums.change`."""
         name = "" if name is None else check_album_name(name)
-        return await self._db.run(albums.change, person, album_id, name, added, removed)
+        # Removing a member of an album with a link takes several statements, so a long list goes in steps.
+        *earlier_batches, last_batch = list(batches(removed)) or [[]]
+        for batch in earlier_batches:
+            await self._db.run(albums.change, person, album_id, "", [], batch)
+        return await self._db.run(albums.change, person, album_id, name, added, last_batch)
 
     async def delete(self, person: Person, album_id: str, if_match: str = "") -> None:
-        await self._db.run(links.delete_album, person, album_id, if_match)
+        while not await self._db.run(links.delete_album, person, album_id, if_match):
+            # The first step has checked the token, and changed it by disabling links.
+            if_match = ""
 
     async def find(self, person: Person, album_id: str) -> ListedAlbum:
         return await self._db.read(albums.find, person, album_id)

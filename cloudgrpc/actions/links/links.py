@@ -115,7 +115,9 @@ class Links:
         """End one link or all of an account, and return their number. Raises: LinkUnknown, UserUnknown."""
         if not user and not link:
             raise InvalidField(field="link", reason="is required unless user is given")
-        count = await self._db.run(links.end_selected, _filter(user, link), operator, VISITOR.get())
+        count = 0
+        while ended := await self._db.run(links.end_selected, _filter(user, link), operator, VISITOR.get()):
+            count += ended
         if link and not count:
             raise LinkUnknown
         return count

@@ -43,9 +43,14 @@ class Hiding:
         return page, token_of(page.last)
 
     async def import_marks(self, person: Person, photos: Sequence[ImportedMarks]) -> AppliedMarks:
-        """Do as `imported_marks.apply`. Raises: also InvalidField."""
+        """Apply the marks in steps. A retry completes an interrupted request. Raises: OwnerOnly, InvalidField."""
         _check_count(photos, "photos")
-        return await self._db.run(imported_marks.apply, person, photos)
+        missing_ids = await self._db.run(imported_marks.apply, person, photos)
+        ids_to_hide = await self._db.read(imported_marks.find_hidden, person, photos)
+        hidden_ids = []
+        for start in range(0, len(ids_to_hide), MAX_CHANGED):
+            hidden_ids += await self._db.run(imported_marks.hide, person, ids_to_hide[start : start + MAX_CHANGED])
+        return imported_marks.AppliedMarks(missing_ids, hidden_ids)
 
 
 def _check_count(entries: Sized, field: str) -> None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from cloudgrpc.actions.files.files import limits_of
@@ -11,14 +12,16 @@ from cloudgrpc.meta.files import stamps
 from cloudgrpc.meta.webdav import app_reading, places, reading, writing
 
 if TYPE_CHECKING:
-    from collections.abc import AsyncIterator, Mapping, Sequence
+    from collections.abc import AsyncIterator, Callable, Mapping, Sequence
 
+    from cloudgrpc.actions.large_operations import LargeOperations
     from cloudgrpc.actions.strangers.gate import Gate
     from cloudgrpc.config import Drive
     from cloudgrpc.core.files.attributes import Attributes
     from cloudgrpc.core.webdav.locks import LockTerms
     from cloudgrpc.meta.accounts.accounts import Caller
     from cloudgrpc.meta.db import Database
+    from cloudgrpc.meta.files.tree import Limits
     from cloudgrpc.meta.webdav.app_reading import Extras, Written
     from cloudgrpc.meta.webdav.places import DavRequest, Place
     from cloudgrpc.meta.webdav.reading import Resource, ShownLock
@@ -26,9 +29,10 @@ if TYPE_CHECKING:
 
 
 class Resources:
-    def __init__(self, database: Database, settings: Drive, gate: Gate) -> None:
+    def __init__(self, database: Database, settings: Drive, gate: Gate, large_operations: LargeOperations) -> None:
         self._db = database
         self._gate = gate
+        self._large_operations = large_operations
         self._limits = limits_of(settings)
 
     async def find(
@@ -94,14 +98,19 @@ class Resources:
         await self._db.run(writing.delete, request, self._limits, is_retry=is_retry)
 
     async def copy(self, request: DavRequest, to: Destination) -> bool:
-        charge = await self._db.read(writing.charge_for, request, to)
-        with self._gate.charging(charge):
-            return await self._db.run(writing.copy, request, to, self._limits)
+        return await self._copy_or_move(writing.copy, request, to)
 
     async def move(self, request: DavRequest, to: Destination) -> bool:
+        return await self._copy_or_move(writing.move, request, to)
+
+    async def _copy_or_move(
+        self, change: Callable[[DavRequest, Destination, Limits], bool], request: DavRequest, to: Destination
+    ) -> bool:
         charge = await self._db.read(writing.charge_for, request, to)
         with self._gate.charging(charge):
-            return await self._db.run(writing.move, request, to, self._limits)
+            return await self._large_operations.run_copying(
+                lambda draft: change(request, replace(to, draft=draft), self._limits)
+            )
 
     async def patch(
         self, request: DavRequest, dead: Mapping[str, str | None], modified_ns: int | None, is_favourite: bool | None

@@ -73,7 +73,7 @@ def move(account: Account, email: str, **cause: Any) -> None:
     share_names.follow(account.account_id, before, email)
     ended_shares.follow(account.account_id, before, email)
     contacts.follow(before, email)
-    authors.follow(before, email)
+    authors.follow(account.account_id, before)
     following = [code for code, notice in NOTICES.items() if notice.follows_account]
     Notice.update(email=email).where(Notice.email == before, Notice.kind.in_(following)).execute()
     mailboxes.follow(account.account_id, email)

@@ -16,14 +16,18 @@ from cloudgrpc.meta.clock.confirmed import confirmed_now
 from cloudgrpc.meta.database import revocations
 from cloudgrpc.meta.db import locked, now, rows
 from cloudgrpc.meta.events import events
-from cloudgrpc.meta.files import authors, entry_updates
-from cloudgrpc.meta.files.models import Entry
-from cloudgrpc.meta.jobs import queue
+from cloudgrpc.meta.files import authors, entry_updates, tree
+from cloudgrpc.meta.files.models import Entry, Favourite, FormerState
+from cloudgrpc.meta.jobs import continuations, queue
+from cloudgrpc.meta.jobs.continuations import ITEMS_PER_STEP, Step
+from cloudgrpc.meta.links.models import Album
+from cloudgrpc.meta.models import ROWS_PER_STEP, first_rows
 from cloudgrpc.meta.payments.incoming import reversals, transactions
 from cloudgrpc.meta.payments.models import Countdown, Payment, Plan
 from cloudgrpc.meta.sharing import contacts
 from cloudgrpc.meta.transfers import uploads
-from cloudgrpc.meta.transfers.models import Upload
+from cloudgrpc.meta.transfers.models import Original, Upload
+from cloudgrpc.meta.webdav.models import DavLock
 
 if TYPE_CHECKING:
     from cloudgrpc.core.nodes.peers import Visitor
@@ -83,22 +87,17 @@ def erase(account: Account, **cause: Any) -> None:
     steps.
     """
     account_id = account.account_id
-    is_its = (Upload.account == account_id) | (Upload.actor_id == account_id)
-    for (upload_id,) in rows(Upload.select(Upload.upload_id).where(is_its & (Upload.state == "open"))):
-        uploads.abandon(upload_id)
-    entry_updates.apply([entry_updates.EraseDrive(account_id, account.root_id)])
+    erase_contents(account_id, account.root_id)
     Session.delete().where(Session.account == account_id).execute()
     AccessKey.delete().where(AccessKey.account == account_id).execute()
     for table in (Mailbox, OperatorLink, Passkey, Plan, Countdown, ListedNotice):
         table.delete().where(table.account == account_id).execute()
-    queue.remove_of_account(account_id)
     Payment.update(sealed_phone="", payer="").where(Payment.account_id == account_id).execute()
     # The reversals come first, because they are found by the payers of the transactions.
     reversals.forget_payers(account_id)
     transactions.forget_payers(account_id)
     revocations.note(Kind.ACCOUNT, account_id)
     quota.clear(account_id)
-    authors.forget(account_id, account.email)
     contacts.forget(account.email)
     # Clearing the key makes all encrypted contents of the account unreadable, wherever copies of them remain.
     Account.update(
@@ -109,14 +108,39 @@ def erase(account: Account, **cause: Any) -> None:
         quota_bytes=0,
         wrapped_key="",
     ).where(Account.account_id == account_id).execute()
+    authors.follow(account_id, account.email)
     events.record(kinds.AccountRemoved(email=account.email, bytes=account.used_bytes), account_id=account_id, **cause)
 
 
-def forget(limit: int) -> None:
-    """Delete the rows of removed accounts whose files and folders have all been deleted."""
-    for account_id in _emptied(limit):
-        Account.delete().where(Account.account_id == account_id).execute()
+def erase_contents(account_id: str, root_id: str = "") -> None:
+    """Take one step of `erase`: abort uploads, delete the drive and its trash, and remove the account's jobs."""
+    tree.lock([account_id])
+    is_its = (Upload.account == account_id) | (Upload.actor_id == account_id)
+    open_uploads = Upload.select(Upload.upload_id).where(is_its & (Upload.state == "open"))
+    upload_ids = [upload_id for (upload_id,) in rows(open_uploads.limit(ITEMS_PER_STEP))]
+    for upload_id in upload_ids:
+        uploads.abandon(upload_id)
+    entry_updates.apply([entry_updates.EraseDrive(account_id, root_id)])
+    has_trash = Entry.select().where(Entry.account == account_id, Entry.trashed_at.is_null(False)).exists()
+    has_jobs = queue.remove_of_account(account_id) == ROWS_PER_STEP
+    if len(upload_ids) == ITEMS_PER_STEP or has_trash or has_jobs:
+        continuations.add(Step.ERASE_ACCOUNT, account_id)
 
+
+def forget(limit: int) -> bool:
+    """Delete the rows of removed accounts whose files and folders are gone. Return whether to call this again."""
+    row_count = 0
+    for account_id in _emptied(limit):
+        for table in _LARGE_TABLES:
+            row_count += table.delete().where(first_rows(table, table.account == account_id)).execute()
+            if row_count >= ROWS_PER_STEP:
+                return True
+        Account.delete().where(Account.account_id == account_id).execute()
+    return False
+
+
+# These tables may have too many rows of one account for its deletion to cascade to them.
+_LARGE_TABLES: tuple[Any, ...] = (FormerState, Original, Favourite, Upload, DavLock, Album)
 
 # This is false for a removed account whose rows are still being deleted.
 _HAS_ROOT_FOLDER = Account.root_id != ""

@@ -19,10 +19,9 @@ from cloudgrpc.meta import bulk
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.database import copy_target
 from cloudgrpc.meta.database.backup import name_of
-from cloudgrpc.meta.database.change_triggers import key_of
 from cloudgrpc.meta.db import PRAGMAS, is_postgres, require_temp_files
 from cloudgrpc.meta.files.models import Entry, Extent, Version
-from cloudgrpc.meta.models import DATABASE, Table
+from cloudgrpc.meta.models import DATABASE, Table, key_of
 from cloudgrpc.meta.nodes.models import Node
 from cloudgrpc.meta.photos.models import Media
 from cloudgrpc.meta.replication.models import Chunk, Copy

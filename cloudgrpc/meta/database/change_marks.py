@@ -16,10 +16,10 @@ from peewee import JOIN, SQL, Select, TextField, fn
 from cloudgrpc.core.database.change_log import REMOVED
 from cloudgrpc.meta import prepared, schema
 from cloudgrpc.meta.database import backup
-from cloudgrpc.meta.database.change_triggers import KEY_FIELDS, key_of
+from cloudgrpc.meta.database.change_triggers import KEY_FIELDS
 from cloudgrpc.meta.database.models import ChangeLog, ChangeMark
 from cloudgrpc.meta.db import lift_timeouts, now, prefer_indexes, rows
-from cloudgrpc.meta.models import DATABASE, fields_of
+from cloudgrpc.meta.models import DATABASE, fields_of, key_of
 
 if TYPE_CHECKING:
     from typing import BinaryIO

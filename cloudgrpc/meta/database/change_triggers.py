@@ -16,7 +16,7 @@ from cloudgrpc.meta.db import is_postgres
 from cloudgrpc.meta.events.models import Event
 from cloudgrpc.meta.jobs.models import Job
 from cloudgrpc.meta.links.models import Link, LinkDownload
-from cloudgrpc.meta.models import Cluster, Table
+from cloudgrpc.meta.models import Cluster, Table, key_of
 from cloudgrpc.meta.nodes.models import Node
 from cloudgrpc.meta.payments.models import LastDelivery, Payment, Plan
 from cloudgrpc.meta.schema import MARKING_PREFIX
@@ -46,12 +46,6 @@ DECIDED_OF_NODE: tuple[Any, ...] = (
     Node.limit_bytes,
     Node.distrusted_at,
 )
-
-
-def key_of(table: type[Table]) -> list[Any]:
-    """Return the fields of a table's primary key."""
-    meta: Any = table._meta  # noqa: SLF001 - peewee has no public attribute for it
-    return list(meta.get_primary_keys())
 
 
 def urgent_columns(table: type[Table]) -> list[str]:

@@ -10,6 +10,7 @@ owners. Copying a file takes these locks too, so no new copy can be missed.
 from __future__ import annotations
 
 import secrets
+from functools import cached_property
 from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.core.encryption.sealing import KEY_BYTES, Keyring, Seal
@@ -170,6 +171,27 @@ def listed_digest(account_wrapped: str, wrapped: str, digest: str) -> str:
 def rewrapped(wrapped: str, account_wrapped: str, to: AccountKey) -> str:
     """Wrap a data key again, with the account key `to`. Return "" if there is no data key. Raises: as `data_key`."""
     return to.wrap(data_key(account_wrapped, wrapped)) if wrapped else ""
+
+
+class Rewrapper:
+    """Wraps the data keys of copied files with the key of the account that gets the copies."""
+
+    def __init__(self, source_account_id: str, target_account_id: str) -> None:
+        self._source_account_id = source_account_id
+        self._target_account_id = target_account_id
+
+    def rewrap(self, wrapped_key: str) -> str:
+        if self._source_account_id == self._target_account_id or not wrapped_key:
+            return wrapped_key
+        return rewrapped(wrapped_key, self._source_key, self._target_key)
+
+    @cached_property
+    def _source_key(self) -> str:
+        return wrapped_of(self._source_account_id)
+
+    @cached_property
+    def _target_key(self) -> AccountKey:
+        return account_key(self._target_account_id)
 
 
 def owners_key(account_id: Any) -> Any:

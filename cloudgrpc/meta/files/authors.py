@@ -4,9 +4,14 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from peewee import fn
+from peewee import SQL, fn
 
+from cloudgrpc.meta.accounts.models import Account
+from cloudgrpc.meta.db import now
 from cloudgrpc.meta.files.models import Entry, Version
+from cloudgrpc.meta.jobs import continuations
+from cloudgrpc.meta.jobs.continuations import Step
+from cloudgrpc.meta.models import ROWS_PER_STEP, first_rows
 
 if TYPE_CHECKING:
     from cloudgrpc.meta.files.tree import Person
@@ -20,12 +25,28 @@ def visible_address(made_by: str | None, person: Person | None) -> str:
     return made_by if made_by and made_by != REMOVED and person and person.email else ""
 
 
-def follow(before: str, email: str) -> None:
-    """Let an account's versions follow it to its new address."""
-    Version.update(made_by=email).where(Version.made_by == before).execute()
+def follow(account_id: str, old_email: str) -> None:
+    """Update the versions that an account made under an address that it has just given up, or lost by its removal."""
+    # A `.nomedia` only hides photos while its author is the owner, so these files can't wait for a later step.
+    markers = Entry.select(Entry.entry_id).where(Entry.account == account_id, Entry.name_key == SQL("'.nomedia'"))
+    is_outdated = Version.entry.in_(markers) & (Version.made_by.concat("") == old_email)
+    email = Account.get_by_id(account_id).email
+    Version.update(made_by=email).where(first_rows(Version, is_outdated)).execute()
+    update_versions(account_id, old_email, until_at=None)
 
 
-def forget(account_id: str, email: str) -> None:
-    """Take a removed account's address off its versions in other drives, because somebody else may get it."""
-    is_elsewhere = Entry.select(Entry.entry_id).where(Entry.entry_id == Version.entry, Entry.account != account_id)
-    Version.update(made_by=REMOVED).where(Version.made_by == email, fn.EXISTS(is_elsewhere)).execute()
+def update_versions(account_id: str, old_email: str, until_at: int | None) -> None:
+    """Take one step of `follow`. Versions after `until_at` may have been made by the next owner of the address."""
+    account = Account.get_or_none(Account.account_id == account_id, Account.root_id != "")
+    author = account.email if account else REMOVED
+    if author == old_email:
+        return
+    is_outdated = Version.made_by == old_email
+    if until_at is not None:
+        is_outdated &= Version.created_at <= until_at
+    if account is None:
+        # The versions in the removed account's own drive are about to be deleted.
+        is_elsewhere = Entry.select(Entry.entry_id).where(Entry.entry_id == Version.entry, Entry.account != account_id)
+        is_outdated &= fn.EXISTS(is_elsewhere)
+    if Version.update(made_by=author).where(first_rows(Version, is_outdated)).execute() == ROWS_PER_STEP:
+        continuations.add(Step.UPDATE_AUTHOR, account_id, old_email, until_at or now())

@@ -16,9 +16,15 @@ from cloudgrpc.meta.accounts import quota
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files import changes, past, tree
+from cloudgrpc.meta.jobs import continuations
+from cloudgrpc.meta.jobs.continuations import ITEMS_PER_STEP, Step
 
 if TYPE_CHECKING:
+    from collections.abc import Sequence
+
     from cloudgrpc.meta.files.tree import Person
+
+MAX_QUEUED_PATH_LENGTH = 400
 
 
 def choose(person: Person, *, is_on: bool) -> None:
@@ -58,16 +64,32 @@ def repay(person: Person, owner_id: str, path: str) -> None:
     """Bring a locked drive back into its quota, if the person's change at `path` has overdrawn it.
 
     This permanently deletes the drive's past, which is its trash and its older versions, the oldest first. It acts only
-    on the owner's own change, and only with `auto_free`. `path` appears in the event.
+    on the owner's own change, and only with `auto_free`. `path` appears in the event. If many items have to go, the
+    drive stays overdrawn for a few seconds while later steps delete the rest.
     """
     balance = quota.balance_of(owner_id)
     if person.account_id != owner_id or not balance.auto_free or not balance.overdraft_bytes:
         return
-    items = past.oldest(owner_id, balance.overdraft_bytes)
-    size = sum(item.size_bytes for item in items)
+    items = past.oldest(owner_id, balance.overdraft_bytes, ITEMS_PER_STEP)
+    is_covered = sum(item.size_bytes for item in items) >= balance.overdraft_bytes
     # The past cannot cover the overdraft if the quota was lowered. Then the change itself needed no storage.
-    if size < balance.overdraft_bytes:
+    if is_covered or (len(items) == ITEMS_PER_STEP and past.holds(owner_id, balance.overdraft_bytes)):
+        _delete(owner_id, items, balance.overdraft_bytes, path)
+
+
+def continue_repaying(owner_id: str, owed_bytes: int, path: str) -> None:
+    """Take the next step of `repay`. It frees no more than `owed_bytes`, even if the quota has been lowered since."""
+    tree.lock([owner_id])
+    if not Account.select().where(Account.account_id == owner_id, Account.root_id != "", Account.auto_free).exists():
         return
+    owed_bytes = min(owed_bytes, quota.balance_of(owner_id).overdraft_bytes)
+    if items := past.oldest(owner_id, owed_bytes, ITEMS_PER_STEP):
+        _delete(owner_id, items, owed_bytes, path)
+
+
+def _delete(owner_id: str, items: Sequence[past.Item], owed_bytes: int, path: str) -> None:
+    """Permanently delete items of a drive's past, and queue the next step if they don't cover `owed_bytes`."""
+    size = sum(item.size_bytes for item in items)
     by_file = defaultdict[str, list[str]](list)
     for item in items:
         if item.version_id:
@@ -78,3 +100,6 @@ def repay(person: Person, owner_id: str, path: str) -> None:
     changes.take_out(owner_id, trashed)
     freed = kinds.StorageFreed(path=path, entries=len(trashed), versions=len(items) - len(trashed), bytes=size)
     events.record(freed, account_id=owner_id, by="")
+    if size < owed_bytes:
+        # A job's subject is indexed, and a whole path could be too long for that.
+        continuations.add(Step.FREE_STORAGE, owner_id, owed_bytes - size, path[-MAX_QUEUED_PATH_LENGTH:])

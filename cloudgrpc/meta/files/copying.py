@@ -3,36 +3,26 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from functools import cached_property
 from typing import TYPE_CHECKING
-
-from peewee import JOIN, fn
 
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.accounts import items
 from cloudgrpc.core.files.folder_history import Change
-from cloudgrpc.errors import CopyTooLarge, FolderCycle, InvalidField, NameTaken, VersionMoved
+from cloudgrpc.errors import FolderCycle, InvalidField, NameTaken, VersionMoved
 from cloudgrpc.meta.accounts import quota
 from cloudgrpc.meta.db import now
-from cloudgrpc.meta.encryption import sealing
-from cloudgrpc.meta.files import auto_free, provenance, purging, tree, versions
+from cloudgrpc.meta.encryption.sealing import Rewrapper
+from cloudgrpc.meta.files import auto_free, folder_copies, provenance, tree, versions
 from cloudgrpc.meta.files.changes import inside, record
+from cloudgrpc.meta.files.folder_copies import CopyNeedsSteps, Draft, FolderCopy
 from cloudgrpc.meta.files.models import Entry, Version
 from cloudgrpc.meta.files.names import name_columns
-from cloudgrpc.meta.files.new_versions import Twin, add_copies
 from cloudgrpc.meta.links import gate
 from cloudgrpc.meta.models import new_id
 from cloudgrpc.meta.photos import captions
-from cloudgrpc.meta.prepared import records
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
-
-    from cloudgrpc.core.encryption.sealing import AccountKey
     from cloudgrpc.meta.files.tree import Child, Limits, Person, Reached
-
-# A folder that is copied may contain this many files and folders.
-MAX_ENTRIES = 100_000
 
 
 @dataclass(frozen=True)
@@ -47,6 +37,8 @@ class CopyTo:
     replace: bool = False
     # This must be the existing file's newest version. With 0 no file may exist, and None accepts any.
     expected_version: int | None = None
+    # The finished copy of a large folder, when the request runs for the second time. See `folder_copies`.
+    draft: Draft | None = None
 
 
 @dataclass(frozen=True)
@@ -58,49 +50,14 @@ class Copied:
     size_bytes: int
 
 
-@dataclass(frozen=True)
-class _Descendant:
-    """A file or folder inside the copied folder, with its newest version."""
-
-    entry_id: str
-    parent_id: str
-    # A folder has None, because it has no bytes and no key.
-    version_id: str | None
-    size_bytes: int
-    wrapped_key: str
-
-
-class _Rewrapping:
-    """Wrap the data keys of copied files with the key of the account that gets the copies.
-
-    If source and target belong to the same account, the wrapped keys do not change.
-    """
-
-    def __init__(self, from_id: str, to_id: str) -> None:
-        self._from_id = from_id
-        self._to_id = to_id
-
-    def key(self, wrapped_key: str) -> str:
-        if self._from_id == self._to_id or not wrapped_key:
-            return wrapped_key
-        return sealing.rewrapped(wrapped_key, self._from, self._to)
-
-    @cached_property
-    def _from(self) -> str:
-        return sealing.wrapped_of(self._from_id)
-
-    @cached_property
-    def _to(self) -> AccountKey:
-        return sealing.account_key(self._to_id)
-
-
 def copy(person: Person, entry_id: str, to: CopyTo, limits: Limits, keep: int) -> Copied:
     """Copy a file, or a folder with everything in it. Only the newest version of each file is copied.
 
     If the copy replaces an existing file, `keep` is the number of versions that this file may have.
 
-    Raises: Missing, ReadOnlyShare (the target folder), NameTaken, VersionMoved, FolderCycle, CopyTooLarge,
-    QuotaExceeded, TooDeep, PathTooLong, InvalidField, TooManyEntries, TooManyVersions, and as `gate.check_copy`.
+    Raises: Missing, ReadOnlyShare (the target folder), NameTaken, VersionMoved, FolderCycle, CopyNeedsSteps,
+    CopyInterrupted, QuotaExceeded, TooDeep, PathTooLong, InvalidField, TooManyEntries, TooManyVersions, and as
+    `gate.check_copy`.
     """
     tree.lock([tree.reach(person, entry_id).owner_id, tree.reach_folder(person, to.folder_id).owner_id])
     source = tree.reach(person, entry_id)
@@ -114,7 +71,9 @@ def copy(person: Person, entry_id: str, to: CopyTo, limits: Limits, keep: int) -
         raise InvalidField(field="new_name", reason="must not be empty for a copy of a root folder")
     existing = tree.live_child(target.entry_id, name)
     _check_existing(source, existing, to, name)
-    if existing is not None:
+    if to.draft:
+        copied = _attach(to.draft, source, target, name, limits)
+    elif existing is not None:
         copied = _replace(person, source, existing, target, keep)
     else:
         height, longest = tree.extent_below(source.entry_id) if source.is_folder else (0, 0)
@@ -189,7 +148,7 @@ def _add_version(person: Person, source: Reached, file: Child | Reached, target:
     freed = versions.freed_by_next(owner_id, file.entry_id, person, keep)
     quota.add(owner_id, items.NEW_VERSION, pushes_out=freed > 0, actor_id=person.account_id)
     is_overdrawn = quota.charge(person, owner_id, file.name, version.size_bytes, freed, file_id=file.entry_id)
-    wrapped_key = _Rewrapping(source.owner_id, owner_id).key(version.wrapped_key)
+    wrapped_key = Rewrapper(source.owner_id, owner_id).rewrap(version.wrapped_key)
     is_foreign = _is_foreign(source, target)
     number = versions.add(
         person, owner_id, file.entry_id, version.version_id, wrapped_key, source=source, is_foreign=is_foreign
@@ -214,8 +173,8 @@ def _copy_file(person: Person, source: Reached, target: Reached, name: str) -> C
     version = Version.get_by_id(source.version_id)
     quota.add(target.owner_id, items.NEW_FILE, actor_id=person.account_id)
     quota.charge(person, target.owner_id, name, version.size_bytes)
-    entry_id = _make_top(source, target, name)
-    wrapped_key = _Rewrapping(source.owner_id, target.owner_id).key(version.wrapped_key)
+    entry_id = _make_top(source, target, name, target.entry_id)
+    wrapped_key = Rewrapper(source.owner_id, target.owner_id).rewrap(version.wrapped_key)
     is_foreign = _is_foreign(source, target)
     versions.add(
         person, target.owner_id, entry_id, version.version_id, wrapped_key, source=source, is_foreign=is_foreign
@@ -225,69 +184,51 @@ def _copy_file(person: Person, source: Reached, target: Reached, name: str) -> C
 
 
 def _copy_folder(person: Person, source: Reached, target: Reached, name: str) -> Copied:
-    """Charge the target's quota, and copy a folder into `target` with the newest version of each file in it."""
-    descendants = _descendants(source)
-    size = sum(one.size_bytes for one in descendants)
-    files = sum(one.version_id is not None for one in descendants)
-    quota.add(target.owner_id, items.Items(entries=len(descendants) + 1, versions=files), actor_id=person.account_id)
-    quota.charge(person, target.owner_id, name, size)
-    # Each copy also deletes rows of permanently deleted entries, or a loop that copies and deletes would outrun upkeep.
-    # The number is doubled, because the sweep handles a folder twice.
-    purging.sweep_for_copy(target.owner_id, 2 * (len(descendants) + 1))
-    top_id = _make_top(source, target, name)
-    twins = _twins(source.entry_id, top_id, descendants, _Rewrapping(source.owner_id, target.owner_id))
-    add_copies(twins, target.owner_id, person.email, now(), is_foreign=_is_foreign(source, target))
-    return Copied(top_id, files, len(twins) - files + 1, size)
+    """Copy a small folder into `target`, with the newest version of each file in it. Raises: CopyNeedsSteps."""
+    folder = Entry.get_by_id(source.entry_id)
+    is_foreign = _is_foreign(source, target)
+    request = FolderCopy(person, source, target, name, is_foreign, now(), folder.stamp, folder.total_bytes)
+    if folder_copies.needs_steps(request):
+        # This rejects a copy that can't fit before any work is done. The charge is rolled back.
+        quota.charge(person, target.owner_id, name, request.source_bytes)
+        raise CopyNeedsSteps(request)
+    quota.add(target.owner_id, items.NEW_FOLDER, actor_id=person.account_id)
+    draft = Draft(request, _make_top(source, target, name, target.entry_id))
+    draft.add(folder_copies.fill(draft, folder_copies.list_originals(source)))
+    return _result_of(draft)
 
 
-def _descendants(source: Reached) -> list[_Descendant]:
-    """Return everything below a folder, parents before their children. Raises: CopyTooLarge."""
-    found = tree.below(Entry.entry_id == source.entry_id)
-    query = (
-        tree.entries_of(
-            found,
-            Entry.entry_id,
-            Entry.parent,
-            Entry.version_id,
-            fn.COALESCE(Version.size_bytes, 0).alias("size_bytes"),
-            fn.COALESCE(Version.wrapped_key, "").alias("wrapped_key"),
-        )
-        .join(Version, JOIN.LEFT_OUTER, on=(Version.version_id == Entry.version_id))
-        .where(found.c.step > 0)
-        .order_by(found.c.step)
-        .limit(MAX_ENTRIES + 1)
-    )
-    descendants = records(_Descendant, query)
-    if len(descendants) > MAX_ENTRIES:
-        raise CopyTooLarge(name=source.name, most=MAX_ENTRIES)
-    return descendants
+def begin_draft(request: FolderCopy, entry_count: int) -> Draft:
+    """Create the detached folder for a large copy with this many entries. Raises: Missing, TooManyEntries."""
+    owner_id = request.target.owner_id
+    tree.lock([request.source.owner_id, owner_id])
+    tree.reach(request.person, request.source.entry_id)
+    # The steps count the contents. They're only admitted here, so that a copy that can't fit fails right away.
+    quota.add(owner_id, items.Items(entries=entry_count + 1), actor_id=request.person.account_id)
+    quota.count(owner_id, items.Items(entries=-entry_count))
+    top_id = _make_top(request.source, request.target, request.name, parent_id=None)
+    folder_copies.postpone_discarding(top_id)
+    return Draft(request, top_id, may_overdraw=not quota.balance_of(owner_id).fits(request.source_bytes))
 
 
-def _twins(source_id: str, top_id: str, descendants: Sequence[_Descendant], rewrapping: _Rewrapping) -> list[Twin]:
-    """Choose the IDs, the parent and the wrapped data key for the copy of each descendant.
-
-    `top_id` is the copy of the folder `source_id`. Parents must come before their children.
-    """
-    folders = {source_id: top_id}
-    twins = []
-    for one in descendants:
-        twin_id = new_id()
-        if one.version_id is None:
-            folders[one.entry_id] = twin_id
-        version_id = new_id() if one.version_id else None
-        key = rewrapping.key(one.wrapped_key)
-        twins.append(Twin(twin_id, one.version_id, version_id, key, one.entry_id, folders[one.parent_id]))
-    return twins
+def _attach(draft: Draft, source: Reached, target: Reached, name: str, limits: Limits) -> Copied:
+    tree.check_place(target, name, limits, *tree.extent_below(draft.top_id))
+    folder_copies.attach(draft, source, target, name)
+    return _result_of(draft)
 
 
-def _make_top(source: Reached, target: Reached, name: str) -> str:
+def _result_of(draft: Draft) -> Copied:
+    return Copied(draft.top_id, draft.file_count, len(draft.folder_ids) + 1, draft.size_bytes)
+
+
+def _make_top(source: Reached, target: Reached, name: str, parent_id: str | None) -> str:
     """Create the row of the copied file, or of the top folder, still without contents. Return its ID."""
     moment = now()
     original = provenance.original_for_copy(source.entry_id)
     entry = Entry.create(
         entry_id=new_id(),
         account=target.owner_id,
-        parent=target.entry_id,
+        parent=parent_id,
         kind=source.kind,
         **name_columns(name),
         created_at=moment,

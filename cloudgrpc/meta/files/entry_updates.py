@@ -28,10 +28,11 @@ from cloudgrpc.core.accounts import items
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts import quota
 from cloudgrpc.meta.db import now, prefer_indexes
-from cloudgrpc.meta.files import audiences, former_states, item_counts, mass_changes, totals, tree
+from cloudgrpc.meta.files import audiences, former_states, large_deletions, mass_changes, tree
 from cloudgrpc.meta.files.models import Entry, Version
 from cloudgrpc.meta.files.names import name_columns
 from cloudgrpc.meta.links import albums, withdrawals
+from cloudgrpc.meta.models import first_rows
 from cloudgrpc.meta.photos import hidden, media
 from cloudgrpc.meta.sharing import shared_versions
 
@@ -171,6 +172,16 @@ class TakePlace:
 
 
 @dataclass(frozen=True)
+class AttachCopy:
+    """Put the finished copy of a large folder into its target. For a rewind, it didn't have a place until now."""
+
+    person: Person
+    entry_id: str
+    folder: Reached
+    name: str
+
+
+@dataclass(frozen=True)
 class RepairName:
     """Replace a name that is no longer valid, during an upgrade. A rewind must not bring it back."""
 
@@ -181,16 +192,20 @@ class RepairName:
 
 @dataclass(frozen=True)
 class DetachFolders:
-    """Mark the subfolders of purged folders as purged themselves. Their quota has already been freed."""
+    """Mark folders as purged whose quota has already been freed, such as the subfolders of purged folders."""
 
     folder_ids: Sequence[str]
 
 
 @dataclass(frozen=True)
 class EraseDrive:
-    """Permanently delete a whole drive with its trash. The caller resets the account's counters."""
+    """Permanently delete the root folder and the trash of a removed account. The caller resets its counters.
+
+    This takes up to `ROWS_PER_STEP` entries of the trash, so the caller must repeat it until none are left.
+    """
 
     account_id: str
+    # "" once the root folder has been deleted.
     root_id: str
 
 
@@ -205,6 +220,7 @@ Update = (
     | RewindVersion
     | AbsorbFile
     | TakePlace
+    | AttachCopy
     | RepairName
     | DetachFolders
     | EraseDrive
@@ -271,6 +287,9 @@ def _apply_one(update: Update, batch: _Batch) -> None:  # noqa: C901, PLR0912 - 
             _absorb(update, batch)
         case TakePlace():
             _take_place(update, batch)
+        case AttachCopy():
+            batch.record_state(update.person, update.entry_id)
+            _make_live(update.entry_id, update.folder.entry_id, update.name, _Placement())
         case RepairName():
             columns = name_columns(update.name)
             prepared.update_row(Entry.entry_id, update.entry_id, **columns, trashed_path=update.trashed_path)
@@ -389,8 +408,7 @@ def _drop(update: DropEntries, batch: _Batch) -> None:
     owner_id = update.owner_id
     sizes = dict.fromkeys(update.entry_ids, 0)
     prefer_indexes()
-    quota.count(owner_id, -item_counts.within(update.entry_ids))
-    totals.remove_entries(owner_id, update.entry_ids)
+    large_deletions.subtract(owner_id, update.entry_ids)
     for entry_ids in tree.batches(update.entry_ids):
         tops = Entry.entry_id.in_(entry_ids)
         sizes |= tree.bytes_below(tops)
@@ -468,5 +486,6 @@ def _mark_purged(moment: int, ids: Sequence[str]) -> Any:
 
 def _mark_drive_purged(account_id: str, root_id: str, moment: int) -> None:
     """Mark the root folder and the top entries of the trash as purged, which deletes everything below them."""
-    tops = (Entry.entry_id == root_id) | ((Entry.account == account_id) & Entry.trashed_at.is_null(False))
+    is_trashed = (Entry.account == account_id) & Entry.trashed_at.is_null(False)
+    tops = (Entry.entry_id == root_id) | first_rows(Entry, is_trashed)
     _purging(moment).where(tops).execute()

@@ -6,9 +6,10 @@ from typing import TYPE_CHECKING, Any
 
 from peewee import JOIN, fn
 
+from cloudgrpc.core import jobs
 from cloudgrpc.core.accounts.items import NEW_FOLDER, NO_ITEMS, Items
 from cloudgrpc.meta import prepared
-from cloudgrpc.meta.files import tree
+from cloudgrpc.meta.files import detached, tree
 from cloudgrpc.meta.files.models import Entry, Version
 from cloudgrpc.meta.webdav.models import DavProperties
 
@@ -65,4 +66,5 @@ def _within(ids: Sequence[str]) -> Any:
 
 @prepared.rows(_Row)
 def _of_drives(ids: Sequence[str]) -> Any:
-    return _counts(Entry.account.in_(ids) & Entry.parent.is_null() & Entry.purged_at.is_null())
+    is_counted = Entry.purged_at.is_null() | Entry.entry_id.in_(detached.entry_ids(jobs.DELETION))
+    return _counts(Entry.account.in_(ids) & Entry.parent.is_null() & is_counted)

@@ -9,7 +9,7 @@ from __future__ import annotations
 from dataclasses import dataclass, fields
 from typing import TYPE_CHECKING, Any
 
-from peewee import Value, ValuesList, chunked
+from peewee import Value, ValuesList, chunked, fn
 
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.files import provenance
@@ -38,6 +38,10 @@ class Twin:
     # Both of these are None if the entry exists already, and only gets a version.
     like_id: str | None = None
     parent_id: str | None = None
+    # These three replace the original's present name.
+    name: str | None = None
+    name_key: str | None = None
+    sort_key: str | None = None
 
 
 _COLUMNS = [field.name for field in fields(Twin)]
@@ -114,11 +118,14 @@ def _copy_statement(key: Any) -> Callable[[str, str, int, int, bool, *tuple[str 
 
 def _entry_values(twin: Any, owner_id: str, moment: int, *, is_foreign: bool) -> dict[Any, Any]:
     """Return the values of an entry's copy by column. The other columns get their defaults."""
-    kept = [Entry.kind, Entry.name, Entry.name_key, Entry.sort_key, Entry.modified_ns, Entry.mode, Entry.is_hidden]
+    kept = [Entry.kind, Entry.modified_ns, Entry.mode, Entry.is_hidden]
     return _unchanged(kept) | {
         Entry.entry_id: twin.c.entry_id,
         Entry.account: owner_id,
         Entry.parent: twin.c.parent_id,
+        Entry.name: fn.COALESCE(twin.c.name, Entry.name),
+        Entry.name_key: fn.COALESCE(twin.c.name_key, Entry.name_key),
+        Entry.sort_key: fn.COALESCE(twin.c.sort_key, Entry.sort_key),
         Entry.version_id: twin.c.version_id,
         Entry.created_at: moment,
         Entry.modified_at: moment,

@@ -94,15 +94,15 @@ def measure(owner_id: str) -> Past:
     return memo.past
 
 
-def oldest(owner_id: str, needed_bytes: int) -> list[Item]:
-    """Return the items that were deleted or replaced first, until they hold `needed_bytes` or none is left.
+def oldest(owner_id: str, needed_bytes: int, limit: int) -> list[Item]:
+    """Return up to `limit` items that were deleted or replaced first, until they hold `needed_bytes` or none is left.
 
     The items are entries of the trash and older versions, which `auto_free` then deletes. What a hold protects for a
     rewind is left out.
     """
-    found = []
+    found: list[Item] = []
     items = heapq.merge(_trash(owner_id), _versions(owner_id))
-    while needed_bytes > 0:
+    while needed_bytes > 0 and len(found) < limit:
         item = next(items, None)
         if not item:
             break

@@ -10,11 +10,12 @@ from collections import defaultdict
 from functools import partial
 from typing import TYPE_CHECKING, Any, cast
 
-from peewee import chunked
+from peewee import chunked, fn
 
+from cloudgrpc.core import jobs
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.db import locked, now
-from cloudgrpc.meta.files import entry_updates
+from cloudgrpc.meta.files import detached, entry_updates
 from cloudgrpc.meta.files.entry_updates import DetachFolders
 from cloudgrpc.meta.files.models import IS_CONTENT, Entry, Extent, Version
 from cloudgrpc.meta.replication.models import Chunk
@@ -153,6 +154,7 @@ def _extents_of_some(ids: Sequence[str]) -> Any:
 def _tops(limit: int, owner_id: str) -> Any:
     query = Entry.select(Entry.entry_id, Entry.kind)
     query = query.where(Entry.purged_at.is_null(False), cast("Any", owner_id).in_(["", Entry.account]))
+    query = query.where(Entry.entry_id.not_in(detached.entry_ids(jobs.DELETION)))
     return locked(query.order_by(Entry.purged_at, Entry.entry_id).limit(limit))
 
 
@@ -184,7 +186,7 @@ def _lock_chunks(ids: Sequence[str]) -> Any:
 @prepared.change
 def _release(moment: int, owner_id: str | None, ids: Sequence[str]) -> Any:
     return Chunk.update(unreferenced_at=moment, account_id=owner_id).where(
-        Chunk.chunk_id.in_(ids) & Chunk.chunk_id.not_in(Extent.select(Extent.chunk).where(Extent.chunk.in_(ids)))
+        Chunk.chunk_id.in_(ids) & ~fn.EXISTS(Extent.select(Extent.chunk).where(Extent.chunk == Chunk.chunk_id))
     )
 
 

@@ -1,7 +1,7 @@
 """Keep sums over each drive, so that its use of storage and its months of photos are known without reading its files.
 
 Triggers (triggers.sql) add each new entry, version and photo to `DriveTotal`, and follow their changes. What is
-permanently deleted is subtracted here at once, because the sweep that later deletes its rows locks no drive.
+permanently deleted is subtracted here beforehand, because the sweep that later deletes its rows locks no drive.
 """
 
 from __future__ import annotations
@@ -13,11 +13,12 @@ from typing import TYPE_CHECKING, Any
 
 from peewee import EXCLUDED, JOIN, fn
 
+from cloudgrpc.core import jobs
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.db import rows
-from cloudgrpc.meta.files import tree
+from cloudgrpc.meta.files import detached, tree
 from cloudgrpc.meta.files.models import DriveTotal, Entry, Version
 from cloudgrpc.meta.photos.models import Media
 
@@ -72,10 +73,12 @@ def month_of(day: int) -> str:
 
 
 def kept(account_id: str) -> Totals:
-    """Return the totals of a drive with its trash."""
+    """Return the totals of a drive with its trash, but without the folders that `detached` describes."""
+    unreachable = _summed(_of_detached(account_id))
     found = Totals()
-    for row in _kept(account_id):
-        found.add(*row)
+    for kind, name, count, size_bytes in _kept(account_id):
+        if reachable_count := count - unreachable.counts[kind, name]:
+            found.add(kind, name, reachable_count, size_bytes - unreachable.sizes[kind, name])
     return found
 
 
@@ -89,21 +92,21 @@ def within(entry_ids: Sequence[str]) -> Totals:
     return _summed(_within(entry_ids))
 
 
-def remove_entries(account_id: str, entry_ids: Sequence[str]) -> None:
-    """Subtract entries that are being permanently deleted. The caller must have locked the drive."""
-    _change(account_id, within(entry_ids), -1)
+def subtract(account_id: str, deleted: Totals) -> None:
+    """Subtract what is permanently deleted. The caller must have locked the drive."""
+    _change(account_id, deleted, -1)
 
 
 def remove_versions(account_id: str, version_ids: Sequence[str]) -> None:
-    """Do as `remove_entries` for older versions."""
-    _change(account_id, _summed(_of_versions(version_ids)), -1)
+    """Do as `subtract` for older versions."""
+    subtract(account_id, _summed(_of_versions(version_ids)))
 
 
 def recount() -> None:
     """Count all drives again, because an earlier release or a backup has no totals."""
     DriveTotal.delete().execute()
     for account_id, root_id in rows(Account.select(Account.account_id, Account.root_id).where(Account.root_id != "")):
-        _change(account_id, _summed([*_within([root_id]), *_of_trash(account_id)]), 1)
+        _change(account_id, _summed([*_within([root_id]), *_of_trash(account_id), *_of_detached(account_id)]), 1)
 
 
 def _summed(groups: Iterable[_Group]) -> Totals:
@@ -157,6 +160,14 @@ def _within(ids: Sequence[str]) -> Any:
 @prepared.rows(_Group)
 def _of_trash(account_id: str) -> Any:
     return _below((Entry.account == account_id) & Entry.trashed_at.is_null(False))
+
+
+@prepared.rows(_Group)
+def _of_detached(account_id: str) -> Any:
+    # The concatenation keeps the database from reading the whole drive by the index of accounts.
+    return _below(
+        Entry.entry_id.in_(detached.entry_ids(jobs.COPY, jobs.DELETION)) & (Entry.account.concat("") == account_id)
+    )
 
 
 @prepared.rows(_Group)

@@ -27,10 +27,21 @@ from cloudgrpc.errors import (
     TooDeep,
 )
 from cloudgrpc.meta import prepared
+from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.clock.confirmed import confirmed_now
 from cloudgrpc.meta.db import rows
 from cloudgrpc.meta.events import events
-from cloudgrpc.meta.files import audiences, changes, displaced, entry_updates, mass_changes, preconditions, stamps, tree
+from cloudgrpc.meta.files import (
+    audiences,
+    changes,
+    displaced,
+    entry_updates,
+    large_deletions,
+    mass_changes,
+    preconditions,
+    stamps,
+    tree,
+)
 from cloudgrpc.meta.files.entry_updates import RestoreEntry
 from cloudgrpc.meta.files.models import DisplacedEntry, Entry, Version
 from cloudgrpc.meta.prepared import records
@@ -112,6 +123,16 @@ class Restored:
 
     def __add__(self, other: Restored) -> Restored:
         return Restored(self.entries + other.entries, self.displaced + other.displaced, self.failed + other.failed)
+
+
+@dataclass(frozen=True)
+class _Actor:
+    """An account as the `Person` of a background step."""
+
+    account_id: str
+    email: str
+    root_id: str
+    key = None
 
 
 def page(
@@ -209,9 +230,21 @@ def restore(
     if is_displaced:
         displaced.remember(person, entry_id, former_folder_id, place.name or entry.name, trashed_at)
     if place.folder_id is None and entry.kind == "folder":
-        for follower in displaced.take_followers(person, entry_id):
-            _follow(person, follower, limits)
+        _move_followers(person, entry_id, limits)
     return path
+
+
+def continue_moving_followers(limits: Limits, actor_id: str, folder_id: str) -> None:
+    """Move the next entries into a restored folder, for the account that restored it."""
+    account = Account.get_or_none(Account.account_id == actor_id, Account.root_id != "")
+    if account is None:
+        return
+    actor = _Actor(account.account_id, account.email, account.root_id)
+    try:
+        changes.reach_to_change(actor, folder_id)
+    except Missing:
+        return
+    _move_followers(actor, folder_id, limits)
 
 
 def restore_since(
@@ -268,6 +301,7 @@ def empty(person: Person, until: int, limit: int) -> Emptied:
     ids = [one for (one,) in rows(Entry.select(Entry.entry_id).where(mine).order_by(Entry.trashed_at).limit(limit))]
     if not ids:
         return Emptied(0, 0)
+    ids = large_deletions.limit_batch(ids)
     size = sum(changes.take_out(person.account_id, ids).values())
     changes.record(kinds.TrashEmptied(entries=len(ids), bytes=size), person, person.account_id)
     return Emptied(len(ids), size)
@@ -280,6 +314,8 @@ def due(age_us: int, limit: int) -> list[tuple[str, str]]:
 
 def end(found: Sequence[tuple[str, str]], age_us: int) -> int:
     """Permanently delete the entries that `due` found, unless they were restored meanwhile. Return their number."""
+    # The next call of `due` returns the others again.
+    found = found[: len(large_deletions.limit_batch([entry_id for entry_id, _ in found]))]
     tree.lock({owner_id for _, owner_id in found})
     before = confirmed_now() - age_us
     deleted = 0
@@ -382,6 +418,11 @@ def _former_folder(person: Person, folder_id: str, name: str, trashed_at: int) -
     if folder.is_own and audiences.is_any_newer(audiences.of_entries(folder.path_ids), folder_id, trashed_at):
         raise PlacePublished(name=name)
     return folder
+
+
+def _move_followers(person: Person, folder_id: str, limits: Limits) -> None:
+    for follower in displaced.take_followers(person, folder_id):
+        _follow(person, follower, limits)
 
 
 def _follow(person: Person, follower: DisplacedEntry, limits: Limits) -> None:

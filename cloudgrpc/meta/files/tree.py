@@ -476,14 +476,19 @@ def below(tops: Any) -> Any:
 
 def count_below(folder_ids: Sequence[str], limit: int) -> int:
     """Return how many entries are below these folders, but stop counting after `limit`."""
-    count = 0
-    for batch in batches(folder_ids):
-        found = below(Entry.entry_id.in_(batch))
-        inner = Entry.select(found.c.entry_id).from_(found).where(found.c.step > 0).limit(limit + 1).with_cte(found)
-        count += len(rows(inner))
-        if count > limit:
-            break
-    return count
+    return sum(_count_contents(folder_ids, limit + 1))
+
+
+def contain_more_than(entry_ids: Sequence[str], limit: int) -> bool:
+    """Return whether more than `limit` entries are below these. It reads little more than that many."""
+    return count_below(entry_ids, limit) > limit
+
+
+@prepared.rows(int)
+def _count_contents(ids: Sequence[str], limit: int) -> Any:
+    found = below(Entry.parent.in_(ids))
+    first = found.select(found.c.entry_id).limit(limit).cte("first_entries", columns=("entry_id",))
+    return Entry.select(fn.COUNT(first.c.entry_id)).from_(first).with_cte(found, first)
 
 
 def extent_below(entry_id: str) -> tuple[int, int]:

@@ -19,7 +19,7 @@ from cloudgrpc.core import jobs
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.db import locked, now
 from cloudgrpc.meta.jobs.models import Job
-from cloudgrpc.meta.models import new_id
+from cloudgrpc.meta.models import first_rows, new_id
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -126,8 +126,10 @@ def remove(kind: JobKind, subject: str) -> None:
     _delete(kind.name, subject)
 
 
-def remove_of_account(account_id: str) -> None:
-    Job.delete().where(Job.kind.in_(list(jobs.KINDS)), Job.account_id == account_id).execute()
+def remove_of_account(account_id: str) -> int:
+    """Delete up to `ROWS_PER_STEP` of an account's jobs, and return their number."""
+    is_of_account = Job.kind.in_(list(jobs.KINDS)) & (Job.account_id == account_id)
+    return int(Job.delete().where(first_rows(Job, is_of_account)).execute())
 
 
 # Finding jobs
@@ -239,14 +241,16 @@ def fail(attempt: Attempt, reason: str, *, is_fault: bool, delay_us: int | None 
 
 
 def postpone_alike(kind: JobKind, subject: str, delay_us: int) -> None:
-    """Postpone all due jobs with the account and the priority of this one, because they wait for the same thing."""
+    """Postpone this job and other due ones with its account and priority, because they wait for the same thing."""
     model = Job.get_or_none(_is(kind.name, subject))
     if model is None:
         return
     is_alike = (Job.kind == kind.name) & (Job.account_id == model.account_id) & (Job.priority == model.priority)
     moment = now()
     due_at = moment + min(delay_us, jobs.MAX_DELAY_US)
-    Job.update(due_at=due_at, lease_id=None).where(is_alike, Job.due_at <= moment).execute()
+    postponing = Job.update(due_at=due_at, lease_id=None).where(Job.due_at <= moment)
+    postponing.where(_is(kind.name, subject)).execute()
+    postponing.where(first_rows(Job, is_alike & (Job.due_at <= moment))).execute()
 
 
 def follow(kind: JobKind, leader: str, subjects: Any) -> None:
@@ -297,8 +301,9 @@ def has_outdated() -> bool:
 
 
 def delete_outdated() -> None:
-    """Delete the jobs that were given up more than a day ago."""
-    Job.delete().where(is_given_up(), Job.given_up_at <= now() - jobs.GIVEN_UP_US).execute()
+    """Delete up to `ROWS_PER_STEP` of the jobs that were given up more than a day ago."""
+    is_outdated = is_given_up() & (Job.given_up_at <= now() - jobs.GIVEN_UP_US)
+    Job.delete().where(first_rows(Job, is_outdated)).execute()
 
 
 def is_given_up() -> Any:

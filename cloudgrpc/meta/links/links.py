@@ -23,6 +23,8 @@ from cloudgrpc.meta.files import preconditions, tree
 from cloudgrpc.meta.files.ancestry import Ancestry
 from cloudgrpc.meta.files.changes import reach_to_change
 from cloudgrpc.meta.files.models import Entry
+from cloudgrpc.meta.jobs import continuations
+from cloudgrpc.meta.jobs.continuations import ITEMS_PER_STEP, Step
 from cloudgrpc.meta.links import albums, takedowns
 from cloudgrpc.meta.links.models import Album, Link
 from cloudgrpc.meta.models import new_id
@@ -166,28 +168,35 @@ def end(person: Person, link_id: str) -> None:
 
 def end_of_key(account_id: str, key_id: str, **cause: Any) -> None:
     """End the links that an access key has created. The caller has locked the drive."""
-    for link in list(Link.select().where(Link.account == account_id, Link.key_id == key_id)):
-        _end(link, **cause)
+    if _end_some((Link.account == account_id) & (Link.key_id == key_id), **cause) == ITEMS_PER_STEP:
+        continuations.add(Step.DISABLE_KEY_LINKS, account_id, key_id, cause.get("operator", ""))
 
 
-def delete_album(person: Person, album_id: str, if_match: str = "") -> None:
-    """Delete an album and end its links. Its files stay. Raises: AlbumUnknown, PreconditionFailed."""
+def continue_ending_key_links(account_id: str, key_id: str, operator: str) -> None:
+    tree.lock([account_id])
+    end_of_key(account_id, key_id, operator=operator)
+
+
+def delete_album(person: Person, album_id: str, if_match: str = "") -> bool:
+    """Take one step towards deleting an album with its links, and return whether it's gone.
+
+    The album's files stay. Raises: AlbumUnknown, PreconditionFailed.
+    """
     tree.lock([person.account_id])
     album = albums.own(person, album_id)
     preconditions.check(if_match, lambda: albums.find(person, album_id).change_token, album.name)
-    for link in list(Link.select().where(Link.album == album.album_id)):
-        _end(link)
+    _end_some(Link.album == album.album_id)
+    if Link.select().where(Link.album == album.album_id).exists():
+        return False
     album.delete_instance()
+    return True
 
 
 def end_selected(selected: LinkFilter, operator: str, visitor: Visitor) -> int:
-    """End links as an operator, and return their number. Raises: UserUnknown."""
+    """End up to `ITEMS_PER_STEP` links as an operator, and return their number. Raises: UserUnknown."""
     wanted = _condition(selected)
-    tree.lock(link.account_id for link in Link.select(Link.account).where(wanted))
-    found = list(Link.select().where(wanted))
-    for link in found:
-        _end(link, visitor=visitor, operator=operator)
-    return len(found)
+    tree.lock(link.account_id for link in Link.select(Link.account).where(wanted).distinct())
+    return _end_some(wanted, visitor=visitor, operator=operator)
 
 
 def mine(
@@ -335,6 +344,14 @@ def _recorded(kind: type[kinds.LinkMade], person: Person, link_id: str) -> Liste
     )
     events.record(event, account_id=person.account_id)
     return link
+
+
+def _end_some(condition: Any, **cause: Any) -> int:
+    """End up to `ITEMS_PER_STEP` of the matching links, and return their number."""
+    found = list(Link.select().where(condition).limit(ITEMS_PER_STEP))
+    for link in found:
+        _end(link, **cause)
+    return len(found)
 
 
 def _end(link: Link, visitor: Visitor | None = None, operator: str = "") -> None:

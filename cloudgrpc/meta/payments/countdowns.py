@@ -144,7 +144,7 @@ def _delete_excess(account: Account) -> bool:
     excess_bytes = account.used_bytes - account.quota_bytes
     # A hold keeps older versions after a mass change. If it stayed, current files would be deleted before those.
     holds.end(account_id)
-    if items := past.oldest(account_id, excess_bytes)[:FILES_AT_ONCE]:
+    if items := past.oldest(account_id, excess_bytes, FILES_AT_ONCE):
         freed = sum(changes.discard(account_id, [item.version_id]) for item in items if item.version_id)
         entry_ids = [item.entry_id for item in items if not item.version_id]
     else:

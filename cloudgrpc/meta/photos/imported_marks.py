@@ -36,30 +36,49 @@ class AppliedMarks:
     hidden_ids: list[str]
 
 
-def apply(person: Person, photos: Sequence[ImportedMarks]) -> AppliedMarks:
-    """Apply the marks to the person's own files. Raises: OwnerOnly.
+def find_hidden(person: Person, photos: Sequence[ImportedMarks]) -> list[str]:
+    """Return the IDs of the photos to hide and of all their copies. Call this in a read. Raises: OwnerOnly.
 
     A photo is hidden with all its copies, because a phone's backup or an album's folder may have it too.
     """
-    tree.lock([person.account_id])
-    missing_ids = []
     hidden_ids = set[str]()
     holders = Holders(person)
     for photo in photos:
-        try:
-            file = tree.reach_file(person, photo.file_id).check_own()
-        except Missing:
+        if photo.is_hidden and (file := _own_file(person, photo.file_id)):
+            hidden_ids.update([file.entry_id], _copy_ids(holders, file))
+    return sorted(hidden_ids)
+
+
+def apply(person: Person, photos: Sequence[ImportedMarks]) -> list[str]:
+    """Set the dates and favourites of the person's own files. Return the IDs of missing files. Raises: OwnerOnly."""
+    tree.lock([person.account_id])
+    missing_ids = []
+    for photo in photos:
+        file = _own_file(person, photo.file_id)
+        if file is None:
             missing_ids.append(photo.file_id)
             continue
-        if photo.is_hidden:
-            hidden_ids.update([file.entry_id], _copy_ids(holders, file))
         if photo.is_favourite:
             favourites.mark(person, file.entry_id, is_favourite=True)
         if photo.taken_at is not None and dating.redate(file.version_id or "", imported_at=photo.taken_at):
             stamps.touch(file.parent_id)
-    for batch in tree.batches(sorted(hidden_ids)):
-        hiding.mark(person, batch, is_hidden=True, keeps_choice=True)
-    return AppliedMarks(missing_ids, hiding.marked_among(sorted(hidden_ids)))
+    return missing_ids
+
+
+def hide(person: Person, file_ids: Sequence[str]) -> list[str]:
+    """Hide some of the files that `find_hidden` found. Return those that are hidden now."""
+    tree.lock([person.account_id])
+    live_ids = [file_id for file_id in file_ids if _own_file(person, file_id)]
+    hiding.mark(person, live_ids, is_hidden=True, keeps_choice=True)
+    return hiding.marked_among(live_ids)
+
+
+def _own_file(person: Person, file_id: str) -> Reached | None:
+    """Return a live file, or None if it's gone. Raises: OwnerOnly."""
+    try:
+        return tree.reach_file(person, file_id).check_own()
+    except Missing:
+        return None
 
 
 def _copy_ids(holders: Holders, file: Reached) -> list[str]:

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any
 
 from peewee import JOIN, SQL, Case, fn
 
+from cloudgrpc.core import jobs
 from cloudgrpc.core.accounts.items import NO_ITEMS, Items
 from cloudgrpc.core.encryption.sealing import TAG_BYTES
 from cloudgrpc.core.replication.consistency import IdRange, Known
@@ -18,7 +19,7 @@ from cloudgrpc.errors import KeyDamaged, Missing
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.db import rows
 from cloudgrpc.meta.encryption import sealing
-from cloudgrpc.meta.files import item_counts
+from cloudgrpc.meta.files import detached, item_counts
 from cloudgrpc.meta.files.ancestry import Ancestry
 from cloudgrpc.meta.files.models import IS_CONTENT, Entry, Extent, Version
 from cloudgrpc.meta.files.tree import batches, below, entries_of, visible_path
@@ -62,7 +63,8 @@ class Lost:
 def accounts(after: str, limit: int = PAGE) -> Page:
     """Check the used and reserved bytes of each account by counting again, and check its tree.
 
-    Each file and folder must be below the account's root folder, in the trash, or permanently deleted.
+    Each file and folder must be below the account's root folder, in the trash, permanently deleted, or part of an
+    unfinished copy.
     """
     query = Account.select(
         Account.account_id, Account.email, Account.used_bytes, Account.reserved_bytes, Account.root_id
@@ -73,7 +75,7 @@ def accounts(after: str, limit: int = PAGE) -> Page:
     ids = [account_id for account_id, *_ in page]
     used = _used(ids)
     reserved = _reserved(ids)
-    detached = _detached(ids)
+    unreachable = _detached(ids)
     faults = _miscounted(ids)
     for account_id, email, its_used, its_reserved, root_id in page:
         if its_used != used.get(account_id, 0):
@@ -86,8 +88,8 @@ def accounts(after: str, limit: int = PAGE) -> Page:
         root = Entry.get_or_none(Entry.entry_id == root_id)
         if root is None or root.account_id != account_id or root.kind != "folder" or root.parent_id is not None:
             faults.append(Fault(email, f"its root folder {root_id} is not valid"))
-        if account_id in detached:
-            faults.append(Fault(email, detached[account_id]))
+        if account_id in unreachable:
+            faults.append(Fault(email, unreachable[account_id]))
     return Page(_last(ids, limit), len(page), faults)
 
 
@@ -323,7 +325,10 @@ def _detached(account_ids: Sequence[str]) -> dict[str, str]:
     """Describe for each account the entries that are in no valid place: neither live, nor in the trash, nor deleted."""
     mine = Entry.account.in_(account_ids)
     is_top = Entry.parent.is_null() & (
-        Entry.trashed_at.is_null(False) | Entry.purged_at.is_null(False) | (Entry.entry_id == Account.root_id)
+        Entry.trashed_at.is_null(False)
+        | Entry.purged_at.is_null(False)
+        | (Entry.entry_id == Account.root_id)
+        | Entry.entry_id.in_(detached.entry_ids(jobs.COPY))
     )
     tops = Entry.select(Entry.entry_id).join(Account).where(mine & is_top)
     reachable = below(Entry.entry_id.in_(tops))

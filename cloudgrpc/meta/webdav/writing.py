@@ -13,7 +13,7 @@ from cloudgrpc.core.files.mime_types import UNKNOWN_TYPE
 from cloudgrpc.core.transfers.content import Content
 from cloudgrpc.core.webdav.conditions import NO_CONDITIONS
 from cloudgrpc.errors import ConditionFailed, DavRefused, LockUnknown, NameTaken, PathLocked
-from cloudgrpc.meta.files import changes, copying, favourites, files, saves, stamps, vacated_names
+from cloudgrpc.meta.files import changes, copying, favourites, files, folder_copies, saves, stamps, vacated_names
 from cloudgrpc.meta.files.attributes import set_attributes
 from cloudgrpc.meta.files.models import Version
 from cloudgrpc.meta.links import gate
@@ -31,6 +31,7 @@ if TYPE_CHECKING:
 
     from cloudgrpc.core.webdav.conditions import Names
     from cloudgrpc.core.webdav.locks import LockTerms
+    from cloudgrpc.meta.files.folder_copies import Draft
     from cloudgrpc.meta.files.tree import Limits, Reached
     from cloudgrpc.meta.webdav.places import DavRequest, Place
     from cloudgrpc.meta.webdav.reading import ShownLock, UploadTarget
@@ -47,6 +48,8 @@ class Destination:
     mime_type: str
     # A folder is copied with its contents.
     is_deep: bool = True
+    # The finished copy of a large folder, when the request runs for the second time.
+    draft: Draft | None = None
 
 
 def make_folder(request: DavRequest, attributes: Attributes, limits: Limits) -> Written:
@@ -149,6 +152,8 @@ def move(request: DavRequest, to: Destination, limits: Limits) -> bool:
         saves.overwrite(request.person, _release(request, source), target.writable(), limits, is_move=True)
     elif source.drive_id != target.drive_id:
         entry = _release(request, source)
+        if to.draft:
+            folder_copies.check_source_unchanged(to.draft.request)
         _copy(request, source, target, to, limits)
         saves.delete(request.person, entry.entry_id, changes.ANY, limits)
     else:
@@ -330,6 +335,6 @@ def _copy(request: DavRequest, source: Place, target: Place, to: Destination, li
     if entry.is_folder and not to.is_deep:
         copy_id = changes.make_folder(request.person, folder_id, target.name, limits).folder_id
     else:
-        place = copying.CopyTo(folder_id, target.name)
+        place = copying.CopyTo(folder_id, target.name, draft=to.draft)
         copy_id = saves.copy(request.person, entry.entry_id, place, limits, only_if_changed=True).entry_id
     properties.copy(entry.entry_id, copy_id)

@@ -49,6 +49,7 @@ from cloudgrpc.actions.files.searching import Searching
 from cloudgrpc.actions.files.trash import Trash
 from cloudgrpc.actions.files.versions import Versions
 from cloudgrpc.actions.jobs import Jobs
+from cloudgrpc.actions.large_operations import LargeOperations
 from cloudgrpc.actions.links.albums import Albums
 from cloudgrpc.actions.links.clean_downloads import CleanDownloads
 from cloudgrpc.actions.links.links import Links
@@ -353,7 +354,8 @@ class FileComponents:
     def __init__(self, base: Foundation, built: GatewayComponents) -> None:
         config = base.config
         database = base.database
-        self.files = Files(database, config.drive, built.gate)
+        self.large_operations = LargeOperations(database, limits_of(config.drive), built.jobs)
+        self.files = Files(database, config.drive, built.gate, self.large_operations)
         self.trash = Trash(database, config.drive)
         self.rewinds = Rewinds(database, config.drive, built.jobs)
         self.versions = Versions(database, config.drive)
@@ -364,7 +366,7 @@ class FileComponents:
         self.cleanup = Cleanup(database)
         self.on_this_day = OnThisDay(database)
         self.hiding = Hiding(database)
-        self.resources = Resources(database, config.drive, built.gate)
+        self.resources = Resources(database, config.drive, built.gate, self.large_operations)
 
 
 class ReplicationComponents:

@@ -123,7 +123,8 @@ def _of_files(built: GatewayComponents) -> dict[str, Task]:
         "rewinds": Task(drive.rewinds.round, jobs=(jobs.REWIND, jobs.MASS_CHANGE)),
         "old versions": Task(drive.versions.end_old),
         "extra versions": Task(drive.versions.drop_extra),
-        "purged trash": Task(drive.trash.sweep),
+        "purged trash": Task(drive.trash.sweep, jobs=(jobs.DELETION,)),
+        "large operations": Task(drive.large_operations.round, jobs=(jobs.COPY, jobs.CONTINUATION)),
         "expired shares": Task(drive.sharing.end_expired),
     }
 

@@ -9,6 +9,7 @@ after the second call of `put` since the file was written. Without the file, the
     mark_requested                  the transaction before a payment's request to Campay
     collected complete              the later transactions of a payment
     collect                         the request to Campay to collect money
+    take_step                       a step of copying a large folder
     restore_and_revoke              the transaction that restores a backup
     _write _add_version             steps within a commit: the rows of all its files, and those of one
     _put _begin_anew                steps within a restore: inserting some rows, and what follows after all rows

@@ -9,6 +9,8 @@ from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any, ParamSpec, TypeVar
 
 from cloudgrpc import config
+from cloudgrpc.actions.jobs import Jobs
+from cloudgrpc.actions.large_operations import LargeOperations
 from cloudgrpc.core.encryption.rotation import MasterKeys
 from cloudgrpc.core.nodes.node_registration import NodeRegistration
 from cloudgrpc.core.nodes.peers import Visitor
@@ -21,7 +23,7 @@ from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.encryption import sealing
 from cloudgrpc.meta.events.models import Event
-from cloudgrpc.meta.files import changes, purging, totals, tree
+from cloudgrpc.meta.files import changes, large_deletions, purging, totals, tree
 from cloudgrpc.meta.files.models import Entry, Extent, Version
 from cloudgrpc.meta.models import new_id
 from cloudgrpc.meta.nodes import nodes
@@ -40,6 +42,7 @@ if TYPE_CHECKING:
 
     from cloudgrpc.core.replication.repair import Shortage
     from cloudgrpc.meta.db import Database
+    from cloudgrpc.meta.files.folder_copies import Draft
     from cloudgrpc.meta.transfers.uploads import Answer
     from support.servers.postgres import Database as PostgresDatabase
     from support.servers.postgres import Postgres
@@ -71,6 +74,10 @@ class Meta:
     def read(self, function: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> T:
         """Run the function on a snapshot, as readers do."""
         return asyncio.run(self.database.read(function, *args, **kwargs))
+
+    def run_copying(self, request: Callable[[Draft | None], T]) -> T:
+        """Run a request that may copy a large folder, as `LargeOperations.run_copying` does."""
+        return asyncio.run(LargeOperations(self.database, LIMITS, Jobs(self.database)).run_copying(request))
 
     def race(self, works: Iterable[Callable[[], Any]]) -> list[Any]:
         """Run all functions at once, each in its own transaction. Return results and errors in the order of `works`.
@@ -203,6 +210,8 @@ class Meta:
 
     def sweep(self) -> None:
         """Delete all rows of permanently deleted entries."""
+        while contents := self.run(large_deletions.count_next):
+            self.run(large_deletions.finish, contents)
         while self.run(purging.sweep, 1000):
             pass
 

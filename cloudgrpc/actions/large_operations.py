@@ -1,0 +1,97 @@
+"""Run operations whose size depends on a drive in short transactions, so that other users can write in between.
+
+No transaction may change more than `db.MAX_CHANGED_ROWS` rows. There are two ways to stay below that:
+
+- If any prefix of the work leaves a valid drive, and the client can simply retry, call a step in a loop. Emptying the
+  trash and importing photo marks do that.
+- If the work must be completed or undone even after a crash, each step leaves a job for the rest. Add a
+  `continuations.Step` and its function below. Copies and deletions have their own job kinds, because queries have to
+  find their folders, see `meta.files.detached`.
+"""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from functools import partial
+from typing import TYPE_CHECKING, TypeVar
+
+from cloudgrpc.core import jobs
+from cloudgrpc.errors import CloudError
+from cloudgrpc.meta.accounts import closed_accounts
+from cloudgrpc.meta.files import authors, auto_free, copying, folder_copies, large_deletions, trash
+from cloudgrpc.meta.files.folder_copies import CopyNeedsSteps
+from cloudgrpc.meta.jobs import continuations
+from cloudgrpc.meta.jobs.continuations import Step
+from cloudgrpc.meta.links import links
+from cloudgrpc.system.turns import Turns
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from cloudgrpc.actions.jobs import Jobs
+    from cloudgrpc.meta.db import Database
+    from cloudgrpc.meta.files.folder_copies import Draft, FolderCopy
+    from cloudgrpc.meta.files.tree import Limits
+
+T = TypeVar("T")
+
+# Each large copy keeps the list of its folder in memory. Further ones wait, and accounts take turns.
+MAX_CONCURRENT_COPIES = 2
+MAX_CONCURRENT_COPIES_PER_ACCOUNT = 1
+
+
+class LargeOperations:
+    def __init__(self, database: Database, limits: Limits, job_runner: Jobs) -> None:
+        self._db = database
+        self._jobs = job_runner
+        self._copies = Turns(MAX_CONCURRENT_COPIES, MAX_CONCURRENT_COPIES_PER_ACCOUNT)
+        self._steps: dict[Step, Callable[..., None]] = {
+            Step.DISABLE_KEY_LINKS: links.continue_ending_key_links,
+            Step.ERASE_ACCOUNT: closed_accounts.erase_contents,
+            Step.FREE_STORAGE: auto_free.continue_repaying,
+            Step.MOVE_FOLLOWERS: partial(trash.continue_moving_followers, limits),
+            Step.UPDATE_AUTHOR: authors.update_versions,
+        }
+
+    async def run_copying(self, request: Callable[[Draft | None], T]) -> T:
+        """Run the transaction of a request that may copy a folder, and return its result.
+
+        `request` is called with None. If the folder is large, it's called again with the finished draft of the copy.
+        """
+        try:
+            return await self._db.run(partial(request, None))
+        except CopyNeedsSteps as large:
+            folder_copy = large.request
+        with await self._copies.take():
+            return await self._copy_in_steps(folder_copy, request)
+
+    async def round(self) -> None:
+        """Discard abandoned copies, and take the queued steps. Maintenance calls this."""
+        await self._jobs.run_due(jobs.COPY, self._discard)
+        await self._jobs.run_due(jobs.CONTINUATION, self._continue)
+
+    async def _discard(self, top_id: str) -> None:
+        await self._db.run(folder_copies.discard, top_id)
+
+    async def _continue(self, subject: str) -> None:
+        await self._db.run(continuations.run, subject, self._steps)
+
+    async def _copy_in_steps(self, folder_copy: FolderCopy, request: Callable[[Draft | None], T]) -> T:
+        originals = await self._db.read(folder_copies.list_originals, folder_copy.source)
+        draft = await self._db.run(copying.begin_draft, folder_copy, len(originals))
+        try:
+            for batch in folder_copies.split_into_steps(originals):
+                draft.add(await self._db.run(folder_copies.take_step, draft, batch))
+            return await self._db.run(partial(request, draft))
+        except BaseException:
+            # If this fails too, the copy's job discards it later.
+            with suppress(CloudError):
+                await self._db.run(folder_copies.discard, draft.top_id)
+                await finish_deletions(self._db, folder_copy.target.owner_id)
+            raise
+
+
+async def finish_deletions(database: Database, owner_id: str = "") -> None:
+    """Update the item counts and totals of one drive or of all, after large folders were permanently deleted."""
+    while contents := await database.read(large_deletions.count_next, owner_id):
+        await database.run(large_deletions.finish, contents)

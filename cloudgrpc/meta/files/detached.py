@@ -1,0 +1,22 @@
+"""Find the folders that a large operation is still working on. They're outside the tree, so no client can reach them.
+
+Such a folder has no parent, and is the subject of a job. Its contents count in the drive's limits on items and in its
+totals until the job is finished.
+
+- An unfinished copy has a COPY job, see `folder_copies`. It's neither trashed nor purged, so it uses quota as well.
+- A large folder that was permanently deleted has a DELETION job, see `large_deletions`.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+from cloudgrpc.meta.jobs.models import Job
+
+if TYPE_CHECKING:
+    from cloudgrpc.core.jobs import JobKind
+
+
+def entry_ids(*kinds: JobKind) -> Any:
+    """Return a query for the IDs of the entries that have a job of these kinds, in all drives."""
+    return Job.select(Job.subject).where(Job.kind.in_([kind.name for kind in kinds]))

@@ -1,0 +1,296 @@
+"""Copy the contents of a folder in steps of limited size.
+
+A small folder is copied in its request's transaction. For a large one, that transaction raises `CopyNeedsSteps`. The
+contents are then listed from one snapshot, and copied into a detached folder that no client can reach. Finally the
+request runs again, repeats all its checks, and attaches that folder. So the copy appears all at once or not at all.
+
+Each step charges the quota for what it adds, and postpones the COPY job that discards the folder after a crash.
+"""
+
+from __future__ import annotations
+
+from collections import ChainMap
+from dataclasses import dataclass, field, replace
+from functools import cache
+from typing import TYPE_CHECKING, Any
+
+from peewee import JOIN, fn
+
+from cloudgrpc.core import jobs
+from cloudgrpc.core.accounts.items import Items
+from cloudgrpc.errors import CopyInterrupted, CopyTooLarge
+from cloudgrpc.meta import prepared
+from cloudgrpc.meta.accounts import quota
+from cloudgrpc.meta.accounts.models import Account
+from cloudgrpc.meta.db import now, prefer_indexes
+from cloudgrpc.meta.encryption.sealing import Rewrapper
+from cloudgrpc.meta.files import entry_updates, former_states, purging, tree
+from cloudgrpc.meta.files.entry_updates import AttachCopy, DetachFolders, DropEntries
+from cloudgrpc.meta.files.models import Entry, EntryChange, Version
+from cloudgrpc.meta.files.names import name_columns
+from cloudgrpc.meta.files.new_versions import Twin, add_copies
+from cloudgrpc.meta.jobs import queue
+from cloudgrpc.meta.models import new_id
+from cloudgrpc.meta.prepared import records
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping, Sequence
+
+    from cloudgrpc.meta.files.tree import Person, Reached
+
+# A folder that is copied may contain this many files and folders. Their list takes about 50 MB.
+MAX_ENTRIES = 100_000
+
+# With the triggers' rows, each file changes about 30 rows, and each of its chunks two more.
+ENTRIES_PER_STEP = 250
+BYTES_PER_STEP = 8 << 30
+
+# An unfinished copy is discarded after this time without a step.
+ABANDONED_US = 60_000_000
+
+
+@dataclass(frozen=True)
+class FolderCopy:
+    """A request to copy the folder `source` into the folder `target`, which has passed its checks."""
+
+    person: Person
+    source: Reached
+    target: Reached
+    name: str
+    is_foreign: bool
+    requested_at: int
+    # `Entry.stamp` and `Entry.total_bytes` of the source at that time.
+    source_stamp: int
+    source_bytes: int
+
+
+class CopyNeedsSteps(Exception):
+    """The folder is too large for one transaction. `actions.large_operations` handles this."""
+
+    def __init__(self, request: FolderCopy) -> None:
+        super().__init__()
+        self.request = request
+
+
+@dataclass(frozen=True, slots=True)
+class Original:
+    """A file or folder inside the source, as it was when the source was listed."""
+
+    entry_id: str
+    parent_id: str
+    name: str
+    # None for a folder.
+    version_id: str | None
+    size_bytes: int
+
+
+@dataclass(frozen=True)
+class StepResult:
+    file_count: int
+    size_bytes: int
+    # The IDs of the new folders, by the IDs of their originals.
+    folder_ids: dict[str, str]
+
+
+@dataclass
+class Draft:
+    """A copy that is being filled. A transaction may be retried, so only its caller adds the result."""
+
+    request: FolderCopy
+    top_id: str
+    # True if the copy only fits once its request has deleted something, such as the oldest trash with `auto_free`.
+    may_overdraw: bool = False
+    file_count: int = 0
+    size_bytes: int = 0
+    # As in `StepResult`, without the top folder.
+    folder_ids: dict[str, str] = field(default_factory=dict)
+
+    def add(self, result: StepResult) -> None:
+        self.file_count += result.file_count
+        self.size_bytes += result.size_bytes
+        self.folder_ids |= result.folder_ids
+
+
+@dataclass(frozen=True)
+class _PresentEntry:
+    entry_id: str
+    parent_id: str | None
+    name: str
+    purged_at: int | None
+
+
+def needs_steps(request: FolderCopy) -> bool:
+    return request.source_bytes > BYTES_PER_STEP or tree.contain_more_than([request.source.entry_id], ENTRIES_PER_STEP)
+
+
+def list_originals(source: Reached) -> list[Original]:
+    """Return everything below a folder, parents before their children. Raises: CopyTooLarge."""
+    if tree.contain_more_than([source.entry_id], MAX_ENTRIES):
+        raise CopyTooLarge(name=source.name, most=MAX_ENTRIES)
+    prefer_indexes()
+    found = tree.below(Entry.entry_id == source.entry_id)
+    size_bytes = fn.COALESCE(Version.size_bytes, 0).alias("size_bytes")
+    query = (
+        tree.entries_of(found, Entry.entry_id, Entry.parent, Entry.name, Entry.version_id, size_bytes)
+        .join(Version, JOIN.LEFT_OUTER, on=(Version.version_id == Entry.version_id))
+        .where(found.c.step > 0)
+        .order_by(found.c.step)
+    )
+    return records(Original, query)
+
+
+def split_into_steps(originals: Sequence[Original]) -> Iterator[list[Original]]:
+    batch: list[Original] = []
+    batch_bytes = 0
+    for original in originals:
+        if batch and (len(batch) == ENTRIES_PER_STEP or batch_bytes + original.size_bytes > BYTES_PER_STEP):
+            yield batch
+            batch = []
+            batch_bytes = 0
+        batch.append(original)
+        batch_bytes += original.size_bytes
+    if batch:
+        yield batch
+
+
+def fill(draft: Draft, originals: Sequence[Original]) -> StepResult:
+    """Copy entries into a draft, and charge for them. The caller must have locked both drives.
+
+    Raises: CopyInterrupted, QuotaExceeded, TooManyEntries.
+    """
+    request = draft.request
+    person = request.person
+    owner_id = request.target.owner_id
+    twins, result = _choose_twins(draft, originals)
+    quota.add(owner_id, Items(entries=len(twins), versions=result.file_count), actor_id=person.account_id)
+    if draft.may_overdraw:
+        quota.release(owner_id, -result.size_bytes)
+    else:
+        quota.charge(person, owner_id, request.name, result.size_bytes)
+    # Each copy also deletes rows of permanently deleted entries, or a loop that copies and deletes would outrun upkeep.
+    # The number is doubled, because the sweep handles a folder twice.
+    purging.sweep_for_copy(owner_id, 2 * (len(originals) + 1))
+    add_copies(twins, owner_id, person.email, now(), is_foreign=request.is_foreign)
+    return result
+
+
+def take_step(draft: Draft, originals: Sequence[Original]) -> StepResult:
+    """Copy the next entries into a detached draft. Raises: Missing if access has ended, and as `fill`."""
+    request = draft.request
+    tree.lock([request.source.owner_id, request.target.owner_id])
+    _check_not_discarded(draft)
+    tree.reach(request.person, request.source.entry_id)
+    tree.reach_folder(request.person, request.target.entry_id).check_writable()
+    postpone_discarding(draft.top_id)
+    return fill(draft, originals)
+
+
+def postpone_discarding(top_id: str) -> None:
+    # Without an account, the job survives the removal of the drive's owner, whose rows it must still let go.
+    queue.schedule(jobs.COPY, top_id, now() + ABANDONED_US, account_id="")
+
+
+def attach(draft: Draft, source: Reached, target: Reached, name: str) -> None:
+    """Make a finished draft visible. The caller must have locked the drives, and then repays an overdraft.
+
+    `source`, `target` and `name` are what the request names now. Raises: CopyInterrupted, QuotaExceeded.
+    """
+    request = draft.request
+    _check_not_discarded(draft)
+    if (source.entry_id, target.entry_id) != (request.source.entry_id, request.target.entry_id):
+        raise CopyInterrupted(name=request.source.name)
+    # Charging again decides about an overdraft exactly as for a small copy.
+    quota.release(target.owner_id, draft.size_bytes)
+    quota.charge(request.person, target.owner_id, name, draft.size_bytes)
+    entry_updates.apply([AttachCopy(request.person, draft.top_id, target, name)])
+    queue.remove(jobs.COPY, draft.top_id)
+
+
+def check_source_unchanged(request: FolderCopy) -> None:
+    """Check that a move doesn't delete anything that its copy lacks. Raises: CopyInterrupted."""
+    source_id = request.source.entry_id
+    # Stamps are updated by the commit, which earlier calls of the same batch are still waiting for.
+    may_have_changed = Entry.get_by_id(source_id).stamp != request.source_stamp or EntryChange.select().exists()
+    if may_have_changed and _has_changed_contents(source_id, request.requested_at):
+        raise CopyInterrupted(name=request.source.name)
+
+
+def discard(top_id: str) -> None:
+    """Delete an unfinished copy and refund its quota. This does nothing if the copy has been attached."""
+    top = Entry.get_or_none(Entry.entry_id == top_id)
+    if top is not None:
+        tree.lock([top.account_id])
+    if top is not None and queue.state(jobs.COPY, top_id) is not None:
+        # Removing an account has reset its counters.
+        is_removed = not Account.get_by_id(top.account_id).root_id
+        entry_updates.apply([DetachFolders([top_id]) if is_removed else DropEntries(top.account_id, [top_id])])
+    queue.remove(jobs.COPY, top_id)
+
+
+def _check_not_discarded(draft: Draft) -> None:
+    if queue.state(jobs.COPY, draft.top_id) is None:
+        raise CopyInterrupted(name=draft.request.source.name)
+
+
+def _choose_twins(draft: Draft, originals: Sequence[Original]) -> tuple[list[Twin], StepResult]:
+    """Choose the IDs, the parent and the wrapped data key of each copy. Raises: CopyInterrupted.
+
+    An original that was permanently deleted after the listing is left out, because the sweep may already have taken its
+    chunks. If any other can't be copied as it was listed, the copy would silently be incomplete, so it fails instead.
+    """
+    source = draft.request.source
+    kept = _kept_entries(originals)
+    version_ids = [original.version_id for original in originals if original.version_id]
+    keys = {(entry_id, version_id): key for entry_id, version_id, key in _wrapped_keys(version_ids)}
+    rewrapper = Rewrapper(source.owner_id, draft.request.target.owner_id)
+    new_folder_ids: dict[str, str] = {}
+    folder_ids: Mapping[str, str] = ChainMap(new_folder_ids, draft.folder_ids, {source.entry_id: draft.top_id})
+    twins = []
+    size_bytes = 0
+    for original in originals:
+        if original.entry_id not in kept:
+            continue
+        key = keys.get((original.entry_id, original.version_id)) if original.version_id else ""
+        if key is None or original.parent_id not in folder_ids:
+            raise CopyInterrupted(name=source.name)
+        twin = Twin(
+            entry_id=new_id(),
+            like_version_id=original.version_id,
+            version_id=new_id() if original.version_id else None,
+            wrapped_key=rewrapper.rewrap(key),
+            like_id=original.entry_id,
+            parent_id=folder_ids[original.parent_id],
+        )
+        if kept[original.entry_id].name != original.name:
+            twin = replace(twin, **name_columns(original.name))
+        twins.append(twin)
+        size_bytes += original.size_bytes
+        if original.version_id is None:
+            new_folder_ids[original.entry_id] = twin.entry_id
+    return twins, StepResult(len(twins) - len(new_folder_ids), size_bytes, new_folder_ids)
+
+
+def _kept_entries(originals: Sequence[Original]) -> dict[str, _PresentEntry]:
+    """Return the present state of the originals that are still live or in the trash, by ID."""
+    is_folder_kept = cache(tree.is_kept)
+    return {
+        entry.entry_id: entry
+        for entry in _present_entries([original.entry_id for original in originals])
+        if (is_folder_kept(entry.parent_id) if entry.parent_id else entry.purged_at is None)
+    }
+
+
+@prepared.rows(_PresentEntry)
+def _present_entries(ids: Sequence[str]) -> Any:
+    return Entry.select(Entry.entry_id, Entry.parent, Entry.name, Entry.purged_at).where(Entry.entry_id.in_(ids))
+
+
+@prepared.rows(tuple[str, str, str])
+def _wrapped_keys(ids: Sequence[str]) -> Any:
+    return Version.select(Version.entry, Version.version_id, Version.wrapped_key).where(Version.version_id.in_(ids))
+
+
+@prepared.exists
+def _has_changed_contents(folder_id: str, moment: int) -> Any:
+    contents = tree.below(Entry.parent == folder_id)
+    return tree.entries_of(contents, Entry.entry_id).where(former_states.is_changed_since(moment)).limit(1)

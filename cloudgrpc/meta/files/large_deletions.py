@@ -1,0 +1,83 @@
+"""Subtract permanently deleted entries from their drive's item counts and totals.
+
+Counting a large folder takes seconds, so a reader does it after the deletion has committed. Nothing changes in the
+folder by then, because its DELETION job keeps `purging` away. The quota is always freed by the deletion itself.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Any, cast
+
+from cloudgrpc.core import jobs
+from cloudgrpc.meta import prepared
+from cloudgrpc.meta.accounts import quota
+from cloudgrpc.meta.accounts.models import Account
+from cloudgrpc.meta.db import prefer_indexes
+from cloudgrpc.meta.files import detached, item_counts, totals, tree
+from cloudgrpc.meta.files.models import Entry
+from cloudgrpc.meta.jobs import queue
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from cloudgrpc.core.accounts.items import Items
+
+# Counting this many entries takes about 30 ms.
+MAX_COUNTED_BY_WRITER = 2000
+
+
+@dataclass(frozen=True)
+class DeletedContents:
+    """Everything in one deleted entry."""
+
+    owner_id: str
+    entry_id: str
+    items: Items
+    totals: totals.Totals
+
+
+def subtract(owner_id: str, entry_ids: Sequence[str]) -> None:
+    """Subtract entries that are being deleted from a locked drive, or queue that if they contain too much."""
+    if tree.contain_more_than(entry_ids, MAX_COUNTED_BY_WRITER):
+        for entry_id in entry_ids:
+            queue.add(jobs.DELETION, entry_id)
+    else:
+        quota.count(owner_id, -item_counts.within(entry_ids))
+        totals.subtract(owner_id, totals.within(entry_ids))
+
+
+def limit_batch(entry_ids: list[str]) -> list[str]:
+    """Return as many of the leading entries as one transaction should delete, but at least one."""
+    while len(entry_ids) > 1 and tree.contain_more_than(entry_ids, MAX_COUNTED_BY_WRITER):
+        entry_ids = entry_ids[: (len(entry_ids) + 3) // 4]
+    return entry_ids
+
+
+def count_next(owner_id: str = "") -> DeletedContents | None:
+    """Count a deleted entry that hasn't been subtracted yet, in one drive or in any. Call this in a read."""
+    found = _next_queued(owner_id)
+    if found is None:
+        return None
+    its_owner_id, entry_id = found
+    prefer_indexes()
+    return DeletedContents(its_owner_id, entry_id, item_counts.within([entry_id]), totals.within([entry_id]))
+
+
+def finish(contents: DeletedContents) -> None:
+    """Subtract what `count_next` has counted, unless another task was faster."""
+    tree.lock([contents.owner_id])
+    if queue.state(jobs.DELETION, contents.entry_id) is None:
+        return
+    queue.remove(jobs.DELETION, contents.entry_id)
+    # Removing an account has reset its counters.
+    if Account.get_by_id(contents.owner_id).root_id:
+        quota.count(contents.owner_id, -contents.items)
+        totals.subtract(contents.owner_id, contents.totals)
+
+
+@prepared.row(tuple[str, str])
+def _next_queued(owner_id: str) -> Any:
+    is_queued = Entry.entry_id.in_(detached.entry_ids(jobs.DELETION))
+    query = Entry.select(Entry.account, Entry.entry_id)
+    return query.where(is_queued, cast("Any", owner_id).in_(["", Entry.account])).limit(1)

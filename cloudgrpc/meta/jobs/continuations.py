@@ -1,0 +1,42 @@
+"""Queue the rest of a change that is too large for one transaction. `actions.large_operations` runs it.
+
+A step does a limited amount of work, and calls `add` if more remains. It must tolerate any change to the drive since
+the previous step, including the removal of the account.
+"""
+
+from __future__ import annotations
+
+import json
+from enum import StrEnum
+from typing import TYPE_CHECKING
+
+from cloudgrpc.core import jobs
+from cloudgrpc.meta.jobs import queue
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Mapping
+
+# How many items a step handles one by one, each with several statements.
+ITEMS_PER_STEP = 100
+
+
+class Step(StrEnum):
+    """The steps that can be continued. The values and the steps' arguments are stored, so they must not change."""
+
+    DISABLE_KEY_LINKS = "disable_key_links"
+    ERASE_ACCOUNT = "erase_account"
+    FREE_STORAGE = "free_storage"
+    MOVE_FOLLOWERS = "move_followers"
+    UPDATE_AUTHOR = "update_author"
+
+
+def add(step: Step, *arguments: str | int) -> None:
+    """Have a step called with these arguments, soon after the current transaction has committed."""
+    queue.add(jobs.CONTINUATION, json.dumps([step, *arguments], ensure_ascii=False))
+
+
+def run(subject: str, functions: Mapping[Step, Callable[..., None]]) -> None:
+    """Run the step that a job's subject names, and remove the job."""
+    queue.remove(jobs.CONTINUATION, subject)
+    step, *arguments = json.loads(subject)
+    functions[Step(step)](*arguments)

@@ -1,0 +1,88 @@
+"""Large folders are copied and moved in steps over every protocol, and a crash leaves nothing behind."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import grpc
+import pytest
+
+from cloudgrpc.meta.files.folder_copies import ENTRIES_PER_STEP
+from cloudgrpc.meta.jobs.continuations import ITEMS_PER_STEP
+from cloudgrpc.pb import cloud_storage_pb2 as pb
+from support import large_folder
+from support.clients.dav_client import Dav
+from support.clients.file_transfers import someone
+from support.clients.grpc_user import CALL_S
+
+if TYPE_CHECKING:
+    from support.clients.grpc_user import User
+    from support.cluster import Cluster
+
+CRASH_LAUNCHER = Path(large_folder.__file__).parent / "faults" / "crash_launcher.py"
+FILE_COUNT = ENTRIES_PER_STEP + 10
+CONTENT = b"content"
+FOLDER_BYTES = FILE_COUNT * len(CONTENT)
+
+
+def make_folder(user: User, parent_id: str = "") -> str:
+    folder_id = user.mkdir("large", parent_id)
+    file_id = user.upload("first.txt", CONTENT, folder=folder_id).file_id
+    large_folder.execute(user.cluster, large_folder.clone_statements(file_id, [folder_id], FILE_COUNT - 1))
+    return folder_id
+
+
+def test_webdav_copies_and_moves_large_folder_between_drives(calm: Cluster) -> None:
+    owner, member = someone(calm), someone(calm)
+    shared_id = owner.mkdir("team")
+    owner.share(shared_id, member.email, "write")
+    make_folder(owner, shared_id)
+    dav = Dav(member)
+    source = f"/shared/{owner.email}/team/large"
+
+    dav("COPY", source, 201, to="/mine")
+    dav("COPY", source, 412, to="/mine", Overwrite="F")
+    dav("MOVE", source, 204, to="/mine")
+    assert len(dav.find("/mine")) == FILE_COUNT + 1
+    assert dav.read("/mine/clone-7.jpg") == CONTENT
+    assert owner.names(shared_id) == []
+    # The replaced copy is in the trash.
+    assert member.storage().used_bytes == 2 * FOLDER_BYTES
+
+
+def test_copy_is_discarded_and_refunded_after_gateway_is_killed(
+    movable: Cluster, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    user = someone(movable)
+    request = pb.CopyFileRequest(session_token=user.token, file_id=make_folder(user), new_name="copy")
+    orders = movable.logs / "orders"
+    orders.write_text("after take_step 1")
+    monkeypatch.setenv("CRASH_ORDERS", str(orders))
+    movable.stop_gateway()
+    movable.start_gateway(launcher=CRASH_LAUNCHER)
+    with pytest.raises(grpc.RpcError):
+        movable.files.CopyFile(request, timeout=CALL_S, wait_for_ready=True)
+    movable.wait(lambda: not movable.gateway.is_running, what="the crash")
+    assert movable.used_bytes(user.email)[0] > FOLDER_BYTES
+
+    movable.start_gateway()
+    assert [folder.folder_name for folder in user.ls().folders] == ["large"]
+    movable.advance(120)
+    movable.run_round("large operations", "purged trash")
+    assert user.storage().used_bytes == FOLDER_BYTES
+    assert movable.rows("SELECT COUNT(*) FROM version") == [(FILE_COUNT,)]
+
+    copy_id = movable.files.CopyFile(request, timeout=CALL_S).file_id
+    assert len(user.names(copy_id)) == FILE_COUNT
+
+
+def test_album_with_many_links_is_deleted_with_all_of_them(user: User) -> None:
+    album_id = user.album("Trip", user.upload("a.txt", CONTENT).file_id).album_id
+    for _ in range(ITEMS_PER_STEP + 1):
+        user.link_several(album_id=album_id)
+    request = pb.DeleteAlbumRequest(session_token=user.token, album_id=album_id)
+    user.cluster.sharing.DeleteAlbum(request, timeout=CALL_S)
+    assert (user.albums(), user.links()) == ([], [])
+    ended = f"SELECT COUNT(*) FROM event WHERE kind = 'link.ended' AND account_id = '{user.user_id}'"
+    assert user.cluster.rows(ended) == [(ITEMS_PER_STEP + 1,)]

@@ -1,0 +1,296 @@
+"""Operations on many items run in steps. `support.row_limit` checks the size of each step."""
+
+from __future__ import annotations
+
+import asyncio
+from functools import partial
+from typing import TYPE_CHECKING, Any
+
+import pytest
+
+from cloudgrpc import config
+from cloudgrpc.actions.files.trash import Trash
+from cloudgrpc.actions.jobs import Jobs
+from cloudgrpc.actions.large_operations import LargeOperations
+from cloudgrpc.actions.photos.hiding import Hiding
+from cloudgrpc.errors import CopyInterrupted, Missing, NameTaken, QuotaExceeded
+from cloudgrpc.meta.accounts import account_admin, addresses, closed_accounts
+from cloudgrpc.meta.accounts.models import Account
+from cloudgrpc.meta.db import now
+from cloudgrpc.meta.files import (
+    auto_free,
+    changes,
+    copying,
+    displaced,
+    folder_copies,
+    large_deletions,
+    purging,
+    searching,
+    storage_use,
+    trash,
+    tree,
+)
+from cloudgrpc.meta.files.changes import Move
+from cloudgrpc.meta.files.copying import Copied, CopyTo
+from cloudgrpc.meta.files.folder_copies import ENTRIES_PER_STEP
+from cloudgrpc.meta.jobs.continuations import ITEMS_PER_STEP
+from cloudgrpc.meta.models import ROWS_PER_STEP
+from cloudgrpc.meta.photos.imported_marks import ImportedMarks
+from cloudgrpc.meta.replication import consistency
+from cloudgrpc.meta.sharing import sharing
+from support import large_folder, row_limit
+from support.metadata.meta_database import HOUR, KEEP, LIMITS, Meta, visitor
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from cloudgrpc.meta.accounts.accounts import Caller
+
+pytestmark = pytest.mark.quick
+
+TWO_STEPS = ENTRIES_PER_STEP + 10
+
+# Copying this many files in one transaction would exceed the row limit.
+MANY = large_deletions.MAX_COUNTED_BY_WRITER + 100
+
+
+class Interrupted:
+    """A database that calls `meanwhile` once, after the first step of a copy."""
+
+    def __init__(self, database: Meta, meanwhile: Callable[[], object] | None) -> None:
+        self._database = database.database
+        self._meanwhile = meanwhile
+        self.read = self._database.read
+
+    async def run(self, function: Callable[..., Any], *args: Any) -> Any:
+        result = await self._database.run(function, *args)
+        if function is folder_copies.take_step and self._meanwhile:
+            meanwhile, self._meanwhile = self._meanwhile, None
+            await asyncio.to_thread(meanwhile)
+        return result
+
+
+def make_folder(database: Meta, owner: Caller, count: int, parent_id: str = "") -> str:
+    """Create the folder "large" with this many files of one byte. The last step of a copy takes "inner/last.jpg"."""
+    folder_id = database.mkdir(owner, "large", parent_id)
+    file_id = database.put(owner, "last.jpg", 1, parent_id=database.mkdir(owner, "inner", folder_id))
+    for statement in large_folder.clone_statements(file_id, [folder_id], count - 1):
+        database.sql(statement)
+    return folder_id
+
+
+def find(database: Meta, folder_id: str, *names: str) -> str:
+    for name in names:
+        folder_id = database.run(tree.live_child, folder_id, name).entry_id
+    return folder_id
+
+
+def copy(database: Meta, person: Caller, folder_id: str, meanwhile: Callable[[], object] | None = None) -> Copied:
+    operations = LargeOperations(Interrupted(database, meanwhile), LIMITS, Jobs(database.database))
+    return asyncio.run(
+        operations.run_copying(
+            lambda draft: copying.copy(person, folder_id, CopyTo("", "copy", draft=draft), LIMITS, KEEP)
+        )
+    )
+
+
+def run_maintenance(database: Meta) -> None:
+    asyncio.run(LargeOperations(database.database, LIMITS, Jobs(database.database)).round())
+
+
+def check_ledger(database: Meta, person: Caller, used_bytes: int) -> None:
+    assert database.used(person.account_id) == (used_bytes, 0)
+    assert not database.run(consistency.accounts, "").faults
+    database.check_totals()
+
+
+def count(database: Meta, source: str) -> int:
+    return database.rows(f"SELECT COUNT(*) FROM {source}")[0][0]
+
+
+def test_row_limit_rejects_oversized_transaction(database: Meta, alice: Caller) -> None:
+    if database.is_postgres:
+        pytest.skip("only SQLite counts rows")
+    source = database.run(tree.reach, alice, make_folder(database, alice, MANY))
+    request = folder_copies.FolderCopy(alice, source, source, "copy", False, 0, 0, 0)
+    originals = database.read(folder_copies.list_originals, source)
+    with pytest.raises(row_limit.TooManyRowsChanged):
+        database.run(folder_copies.fill, folder_copies.Draft(request, database.mkdir(alice, "copy")), originals)
+    assert "folder_copies.fill" in row_limit.take_violations()
+
+
+def test_large_copy_is_invisible_until_complete(database: Meta, alice: Caller, bob: Caller) -> None:
+    folder_id = make_folder(database, alice, MANY)
+    database.run(sharing.share, alice, folder_id, bob.email, sharing.Terms("read", None))
+
+    def check_invisible() -> None:
+        assert database.run(tree.live_child, bob.root_id, "copy") is None
+        assert database.read(searching.recent, bob, None, 9)[0] == []
+        assert database.read(trash.page, bob, None, 9)[0] == []
+        assert database.read(storage_use.usage, bob).total_files == 0
+        assert database.used(bob.account_id)[0] > 0
+        assert not database.run(consistency.accounts, "").faults
+        database.check_totals()
+
+    copied = copy(database, bob, folder_id, check_invisible)
+    assert copied == Copied(find(database, bob.root_id, "copy"), MANY, 2, MANY)
+    usage = database.read(storage_use.usage, bob)
+    assert (usage.total_files, usage.live_bytes) == (MANY, MANY)
+    assert database.chunks_of(find(database, copied.entry_id, "inner", "last.jpg"))
+    assert count(database, "job WHERE kind = 'copy'") == 0
+    check_ledger(database, bob, MANY)
+
+
+def test_large_copy_shows_folder_as_it_was_at_start(database: Meta, alice: Caller) -> None:
+    folder_id = make_folder(database, alice, TWO_STEPS)
+    inner_id = find(database, folder_id, "inner")
+    deleted_id = database.put(alice, "deleted", 100, parent_id=inner_id)
+
+    def change_source() -> None:
+        database.put(alice, "last.jpg", 7, parent_id=inner_id)
+        database.run(changes.move, alice, find(database, inner_id, "last.jpg"), Move("", "renamed"), LIMITS)
+        database.run(changes.purge, alice, deleted_id)
+
+    copied = copy(database, alice, folder_id, change_source)
+    assert (copied.files, copied.size_bytes) == (TWO_STEPS, TWO_STEPS)
+    assert find(database, copied.entry_id, "inner", "last.jpg")
+    check_ledger(database, alice, 2 * TWO_STEPS + 7)
+
+
+@pytest.mark.parametrize("error", [NameTaken, Missing, QuotaExceeded, CopyInterrupted])
+def test_failed_large_copy_is_refunded(database: Meta, alice: Caller, bob: Caller, error: type[Exception]) -> None:
+    folder_id = make_folder(database, alice, TWO_STEPS)
+    share_id = database.run(sharing.share, alice, folder_id, bob.email, sharing.Terms("read", None))
+
+    def prune_original() -> None:
+        database.put(alice, "last.jpg", 1, parent_id=find(database, folder_id, "inner"))
+        database.run(changes.discard, alice.account_id, [version_id])
+
+    version_id = database.run(tree.live_child, find(database, folder_id, "inner"), "last.jpg").version_id
+    causes = {
+        NameTaken: partial(database.mkdir, bob, "copy"),
+        Missing: partial(database.run, sharing.unshare, alice, share_id),
+        QuotaExceeded: partial(database.sql, f"UPDATE account SET quota_bytes = {ENTRIES_PER_STEP}"),
+        CopyInterrupted: prune_original,
+    }
+    with pytest.raises(error):
+        copy(database, bob, folder_id, causes[error])
+    check_ledger(database, bob, 0)
+    database.sweep()
+    assert count(database, f"version WHERE owner_id = '{bob.account_id}'") == 0
+
+
+def test_stalled_copy_is_discarded_and_cannot_continue(database: Meta, alice: Caller) -> None:
+    folder_id = make_folder(database, alice, TWO_STEPS)
+
+    def stall() -> None:
+        run_maintenance(database)
+        assert database.used(alice.account_id)[0] > TWO_STEPS
+        database.age("job", "due_at", HOUR, "kind = 'copy'")
+        run_maintenance(database)
+        assert database.used(alice.account_id)[0] == TWO_STEPS
+
+    with pytest.raises(CopyInterrupted):
+        copy(database, alice, folder_id, stall)
+    check_ledger(database, alice, TWO_STEPS)
+
+
+def test_removing_account_during_copy_leaves_no_rows(database: Meta, alice: Caller) -> None:
+    remove = partial(database.run, account_admin.remove, alice.email, alice.email, "admin", visitor())
+    with pytest.raises(Missing):
+        copy(database, alice, make_folder(database, alice, TWO_STEPS), remove)
+    database.sweep()
+    assert count(database, "entry") == 0
+
+
+def test_large_deletion_frees_quota_immediately_and_counts_later(database: Meta, alice: Caller) -> None:
+    assert database.run(changes.purge, alice, make_folder(database, alice, MANY)) == MANY
+    # This is the state after a crash. The sweep must leave the rows that haven't been counted yet.
+    assert database.run(purging.sweep, 100) == 0
+    assert database.read(storage_use.usage, alice).total_files == 0
+    check_ledger(database, alice, 0)
+
+    asyncio.run(Trash(database.database, config.Drive()).sweep())
+    assert database.run(Account.get_by_id, alice.account_id).entry_count == 0
+    assert count(database, "version") == 0
+    check_ledger(database, alice, 0)
+
+
+def test_emptying_trash_with_large_folder_updates_counts_before_it_returns(database: Meta, alice: Caller) -> None:
+    for entry_id in (database.put(alice, "a", 5), make_folder(database, alice, MANY), database.put(alice, "b", 5)):
+        database.run(changes.trash, alice, entry_id)
+    assert asyncio.run(Trash(database.database, config.Drive()).empty(alice)) == trash.Emptied(3, MANY + 10)
+    assert database.run(Account.get_by_id, alice.account_id).entry_count == 0
+
+
+def test_removed_account_with_large_trash_is_erased_in_steps(database: Meta, alice: Caller) -> None:
+    database.sql(large_folder.trash_each_statement(make_folder(database, alice, 2 * ROWS_PER_STEP)))
+    database.sql(
+        """INSERT INTO former_state (entry_id, ended_at, account_id, name, created_at)
+        SELECT entry_id, 1, account_id, name, 1 FROM entry"""
+    )
+    database.run(account_admin.remove, alice.email, alice.email, "admin", visitor())
+    assert count(database, "entry WHERE trashed_at IS NOT NULL") == ROWS_PER_STEP
+    run_maintenance(database)
+    database.sweep()
+    assert database.run(closed_accounts.forget, 10)
+    while database.run(closed_accounts.forget, 10):
+        pass
+    assert [count(database, table) for table in ("entry", "account", "job WHERE kind <> 'mail'")] == [0, 0, 0]
+
+
+def test_address_change_updates_authors_in_steps_but_spares_next_owner(database: Meta, alice: Caller) -> None:
+    make_folder(database, alice, ROWS_PER_STEP + 5)
+    marker_id = database.put(alice, ".nomedia", 1)
+    database.run(lambda: addresses.move(Account.get_by_id(alice.account_id), "new@example.org"))
+    assert count(database, f"version WHERE made_by = '{alice.email}'") == 5
+    assert database.rows(f"SELECT made_by FROM version WHERE entry_id = '{marker_id}'") == [("new@example.org",)]
+    later_id = database.put(database.enroll(), "later", 1)
+    database.sql(
+        f"UPDATE version SET made_by = '{alice.email}', created_at = {database.run(now) + HOUR}"
+        f" WHERE entry_id = '{later_id}'"
+    )
+    run_maintenance(database)
+    assert database.rows(f"SELECT entry_id FROM version WHERE made_by = '{alice.email}'") == [(later_id,)]
+
+
+def test_auto_free_deletes_many_items_in_steps(database: Meta) -> None:
+    size = 3 * ITEMS_PER_STEP
+    owner = database.enroll(quota=size)
+    database.run(auto_free.choose, owner, is_on=True)
+    database.sql(large_folder.trash_each_statement(make_folder(database, owner, size)))
+    database.put(owner, "new", size - 10)
+    assert database.used(owner.account_id)[0] > size
+    run_maintenance(database)
+    check_ledger(database, owner, size)
+    assert count(database, "entry WHERE trashed_at IS NOT NULL") in {10, 11}
+
+
+def test_many_displaced_files_follow_their_restored_folder(database: Meta, alice: Caller) -> None:
+    folder_id = database.mkdir(alice, "folder")
+    file_count = displaced.FOLLOWERS_PER_STEP + 2
+    file_ids = [database.put(alice, f"{number}", 1, parent_id=folder_id) for number in range(file_count)]
+    for entry_id in (*file_ids, folder_id):
+        database.run(changes.trash, alice, entry_id)
+    for entry_id in (*file_ids, folder_id):
+        database.run(trash.restore, alice, entry_id, trash.RestoreTarget(None, resolves_conflicts=True), LIMITS)
+    assert count(database, f"entry WHERE parent_id = '{folder_id}'") == displaced.FOLLOWERS_PER_STEP
+    run_maintenance(database)
+    assert count(database, f"entry WHERE parent_id = '{folder_id}'") == file_count
+
+
+def test_imported_mark_hides_all_copies_in_steps(database: Meta, alice: Caller) -> None:
+    photo_id = find(database, make_folder(database, alice, 256), "inner", "last.jpg")
+    applied = asyncio.run(Hiding(database.database).import_marks(alice, [ImportedMarks(photo_id, is_hidden=True)]))
+    assert len(applied.hidden_ids) == count(database, "entry WHERE is_hidden") == 256
+
+
+def test_move_between_drives_notices_files_added_during_its_copy(database: Meta, alice: Caller) -> None:
+    folder_id = make_folder(database, alice, TWO_STEPS)
+    with pytest.raises(folder_copies.CopyNeedsSteps) as large:
+        database.run(copying.copy, alice, folder_id, CopyTo("", "copy"), LIMITS, KEEP)
+    database.put(alice, "elsewhere", 1)
+    database.run(folder_copies.check_source_unchanged, large.value.request)
+    database.put(alice, "new", 1, parent_id=find(database, folder_id, "inner"))
+    with pytest.raises(CopyInterrupted):
+        database.run(folder_copies.check_source_unchanged, large.value.request)
