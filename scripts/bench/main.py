@@ -34,7 +34,7 @@ PARTS = ("near", "peers", "zip", "far")
 CROWD_PARTS = ("evening", "units", "home")
 SCALE_PARTS = ("gateways", "upkeep", "views")
 LOG_PARTS = ("saves", "day", "recovery")
-RESTORE_PARTS = ("sqlite", "postgres")
+DATABASE_PARTS = ("sqlite", "postgres")
 RELEASE_0_5_0 = "ab349c22"
 RELEASE_0_6_0 = "0e1ede37"
 DEFAULT_BASELINES = {"crowd": RELEASE_0_5_0, "dav": RELEASE_0_5_0, "restore": RELEASE_0_6_0}
@@ -69,12 +69,14 @@ def build_parser() -> argparse.ArgumentParser:
     parser.add_argument("--rounds", type=positive, help="of which the median counts (3; for dav 1)")
     parser.add_argument("--disk", type=Path, default=default_disk(), help="where the nodes' chunks lie (%(default)s)")
     parser.add_argument("--peers", type=Path, help="a folder with weed, minio and curl 8, if they are not in PATH")
-    all_parts = PARTS + CROWD_PARTS + SCALE_PARTS + LOG_PARTS + RESTORE_PARTS
+    all_parts = PARTS + CROWD_PARTS + SCALE_PARTS + LOG_PARTS + DATABASE_PARTS
     parser.add_argument(
-        "--parts", nargs="+", choices=all_parts, help="of the main table, crowd, scale, log or restore (all)"
+        "--parts", nargs="+", choices=all_parts, help="of the main table, crowd, scale, log, restore or large (all)"
     )
     parser.add_argument(
-        "--rows", type=positive, help="generated files of --only scale, calls, export, log (100000), restore (200000)"
+        "--rows",
+        type=positive,
+        help="generated files of --only scale, calls, large, export, log (100000), restore (200000)",
     )
     parser.add_argument(
         "--baseline",
@@ -121,7 +123,13 @@ def arguments(words: list[str]) -> argparse.Namespace:
         )
     if options.baseline is None:
         options.baseline = DEFAULT_BASELINES.get(options.only, "")
-    parts_by_benchmark = {"crowd": CROWD_PARTS, "scale": SCALE_PARTS, "log": LOG_PARTS, "restore": RESTORE_PARTS}
+    parts_by_benchmark = {
+        "crowd": CROWD_PARTS,
+        "scale": SCALE_PARTS,
+        "log": LOG_PARTS,
+        "restore": DATABASE_PARTS,
+        "large": DATABASE_PARTS,
+    }
     parts = parts_by_benchmark.get(options.only, PARTS)
     options.parts = options.parts or parts
     if not set(options.parts) <= set(parts):
@@ -174,6 +182,15 @@ def measure_calls(options: argparse.Namespace) -> int:
     with folder_in(options.disk) as disk:
         figures = calls.measure(disk, options.rows, options.repeats)
     print(json.dumps(figures) if options.json else calls.table(figures, options.rows))
+    return 0
+
+
+def measure_large(options: argparse.Namespace) -> int:
+    from bench import large
+
+    with folder_in(options.disk) as disk:
+        figures = large.measure(disk, options)
+    print(json.dumps({"figures": [asdict(one) for one in figures]}) if options.json else large.table(figures))
     return 0
 
 
@@ -310,6 +327,7 @@ BENCHMARKS: dict[str, Callable[[argparse.Namespace], int]] = {
     "dav": transfers,
     "scale": measure_scale,
     "calls": measure_calls,
+    "large": measure_large,
     "photos": transfers,
     "statements": measure_files,
     "export": measure_files,

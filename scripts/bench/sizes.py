@@ -69,6 +69,12 @@ SIZES: dict[str, dict[str, Size]] = {
         "status_calls": Size(full=100, tiny=2),
         "view_calls": Size(full=11, tiny=1),
     },
+    "large": {
+        "rows": Size(full=100_000, tiny=300),
+        "marked_photos": Size(full=80, tiny=2),
+        "copies_of_each": Size(full=256, tiny=3),
+        "similar_names": Size(full=1000, tiny=3),
+    },
     "calls": {"rows": ROWS, "repeats": Size(full=21, tiny=1)},
     "statements": {
         "rest_s": Size(full=60, tiny=0.1),

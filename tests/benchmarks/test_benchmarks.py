@@ -18,7 +18,7 @@ pytestmark = pytest.mark.slow
 # These have tests of their own. That of "start" is in tests/executable, because it needs the executable.
 TESTED_APART = {MAIN_TABLE, "crowd", "dav", "start"}
 WITH_BROWSER = {"web", "photos"}
-WITHOUT_ROOT = {"idle", "web", "export", "photos", "scale", "calls", "statements", "month", "restore"}
+WITHOUT_ROOT = {"idle", "web", "export", "photos", "scale", "calls", "large", "statements", "month", "restore"}
 FIGURE = r"\d[\d,.]*"
 
 

@@ -1,0 +1,235 @@
+"""Measure how long another user waits during each large operation, and how much memory the gateway needs for it.
+
+The files are clones of a real photo, inserted by SQL. The gateway is restarted before each operation, so that it can't
+reuse memory from an earlier one. A measurement includes the background work that the operation leaves behind.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+import sys
+import threading
+import time
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack, closing
+from dataclasses import dataclass
+from functools import partial
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import requests
+
+from environment import ROOT, say
+
+sys.path.insert(0, str(ROOT / "tests"))
+
+from cloudgrpc.meta.models import new_id
+from cloudgrpc.pb import cloud_storage_pb2 as pb
+from support import large_folder, media_files
+from support.clients.admin_cli import admin_key
+from support.clients.dav_client import Dav
+from support.cluster import Cluster
+from support.program import free_port
+from support.reaper import Reaper
+from support.servers.postgres import Postgres
+
+if TYPE_CHECKING:
+    import argparse
+    from collections.abc import Callable, Iterator
+
+    from support.clients.grpc_user import User
+
+    _Operation = tuple[str, Callable[[], object]]
+
+LAUNCHER = Path(__file__).with_name("write_timer.py")
+TIMEOUT_S = 1800
+BYSTANDER_PAUSE_S = 0.05
+POLL_S = 0.5
+FILES_PER_FOLDER = 1000
+
+# Google cuts the name of a sidecar file after 46 characters, so this one fits every photo whose name begins with it.
+TRUNCATED_NAME = "Holiday at the seaside with the whole family n"
+
+BACKGROUND_WORK = """SELECT 1 FROM job WHERE kind IN ('copy', 'deletion', 'continuation', 'side_file')
+    UNION ALL SELECT 1 FROM entry WHERE purged_at IS NOT NULL LIMIT 1"""
+
+
+@dataclass(frozen=True)
+class Figures:
+    database: str
+    operation: str
+    reply_s: float
+    longest_wait_s: float
+    # The gateway's CPU time in its longest write transaction. On PostgreSQL, the server's own time is missing.
+    longest_write_cpu_s: float
+    extra_memory_mb: float
+
+
+def measure(disk: Path, options: argparse.Namespace) -> list[Figures]:
+    figures = []
+    for part in options.parts:
+        with ExitStack() as cleanup:
+            database = None
+            if part == "postgres":
+                server = Postgres(cleanup.enter_context(closing(Reaper())))
+                cleanup.callback(server.stop)
+                database = server.fresh_database()
+            cluster = Cluster(
+                disk / part, 1, capacity_gb=100, database=database, quick=False, as_deployed=True, web_port=free_port()
+            )
+            cleanup.enter_context(closing(cluster)).start()
+            bystander = cluster.enroll("bystander@example.org")
+            for operations in (_folder_operations, _photo_operations):
+                for name, operation in operations(cluster, options):
+                    figures.append(_measure_one(cluster, bystander, name, operation))
+                    say(_row(figures[-1]))
+    return figures
+
+
+def table(figures: list[Figures]) -> str:
+    heading = "| operation | database | reply, s | longest wait, s | longest write, s of CPU | extra memory, MB |"
+    return "\n".join([heading, "|---" * 6 + "|", *map(_row, figures)])
+
+
+def _row(one: Figures) -> str:
+    times = f"{one.reply_s:.1f} | {one.longest_wait_s:.2f} | {one.longest_write_cpu_s:.2f}"
+    return f"| {one.operation} | {one.database} | {times} | {one.extra_memory_mb:.0f} |"
+
+
+def _folder_operations(cluster: Cluster, options: argparse.Namespace) -> Iterator[_Operation]:
+    """Yield the operations on a folder of `options.rows` files and subfolders. Run each before you take the next."""
+    owner = cluster.enroll("owner@example.org")
+    member = cluster.enroll("member@example.org")
+    shared_id = owner.mkdir("shared")
+    owner.share(shared_id, member.email, "write")
+    folder_id = owner.mkdir("photos", shared_id)
+    subfolder_ids = [owner.mkdir(f"{number}", folder_id) for number in range(0, options.rows, FILES_PER_FOLDER)]
+    say(f"generating {options.rows:,} files and folders …")
+    _clone_photo(owner, subfolder_ids, options.rows - len(subfolder_ids))
+    files, history, token = cluster.files, cluster.history, owner.token
+
+    copy = pb.CopyFileRequest(session_token=token, file_id=folder_id, new_name="copy")
+    yield "copy a folder", partial(files.CopyFile, copy, timeout=TIMEOUT_S)
+    yield "move it to another drive by WebDAV", partial(_move, Dav(member), f"/shared/{owner.email}/shared/photos")
+    restore = pb.RestoreFileRequest(session_token=token, file_id=folder_id)
+    yield "restore it from the trash", partial(history.RestoreFile, restore, timeout=TIMEOUT_S)
+    delete = pb.DeleteFileRequest(session_token=token, file_id=folder_id, permanent=True)
+    yield "delete it permanently", partial(files.DeleteFile, delete, timeout=TIMEOUT_S)
+
+    _trash_each_file(owner, "/copy")
+    empty = pb.EmptyTrashRequest(session_token=token)
+    yield "empty a trash of single files", partial(history.EmptyTrash, empty, timeout=TIMEOUT_S)
+
+    _trash_each_file(member, "/moved")
+    remove = pb.RemoveUserRequest(admin_key=admin_key(cluster), user=member.email, confirmation=member.email)
+    yield "delete an account with such a trash", partial(cluster.admin.RemoveUser, remove, timeout=TIMEOUT_S)
+
+
+def _photo_operations(cluster: Cluster, options: argparse.Namespace) -> Iterator[_Operation]:
+    user = cluster.enroll("photographer@example.org")
+    marks = [
+        pb.PhotoMarks(
+            file_id=_clone_photo(user, [user.mkdir(f"{number}")], options.copies_of_each, padding=number),
+            is_hidden=True,
+        )
+        for number in range(options.marked_photos)
+    ]
+    request = pb.ImportPhotoMarksRequest(session_token=user.token, photos=marks)
+    name = f"import marks for {options.marked_photos} photos with {options.copies_of_each} copies each"
+    yield name, partial(cluster.files.ImportPhotoMarks, request, timeout=TIMEOUT_S)
+
+    folder_id = user.mkdir("Takeout")
+    _clone_photo(user, [folder_id], options.similar_names, name=TRUNCATED_NAME)
+    content = json.dumps({"photoTakenTime": {"timestamp": "1500000000"}, "archived": True}).encode()
+    name = f"upload a sidecar file that fits {options.similar_names:,} photos"
+    yield name, partial(user.upload, f"{TRUNCATED_NAME}.json", content, folder=folder_id)
+
+
+def _clone_photo(user: User, folder_ids: list[str], count: int, name: str = "photo-", padding: int = 0) -> str:
+    """Fill folders with `count` identical photos, and return the ID of one. `padding` varies the file size."""
+    cluster = user.cluster
+    content = media_files.jpeg(size=(16, 16)) + bytes(padding)
+    file_id: str = user.upload(f"{name}first.jpg", content, folder=folder_ids[0]).file_id
+    cluster.wait(lambda: not cluster.rows("SELECT 1 FROM job WHERE kind = 'preview'"), what="the preview")
+    large_folder.execute(cluster, large_folder.clone_statements(file_id, folder_ids, count - 1, name))
+    return file_id
+
+
+def _trash_each_file(user: User, path: str) -> None:
+    subfolders = user.ls(user.resolve(path).folder.folder_id).folders
+    large_folder.execute(user.cluster, [large_folder.trash_each_statement(one.folder_id) for one in subfolders])
+
+
+def _move(dav: Dav, path: str) -> None:
+    with requests.Session() as session:
+        session.trust_env = False
+        headers = {"Destination": f"{dav.address}/moved"}
+        credentials = dav.user.email, dav.key
+        session.request(
+            "MOVE", dav.address + path, headers=headers, auth=credentials, timeout=TIMEOUT_S
+        ).raise_for_status()
+
+
+def _measure_one(cluster: Cluster, bystander: User, name: str, operation: Callable[[], object]) -> Figures:
+    write_times = cluster.logs / "write-times"
+    _restart_gateway(cluster, write_times)
+    bystander.mkdir(new_id())
+    write_times.write_text("0\n")
+    # Writing 5 resets the process's peak memory.
+    Path(f"/proc/{cluster.gateway.pid}/clear_refs").write_text("5")
+    memory_before_mb = _peak_memory_mb(cluster)
+
+    is_finished = threading.Event()
+    with ThreadPoolExecutor(1) as pool:
+        longest_wait = pool.submit(_measure_longest_wait_s, bystander, is_finished)
+        try:
+            began_s = time.monotonic()
+            operation()
+            reply_s = time.monotonic() - began_s
+            _wait_until_empty(cluster, BACKGROUND_WORK)
+        finally:
+            is_finished.set()
+    return Figures(
+        database="PostgreSQL" if cluster.database else "SQLite",
+        operation=name,
+        reply_s=reply_s,
+        longest_wait_s=longest_wait.result(),
+        longest_write_cpu_s=max(map(float, write_times.read_text().split())),
+        extra_memory_mb=_peak_memory_mb(cluster) - memory_before_mb,
+    )
+
+
+def _restart_gateway(cluster: Cluster, write_times: Path) -> None:
+    # Sending the generated rows to the change log isn't part of any operation.
+    _wait_until_empty(cluster, "SELECT 1 FROM change_mark WHERE is_urgent LIMIT 1")
+    cluster.stop_gateway()
+    if cluster.database:
+        large_folder.execute(cluster, ["ANALYZE"])
+    os.environ["WRITE_TIMES"] = str(write_times)
+    cluster.start_gateway(launcher=LAUNCHER)
+
+
+def _wait_until_empty(cluster: Cluster, query: str) -> None:
+    deadline_s = time.monotonic() + TIMEOUT_S
+    while cluster.rows(query):
+        if time.monotonic() > deadline_s:
+            raise TimeoutError(f"still not empty: {query}\n{cluster.tail()}")
+        time.sleep(POLL_S)
+
+
+def _measure_longest_wait_s(bystander: User, is_finished: threading.Event) -> float:
+    """Create folders until the operation has finished, and return the longest time that one took."""
+    longest_s = 0.0
+    while True:
+        began_s = time.monotonic()
+        bystander.mkdir(new_id())
+        longest_s = max(longest_s, time.monotonic() - began_s)
+        if is_finished.wait(BYSTANDER_PAUSE_S):
+            return longest_s
+
+
+def _peak_memory_mb(cluster: Cluster) -> float:
+    status = Path(f"/proc/{cluster.gateway.pid}/status").read_text()
+    return int(re.findall(r"^VmHWM:\s+(\d+) kB$", status, re.MULTILINE)[0]) * 1024 / 1_000_000
