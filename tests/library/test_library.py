@@ -13,6 +13,7 @@ import uuid
 import zipfile
 from contextlib import suppress
 from datetime import UTC, datetime, timedelta
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -274,6 +275,28 @@ def test_versions_and_the_trash_bring_contents_back(drive: Drive) -> None:
     assert drive.restore(next(drive.trash()), "/back/") == "/back/a"
     drive.remove("/back", recursive=True)
     assert (drive.storage().used_bytes, drive.empty_trash()) == (3, 3)
+
+
+def test_deletions_accept_only_current_change_token(drive: Drive) -> None:
+    def change_everything() -> None:
+        drive.write_bytes("a", b"12")
+        drive.write_bytes("trashed", b"123")
+        drive.remove("trashed")
+
+    for _ in range(2):
+        change_everything()
+    for preview, delete in (
+        (lambda: next(one for one in drive.versions("a") if one.number == 1), partial(drive.remove_version, "a", 1)),
+        (drive.preview_remove_older_versions, drive.remove_older_versions),
+        (drive.preview_empty_trash, drive.empty_trash),
+        (partial(drive.preview_remove, "a"), partial(drive.remove, "a", permanent=True)),
+    ):
+        stale = preview()
+        change_everything()
+        with pytest.raises(errors.PreconditionFailed):
+            delete(if_match=stale.change_token)
+        delete(if_match=preview().change_token)
+    assert drive.storage().used_bytes == drive.preview_empty_trash().size_bytes == 3
 
 
 def test_a_program_answers_the_shares_of_somebody_new(calm: Cluster, user: User, drive: Drive) -> None:

@@ -115,6 +115,8 @@ def with_id(name: str, messages: Sequence[Message], entry_id: str) -> list[Messa
     """Return copies of the messages with this ID in every field that accepts an ID."""
     if name == "SharingService/CreateLink":  # it takes only one of file_id, file_ids and album_id
         return with_fields(messages, file_id=entry_id)
+    if name == "HistoryService/PreviewDeletion":  # it takes only one field, and skips unknown file_ids
+        return with_fields(messages, older_versions_of=entry_id)
     fields = dict.fromkeys(ID_FIELDS, entry_id)
     if name == "SharingService/UnshareFile":
         del fields["file_id"]  # the request must contain either file_id or share_token
