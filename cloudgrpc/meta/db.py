@@ -95,7 +95,11 @@ OLDEST_SQLITE = (3, 35, 5)
 
 # Without "fullfsync", macOS leaves commits in the drive's cache. SQLite uses fsync where a volume refuses it.
 DURABLE = {"synchronous": "full", "fullfsync": 1}
-PRAGMAS = {**DURABLE, "journal_mode": "wal", "foreign_keys": 1, "cache_size": -64_000}
+
+# Every commit empties the page caches of all other connections, so only the writer gains much from a large one.
+READER_CACHE_KIB = 12_000
+WRITER_CACHE_KIB = 64_000
+PRAGMAS = {**DURABLE, "journal_mode": "wal", "foreign_keys": 1, "cache_size": -READER_CACHE_KIB}
 
 # The value that `PRAGMA temp_store` returns for MEMORY.
 TEMP_STORE_MEMORY = 2
@@ -389,6 +393,7 @@ def _commit_together(
         if engine.connect(reuse_if_open=True):
             # MEMORY by default, because otherwise each savepoint would write its pages to a file.
             DATABASE.execute_sql(f"PRAGMA temp_store = {temp_store}")
+            DATABASE.execute_sql(f"PRAGMA cache_size = -{WRITER_CACHE_KIB}")
         with engine.atomic() as transaction:
             answers = _run_batch(engine, transaction, calls)
             _apply_entry_changes(engine.connection())  # type: ignore[no-untyped-call]

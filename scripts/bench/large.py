@@ -81,7 +81,7 @@ def measure(disk: Path, options: argparse.Namespace) -> list[Figures]:
             )
             cleanup.enter_context(closing(cluster)).start()
             bystander = cluster.enroll("bystander@example.org")
-            for operations in (_folder_operations, _photo_operations):
+            for operations in (_photo_operations, _folder_operations):
                 for name, operation in operations(cluster, options):
                     figures.append(_measure_one(cluster, bystander, name, operation))
                     say(_row(figures[-1]))

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from cloudgrpc.meta.db import PRAGMAS, READERS
+from cloudgrpc.meta.db import READER_CACHE_KIB, READERS, WRITER_CACHE_KIB
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.grpc_user import CALL_S
 from support.large_folder import FILE_BYTES, fill
@@ -30,8 +30,8 @@ PAGE = 1000
 MAX_GROWTH_MIB = 40
 
 # The readers, the writer and the event loop each have a connection to SQLite, with a cache of pages. Which of these
-# caches fill up depends on the order of the threads. The setting is negative, which means KiB.
-PAGE_CACHES_MIB = {"sqlite": (READERS + 2) * -PRAGMAS["cache_size"] / 1024, "postgres": 0}
+# caches fill up depends on the order of the threads.
+PAGE_CACHES_MIB = {"sqlite": ((READERS + 1) * READER_CACHE_KIB + WRITER_CACHE_KIB) / 1024, "postgres": 0}
 
 
 @pytest.mark.parametrize("engine", ["sqlite", "postgres"])

@@ -19,7 +19,7 @@ from cloudgrpc.meta import bulk
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.database import copy_target
 from cloudgrpc.meta.database.backup import name_of
-from cloudgrpc.meta.db import PRAGMAS, is_postgres, require_temp_files
+from cloudgrpc.meta.db import WRITER_CACHE_KIB, is_postgres, require_temp_files
 from cloudgrpc.meta.files.models import Entry, Extent, Version
 from cloudgrpc.meta.models import DATABASE, Table, key_of
 from cloudgrpc.meta.nodes.models import Node
@@ -126,7 +126,7 @@ class _SqliteLoader:
         DATABASE.execute_sql(f"PRAGMA cache_size = -{SORTING_CACHE_KIB}")
         for statement in statements:
             DATABASE.execute_sql(statement)
-        DATABASE.execute_sql(f"PRAGMA cache_size = {PRAGMAS['cache_size']}")
+        DATABASE.execute_sql(f"PRAGMA cache_size = -{WRITER_CACHE_KIB}")
 
     @staticmethod
     def _insert_values(target: str, rows: Rows, *, keeps_existing: bool) -> None:

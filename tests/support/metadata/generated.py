@@ -6,7 +6,7 @@ import hashlib
 from typing import Any
 
 from cloudgrpc.meta import bulk
-from cloudgrpc.meta.db import PRAGMAS, is_postgres, lift_timeouts
+from cloudgrpc.meta.db import WRITER_CACHE_KIB, is_postgres, lift_timeouts
 from cloudgrpc.meta.models import DATABASE
 
 FILE_BYTES, CHUNKS, FOLDER_FILES = 9_999_999, 3, 100  # CHUNKS for each file
@@ -51,4 +51,4 @@ def files(account_id: str, first: int, end: int, nodes: int) -> None:
             statement = f"INSERT INTO {into} {SERIES} SELECT {selected}"
             DATABASE.execute_sql(statement.format(account_id=account_id, first=first, end=end, nodes=nodes))
     if not is_postgres():
-        DATABASE.execute_sql(f"PRAGMA cache_size = {PRAGMAS['cache_size']}")
+        DATABASE.execute_sql(f"PRAGMA cache_size = -{WRITER_CACHE_KIB}")
