@@ -77,10 +77,10 @@ class LargeOperations:
         await self._db.run(continuations.run, subject, self._steps)
 
     async def _copy_in_steps(self, folder_copy: FolderCopy, request: Callable[[Draft | None], T]) -> T:
-        originals = await self._db.read(folder_copies.list_originals, folder_copy.source)
-        draft = await self._db.run(copying.begin_draft, folder_copy, len(originals))
+        listing = await self._db.read(folder_copies.list_originals, folder_copy.source)
+        draft = await self._db.run(copying.begin_draft, folder_copy, listing.entry_count)
         try:
-            for batch in folder_copies.split_into_steps(originals):
+            for batch in listing.batches():
                 draft.add(await self._db.run(folder_copies.take_step, draft, batch))
             return await self._db.run(partial(request, draft))
         except BaseException:

@@ -113,7 +113,7 @@ def test_row_limit_rejects_oversized_transaction(database: Meta, alice: Caller) 
         pytest.skip("only SQLite counts rows")
     source = database.run(tree.reach, alice, make_folder(database, alice, MANY))
     request = folder_copies.FolderCopy(alice, source, source, "copy", False, 0, 0, 0)
-    originals = database.read(folder_copies.list_originals, source)
+    originals = [one for batch in database.read(folder_copies.list_originals, source).batches() for one in batch]
     with pytest.raises(row_limit.TooManyRowsChanged):
         database.run(folder_copies.fill, folder_copies.Draft(request, database.mkdir(alice, "copy")), originals)
     assert "folder_copies.fill" in row_limit.take_violations()

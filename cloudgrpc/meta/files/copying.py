@@ -194,7 +194,8 @@ def _copy_folder(person: Person, source: Reached, target: Reached, name: str) ->
         raise CopyNeedsSteps(request)
     quota.add(target.owner_id, items.NEW_FOLDER, actor_id=person.account_id)
     draft = Draft(request, _make_top(source, target, name, target.entry_id))
-    draft.add(folder_copies.fill(draft, folder_copies.list_originals(source)))
+    for batch in folder_copies.list_originals(source).batches():
+        draft.add(folder_copies.fill(draft, batch))
     return _result_of(draft)
 
 

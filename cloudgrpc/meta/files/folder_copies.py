@@ -14,6 +14,7 @@ from dataclasses import dataclass, field, replace
 from functools import cache
 from typing import TYPE_CHECKING, Any
 
+import msgspec
 from peewee import JOIN, fn
 
 from cloudgrpc.core import jobs
@@ -30,15 +31,14 @@ from cloudgrpc.meta.files.models import Entry, EntryChange, Version
 from cloudgrpc.meta.files.names import name_columns
 from cloudgrpc.meta.files.new_versions import Twin, add_copies
 from cloudgrpc.meta.jobs import queue
-from cloudgrpc.meta.models import new_id
-from cloudgrpc.meta.prepared import records
+from cloudgrpc.meta.models import DATABASE, new_id
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping, Sequence
+    from collections.abc import Iterable, Iterator, Mapping, Sequence
 
     from cloudgrpc.meta.files.tree import Person, Reached
 
-# A folder that is copied may contain this many files and folders. Their list takes about 50 MB.
+# A folder that is copied may contain this many files and folders. Their list takes about 18 MB.
 MAX_ENTRIES = 100_000
 
 # With the triggers' rows, each file changes about 30 rows, and each of its chunks two more.
@@ -72,8 +72,7 @@ class CopyNeedsSteps(Exception):
         self.request = request
 
 
-@dataclass(frozen=True, slots=True)
-class Original:
+class Original(msgspec.Struct, frozen=True, array_like=True):
     """A file or folder inside the source, as it was when the source was listed."""
 
     entry_id: str
@@ -82,6 +81,23 @@ class Original:
     # None for a folder.
     version_id: str | None
     size_bytes: int
+
+
+_BATCH_DECODER = msgspec.msgpack.Decoder(list[Original])
+
+
+class Listing:
+    """The contents of a folder, split into steps. They're packed, which saves over half of the memory."""
+
+    def __init__(self, originals: Iterable[Original]) -> None:
+        self.entry_count = 0
+        self._packed_batches = []
+        for batch in _split_into_steps(originals):
+            self.entry_count += len(batch)
+            self._packed_batches.append(msgspec.msgpack.encode(batch))
+
+    def batches(self) -> Iterator[list[Original]]:
+        return map(_BATCH_DECODER.decode, self._packed_batches)
 
 
 @dataclass(frozen=True)
@@ -123,23 +139,23 @@ def needs_steps(request: FolderCopy) -> bool:
     return request.source_bytes > BYTES_PER_STEP or tree.contain_more_than([request.source.entry_id], ENTRIES_PER_STEP)
 
 
-def list_originals(source: Reached) -> list[Original]:
+def list_originals(source: Reached) -> Listing:
     """Return everything below a folder, parents before their children. Raises: CopyTooLarge."""
     if tree.contain_more_than([source.entry_id], MAX_ENTRIES):
         raise CopyTooLarge(name=source.name, most=MAX_ENTRIES)
     prefer_indexes()
     found = tree.below(Entry.entry_id == source.entry_id)
-    size_bytes = fn.COALESCE(Version.size_bytes, 0).alias("size_bytes")
+    size_bytes = fn.COALESCE(Version.size_bytes, 0)
     query = (
         tree.entries_of(found, Entry.entry_id, Entry.parent, Entry.name, Entry.version_id, size_bytes)
         .join(Version, JOIN.LEFT_OUTER, on=(Version.version_id == Entry.version_id))
         .where(found.c.step > 0)
         .order_by(found.c.step)
     )
-    return records(Original, query)
+    return Listing(Original(*row) for row in DATABASE.execute(query))
 
 
-def split_into_steps(originals: Sequence[Original]) -> Iterator[list[Original]]:
+def _split_into_steps(originals: Iterable[Original]) -> Iterator[list[Original]]:
     batch: list[Original] = []
     batch_bytes = 0
     for original in originals:
