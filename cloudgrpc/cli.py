@@ -73,22 +73,22 @@ VIEWS = ("status", "users", "nodes", "payments", "events", "monitor")
 DECODER = "decode-previews"
 
 SANDBOX = "cloudgrpc.servers.demo.campay_sandbox"
-DESCRIPTION = """A self-hosted cloud drive for cheap phones, costly data and an operator who
-is no engineer.
+DESCRIPTION = """Self-hosted cloud storage, built for low-cost phones, expensive data and
+admins who aren't engineers.
 
-Try it all on this machine:   cloudgrpc demo-cluster
-then, in another terminal:    cloudgrpc shell
-or one command of the shell:  cloudgrpc ls
-Open a drive on a server:     cloudgrpc setup
+Try it on this machine:       cloudgrpc demo-cluster
+Then, in another terminal:    cloudgrpc shell
+Or run one shell command:     cloudgrpc ls
+Set up a server:              cloudgrpc setup
 """
 GATEWAY_HELP = (
-    "gateway to connect to, or several with commas between"
-    " (default: that of the settings, else of the last sign-in, else 127.0.0.1:50051)"
+    "gateway to connect to, or a comma-separated list (default: the one in your settings, then the one you last signed "
+    "in to, then 127.0.0.1:50051)"
 )
 EXIT_CODES = """exit codes:
-  0 done   1 failed   2 wrong usage or settings   3 copies are missing   4 data is lost (3 and 4: health reports)
-  10 unavailable   11 not signed in   12 not found   13 already exists
-  14 bad input   15 not possible now   16 conflict   17 too slow   18 data loss   19 not allowed   20 over a limit
+  0 success   1 failure   2 invalid usage or settings   3 missing copies   4 data lost (3 and 4: health reports)
+  10 unavailable   11 not signed in   12 not found   13 already exists   14 invalid input
+  15 not possible now   16 conflict   17 timed out   18 data loss   19 not allowed   20 limit exceeded
   130 interrupted
 """
 
@@ -245,7 +245,7 @@ def _with_role(parser: argparse.ArgumentParser, argv: Sequence[str]) -> Sequence
 
     for close in difflib.get_close_matches(words[0], [*MODULES, *ABOUT, *commands, *VIEWS], n=1):
         meant = f"admin {close}" if close in VIEWS else close
-        parser.error(f"there is no command {words[0]!r}; did you mean: cloudgrpc {meant}")
+        parser.error(f"unknown command {words[0]!r}; did you mean: cloudgrpc {meant}")
     return argv
 
 
@@ -267,7 +267,7 @@ def _subcommand_parsers() -> dict[tuple[str, str], argparse.ArgumentParser]:
 
 def _help(parser: argparse.ArgumentParser, role: str) -> NoReturn:
     parser.parse_args([role, "--help"])
-    raise AssertionError("--help ends the process")
+    raise AssertionError("--help always exits the process")
 
 
 def _print_error(error: CloudError) -> int:
@@ -306,7 +306,9 @@ def _common_flags() -> argparse.ArgumentParser:
     common.add_argument("--config", metavar="FILE", type=Path, help="settings file (default: ./config.toml)")
     common.add_argument("--data-dir", metavar="DIR", help="data folder (default: ./cloudgrpc-data)")
     common.add_argument(
-        "--log-level", choices=["debug", "info", "warning", "error"], help="least severe messages to log on stderr"
+        "--log-level",
+        choices=["debug", "info", "warning", "error"],
+        help="minimum severity of messages logged to stderr",
     )
     # demo-cluster starts its child processes with this flag, so that they end when it ends, even if it is killed.
     common.add_argument("--exit-with-parent", action="store_true", help=argparse.SUPPRESS)
@@ -317,9 +319,11 @@ def _add_gateway(roles: argparse._SubParsersAction[argparse.ArgumentParser], com
     gateway = roles.add_parser(
         "gateway",
         parents=[common],
-        help="run the gateway, the server for browsers, clients and storage nodes",
-        description="Serve clients and storage nodes by gRPC, and the drive's page for browsers on [web] port"
-        " (default: 8080). The page's address is printed at start.",
+        help="run the gateway, which serves browsers, clients and storage nodes",
+        description=(
+            "Serve clients and storage nodes over gRPC, and serve the web app on [web] port (default: 8080). The web "
+            "app's URL is printed at startup."
+        ),
     )
     gateway.add_argument("--host", help="address to listen on (default: 127.0.0.1)")
     gateway.add_argument("--port", type=int, help="port to listen on (default: 50051)")
@@ -330,50 +334,58 @@ def _add_node(roles: argparse._SubParsersAction[argparse.ArgumentParser], common
         "node",
         parents=[common],
         help="run a storage node",
-        description="""Run a storage node. It stores chunks in DIR/node_storage_ID/ or in an object
-store, and joins the gateway as soon as that is reachable.""",
+        description="""Run a storage node. The node stores chunks in DIR/node_storage_ID/ or in an
+object store, and joins the cluster as soon as the gateway is reachable.""",
         epilog="examples:\n  cloudgrpc node node1 9001 2\n  cloudgrpc node node4 9004 5 --host 192.0.2.14 --join -",
         formatter_class=argparse.RawDescriptionHelpFormatter,
     )
-    node.add_argument("node_id", metavar="ID", help="name of the node in the cluster, such as node1")
+    node.add_argument("node_id", metavar="ID", help="the node's name in the cluster, such as node1")
     node.add_argument("port", metavar="PORT", type=int, help="port to listen on, such as 9001")
-    node.add_argument("capacity_gb", metavar="CAPACITY_GB", type=numbers.decimal, help="most storage to use, in GB")
+    node.add_argument("capacity_gb", metavar="CAPACITY_GB", type=numbers.decimal, help="maximum storage to use, in GB")
     node.add_argument(
         "--host",
         default="127.0.0.1",
-        help="address to listen on, at which the gateway and other nodes reach this node; if the gateway cannot, the"
-        " node serves through connections that it opens itself (default: 127.0.0.1)",
+        help=(
+            "address to listen on, which the gateway and other nodes use to reach this node; if the gateway can't "
+            "reach it, the node uses outbound connections instead (default: 127.0.0.1)"
+        ),
     )
     node.add_argument(
         "--store",
         metavar="URL",
-        help="keep the chunks in an object store: s3://BUCKET/PREFIX, gs://BUCKET/PREFIX or az://CONTAINER/PREFIX;"
-        " its address and credentials are the settings in [store]",
+        help=(
+            "store chunks in an object store: s3://BUCKET/PREFIX, gs://BUCKET/PREFIX or az://CONTAINER/PREFIX; set its "
+            "endpoint and credentials in [store]"
+        ),
     )
     node.add_argument("--cpus", type=int, metavar="N", help="number of CPU cores to report (default: all)")
     node.add_argument(
         "--zone",
         metavar="ZONE",
-        help="failure domain, such as a rack or a site; copies are spread over zones (default: this machine)",
+        help="failure domain, such as a rack or site; copies are spread across zones (default: this machine)",
     )
     node.add_argument(
         "--http-port",
         metavar="P",
         type=int,
-        help="port for /metrics, /healthz and /readyz over HTTP (default: none)",
+        help="HTTP port for /metrics, /healthz and /readyz (default: none)",
     )
     node.add_argument(
         "--gateway",
         metavar="HOST:PORT",
-        help="the gateway to join (default: 127.0.0.1:50051), or several with commas between;"
-        " a node with a certificate lists their ports for nodes",
+        help=(
+            "gateway to join, or a comma-separated list (default: 127.0.0.1:50051); if this node has a certificate, "
+            "use each gateway's node port"
+        ),
     )
     node.add_argument(
         "--join",
         metavar="-|FILE",
-        help="join a cluster that uses certificates; needed once. The join code comes from cloudgrpc certs invite."
-        " With - it is asked for, or read from standard input; otherwise it is read from FILE. Do not put the code on"
-        " the command line, where every local user can see it",
+        help=(
+            "join a cluster that uses certificates (only needed once). Get a join code with cloudgrpc certs invite. "
+            "Use - to enter the code at a prompt or read it from standard input, or FILE to read it from a file. Don't "
+            "put the code on the command line, where any local user can see it"
+        ),
     )
 
 
@@ -381,14 +393,14 @@ def _add_shell(roles: argparse._SubParsersAction[argparse.ArgumentParser], commo
     shell = roles.add_parser(
         "shell",
         parents=[common],
-        help="work with your files, at a prompt or with single commands",
-        description="Work with your files. Without COMMAND, open a prompt. With COMMAND, run it and exit.",
+        help="manage your files interactively or with single commands",
+        description="Manage your files. Pass a COMMAND to run it and exit, or omit it to open an interactive prompt.",
         epilog="example: cloudgrpc shell upload holiday.jpg   list all commands: cloudgrpc shell help",
     )
     shell.add_argument("--gateway", metavar="HOST:PORT", help=GATEWAY_HELP)
     add_trust_flags(shell)
     shell.add_argument(
-        "--key-file", metavar="FILE", help="use the access key in FILE, not a sign-in (default: $CLOUDGRPC_KEY)"
+        "--key-file", metavar="FILE", help="use the access key in FILE instead of signing in (default: $CLOUDGRPC_KEY)"
     )
     shell.add_argument("words", metavar="COMMAND …", nargs=argparse.REMAINDER)
 
@@ -398,20 +410,20 @@ def _add_pay(roles: argparse._SubParsersAction[argparse.ArgumentParser], common:
         "pay",
         parents=[common],
         help="buy storage with mobile money",
-        description="""Buy storage with mobile money, for the account that is signed in at the shell.
+        description="""Buy storage with mobile money for the account you're signed in to in the shell.
 
-  tiers     show the storage tiers and your quota
-  buy       buy a tier and wait until you confirm the payment on your phone
-  renew     buy your last tier with a duration again
-  claim     report the transaction of money that you have sent yourself
+  tiers     show the available plans and your storage
+  buy       buy a plan and wait for you to confirm the payment on your phone
+  renew     renew your most recent time-limited plan
+  claim     submit the transaction ID for money you sent manually
   redeem    redeem a voucher
-  gift      show the link and the code of a gift that you have paid
-  status    show the status of a payment
+  gift      show the link and code for a gift you've paid for
+  status    show a payment's status
   history   list your payments
-  cancel    cancel an open payment
-  sandbox   simulate Campay on this machine, to try payments without money
+  cancel    cancel a pending payment
+  sandbox   simulate Campay on this machine to test payments without real money
 
-With --email WHO after it, a command first signs in to that account if needed.
+Add --email WHO after a command to sign in to that account first, if needed.
 """,
         epilog="""examples:
   cloudgrpc pay tiers
@@ -431,12 +443,12 @@ def _sandbox_parser() -> argparse.ArgumentParser:
     sandbox = argparse.ArgumentParser(
         prog="cloudgrpc pay sandbox",
         parents=[_common_flags()],
-        description="Simulate Campay's HTTP API on this machine. No money is charged.",
+        description="Simulate Campay's HTTP API on this machine. No real payments are made.",
         epilog="example: cloudgrpc pay sandbox --port 50053 --webhook http://127.0.0.1:50054/webhooks/campay",
     )
     sandbox.add_argument("--port", type=int, default=50053, metavar="P", help="port to listen on (default: 50053)")
     sandbox.add_argument(
-        "--webhook", metavar="URL", help="URL to call when a payment ends (default: the gateway's [http] port)"
+        "--webhook", metavar="URL", help="URL to call when a payment finishes (default: the gateway's [http] port)"
     )
     return sandbox
 
@@ -447,17 +459,19 @@ def _add_demo_cluster(
     demo = roles.add_parser(
         "demo-cluster",
         parents=[common],
-        help="run a gateway and storage nodes on this machine, to try CloudGrpc",
-        description="Run a gateway and storage nodes on this machine, each as a separate process. Ctrl-C stops them."
-        " The stored files are kept for the next start.",
+        help="try CloudGrpc by running a gateway and storage nodes on this machine",
+        description=(
+            "Run a gateway and storage nodes on this machine, each as a separate process. Press Ctrl-C to stop them. "
+            "Stored files are kept between runs."
+        ),
     )
     demo.add_argument("--nodes", type=int, default=3, metavar="N", help="number of storage nodes (default: 3)")
-    demo.add_argument("--gateway-port", type=int, metavar="P", help="port of the gateway (default: 50051)")
+    demo.add_argument("--gateway-port", type=int, metavar="P", help="gateway port (default: 50051)")
     demo.add_argument(
         "--node-port",
         type=int,
         metavar="P",
-        help="port of the first node; the others use the next ones (default: 9001)",
+        help="port for the first node; the other nodes use consecutive ports (default: 9001)",
     )
     demo.add_argument(
         "--tls", action="store_true", help="use TLS; certificates are created and nodes join automatically"
@@ -465,7 +479,7 @@ def _add_demo_cluster(
     demo.add_argument(
         "--self-test",
         action="store_true",
-        help="test uploads, downloads and repair with real files, then stop with exit code 0 or 1",
+        help="test uploads, downloads and repair with real files, then exit with code 0 or 1",
     )
 
 

@@ -8,6 +8,7 @@ import sys
 from typing import TYPE_CHECKING
 
 import environment
+import old_terms
 from environment import ROOT
 
 if TYPE_CHECKING:
@@ -63,7 +64,7 @@ def main(words: list[str]) -> int:
     codes = [options.new] if options.new else [code for code in folders.available() if code != folders.ENGLISH]
 
     used = sources()
-    faults = []
+    faults = list(old_terms.find_faults(used)) if options.check else []
     for code in codes:
         try:
             language = Language(folders.FOLDER / code, used)

@@ -19,9 +19,12 @@ def _add_config(roles: argparse._SubParsersAction[argparse.ArgumentParser], comm
     roles.add_parser(
         "config",
         parents=[common],
-        help="every setting, with its meaning and default",
-        description="Print a config.toml that explains every setting and has its default. Nothing in it is active.",
-        epilog="""example, in the folder of the gateway or the node:
+        help="list all settings with descriptions and defaults",
+        description=(
+            "Print a sample config.toml that describes every setting and shows its default. All settings are commented "
+            "out."
+        ),
+        epilog="""example (run in the gateway's or node's folder):
   cloudgrpc config > config.toml
 """,
         formatter_class=argparse.RawDescriptionHelpFormatter,
@@ -32,9 +35,11 @@ def _add_version(roles: argparse._SubParsersAction[argparse.ArgumentParser], com
     version = roles.add_parser(
         "version",
         parents=[common],
-        help="show the version and the bundled software",
-        description="Show the version of CloudGrpc, the software it contains, the newest database schema it knows, and"
-        " the schema that the database has.",
+        help="show the version and bundled software",
+        description=(
+            "Show the CloudGrpc version, its bundled software, the latest database schema it supports, and the "
+            "database's current schema."
+        ),
     )
     version.add_argument("--licences", action="store_true", help="print the licences of all bundled software")
     version.add_argument("--json", action="store_true", help="print as JSON")
@@ -48,11 +53,11 @@ def _add_completion(
         parents=[common],
         help="print a completion script for bash, zsh or fish",
         description="Print a script that lets your shell complete roles, commands and options.",
-        epilog="""Install it once, and again after an update:
+        epilog="""Install the script, and reinstall it after each update:
   bash   cloudgrpc completion bash > ~/.cloudgrpc.bash
-         and in ~/.bashrc: source ~/.cloudgrpc.bash
+         then add to ~/.bashrc: source ~/.cloudgrpc.bash
   zsh    cloudgrpc completion zsh > ~/.cloudgrpc.zsh
-         and in ~/.zshrc, after compinit: source ~/.cloudgrpc.zsh
+         then add to ~/.zshrc, after compinit: source ~/.cloudgrpc.zsh
   fish   cloudgrpc completion fish > ~/.config/fish/completions/cloudgrpc.fish
 """,
         formatter_class=argparse.RawDescriptionHelpFormatter,
@@ -65,7 +70,9 @@ def _add_man(roles: argparse._SubParsersAction[argparse.ArgumentParser], common:
         "man",
         parents=[common],
         help="show the manual page",
-        description="Show the manual page. In a pipe or a file, print its roff source.",
+        description=(
+            "Show the manual page. If the output is piped or redirected to a file, print the roff source instead."
+        ),
         epilog="""examples:
   cloudgrpc man
   cloudgrpc man > /usr/local/share/man/man1/cloudgrpc.1

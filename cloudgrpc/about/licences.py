@@ -79,7 +79,7 @@ def gather() -> list[Licence]:
     found += [Licence(name, "", licence, _text(TEXTS / f"{name}.txt")) for name, licence in LIBRARIES.items()]
     found += [Licence(name, "", licence, _text(TEXTS / f"{name}.txt")) for name, licence in DATA.items()]
     found += [Licence(name, "", licence, _text(TEXTS / f"{name}.txt")) for name, licence in SCRIPTS.items()]
-    found += [Licence(f"the text of {name}", "", name, _text(TEXTS / f"{name}.txt")) for name in REFERRED]
+    found += [Licence(f"{name} (full text)", "", name, _text(TEXTS / f"{name}.txt")) for name in REFERRED]
     return found
 
 
@@ -151,7 +151,7 @@ def _short_name(fields: metadata.PackageMetadata) -> str:
         each.rpartition(":: ")[2] for each in fields.get_all("Classifier") or [] if each.startswith("License ::")
     ]
     words = [*(fields.get_all("License-Expression") or []), *(fields.get_all("License") or []), ", ".join(classifiers)]
-    return next((each for each in words if each and "\n" not in each), "see its text")
+    return next((each for each in words if each and "\n" not in each), "see licence text")
 
 
 def _own_licence() -> Licence:

@@ -124,11 +124,11 @@ class _SelfTest:
         self._upload_folder(source)
         self._upload_big(big)
         self._wait_for_previews(source)
-        self._compare("compared every byte", source, big)
+        self._compare("verified every byte", source, big)
         lost = self._kill_a_node()
-        self._compare(f"compared every byte again, without {lost}", source, big)
+        self._compare(f"verified every byte again with {lost} down", source, big)
         self._wait_until_whole(lost)
-        self._compare("compared every byte again", source, big)
+        self._compare("verified every byte again", source, big)
 
     def _enroll(self) -> None:
         """Create the test's account through the real sign-in, with the code that the demo cluster hands over."""
@@ -140,7 +140,7 @@ class _SelfTest:
             proof = call(auth.VerifyOTP, pb.VerifyOTPRequest(email=email, otp=self._code_for(email)))
             request = pb.EnrollRequest(email=email, full_name="Self Test", verification_token=proof.verification_token)
             self._session = Session(self._gateway, call(auth.Enroll, request).session_token)
-            figures.append(f"enrolled {email}")
+            figures.append(f"created account {email}")
 
     def _make_files(self) -> tuple[Path, Path]:
         """Copy the program's own files, and create a big file of random bytes. Return both paths."""
@@ -167,13 +167,13 @@ class _SelfTest:
             for error in outcome.failures:
                 raise error
             rate = outcome.files / (time.monotonic() - started)
-            figures.append(f"uploaded the program's own files: {outcome.files} files, {rate:.0f} a second")
+            figures.append(f"uploaded the program's own files: {outcome.files} files at {rate:.0f} files/s")
 
     def _upload_big(self, big: Path) -> None:
         with self._report_step() as figures:
             started = time.monotonic()
             Transfers(self._session).upload_file(big)
-            figures.append(f"uploaded {format_size(BIG_BYTES)}: {_speed(BIG_BYTES, started)}")
+            figures.append(f"uploaded {format_size(BIG_BYTES)} at {_speed(BIG_BYTES, started)}")
 
     def _wait_for_previews(self, source: Path) -> None:
         """Wait until the gateway has made a preview of each uploaded picture and PDF. Raises: SelfTestFailed."""
@@ -186,8 +186,8 @@ class _SelfTest:
                     time.sleep(LOOK_S)
                     state = self._stored(path).media.state
                 if state != "ready":
-                    raise SelfTestFailed(reason=f"{path.name} got no preview")
-            figures.append(f"made previews of {len(pictures)} pictures and PDFs")
+                    raise SelfTestFailed(reason=f"no preview was generated for {path.name}")
+            figures.append(f"generated previews for {len(pictures)} images and PDFs")
 
     def _stored(self, path: Path) -> pb.FileEntry:
         request = pb.ResolvePathRequest(session_token=self._session.token, path=f"/{path.relative_to(self._scratch)}")
@@ -214,8 +214,8 @@ class _SelfTest:
             for path in filter(Path.is_file, [big, *source.rglob("*")]):
                 name = path.relative_to(self._scratch)
                 if not (back / name).is_file() or not filecmp.cmp(path, back / name, shallow=False):
-                    raise SelfTestFailed(reason=f"/{name} came back with different content")
-            figures.append(f"downloaded and {words}: {rate:.0f} files a second, the big one at {speed}")
+                    raise SelfTestFailed(reason=f"the downloaded copy of /{name} doesn't match the original")
+            figures.append(f"downloaded and {words}: {rate:.0f} files/s, large file at {speed}")
 
     def _kill_a_node(self) -> str:
         """Kill the node that stores the most chunks, and return its name.
@@ -230,7 +230,7 @@ class _SelfTest:
                 raise SelfTestFailed(reason=f"{len(short)} chunks have fewer than {COPIES} copies")
             fullest = max(held, key=lambda name: len(held[name]))
             self._cluster.nodes[fullest].kill()
-            figures.append(f"killed {fullest} with SIGKILL: {len(held[fullest])} copies are lost")
+            figures.append(f"killed {fullest} with SIGKILL: {len(held[fullest])} copies lost")
         return fullest
 
     def _wait_until_whole(self, lost: str) -> None:
@@ -244,10 +244,10 @@ class _SelfTest:
             self._nodes.forget(lost)
             while missing := sum(count < COPIES for count in self._nodes.counts(wanted).values()):
                 if time.monotonic() - started > REPAIR_S:
-                    raise SelfTestFailed(reason=f"{missing} lost copies were not restored within {REPAIR_S:.0f} s")
+                    raise SelfTestFailed(reason=f"{missing} lost copies weren't restored within {REPAIR_S:.0f} s")
                 time.sleep(LOOK_S)
             seconds = time.monotonic() - started
-            figures.append(f"all {len(wanted)} chunks have {COPIES} copies again after {seconds:.0f} s")
+            figures.append(f"all {len(wanted)} chunks are back to {COPIES} copies after {seconds:.0f} s")
 
     def _code_for(self, email: str) -> str:
         """Return the sign-in code for an address, from the queue in which the demo cluster collects its codes."""
@@ -256,7 +256,7 @@ class _SelfTest:
             try:
                 asked, code = self._cluster.codes.get(timeout=max(0.0, deadline - time.monotonic()))
             except queue.Empty:
-                raise SelfTestFailed(reason=f"no code for {email} arrived within {CODE_S:.0f} s") from None
+                raise SelfTestFailed(reason=f"no sign-in code arrived for {email} within {CODE_S:.0f} s") from None
             if asked == email:
                 return code
 

@@ -90,7 +90,7 @@ def _schema(load: Callable[[], Config]) -> dict[str, object]:
 def _show(facts: dict[str, object]) -> None:
     """Print the facts from `_facts` and `_schema` as a table of two columns, below a line with the version."""
     commit = f", commit {facts['commit']}" if facts["commit"] else ""
-    rows = [("", f"cloudgrpc {facts['version']}{commit}"), ("runs as", f"{facts['form']}, {facts['place']}")]
+    rows = [("", f"cloudgrpc {facts['version']}{commit}"), ("running as", f"{facts['form']}, {facts['place']}")]
     rows += [("Python", f"{facts['python']} on {facts['platform']}")]
     for group in ("engines", "packages"):
         named = facts[group]
@@ -98,7 +98,7 @@ def _show(facts: dict[str, object]) -> None:
         rows += list(named.items())
     versions = facts["schema"]
     assert isinstance(versions, dict)  # noqa: S101 - `_schema` always returns a dict
-    rows += [("schema", f"{versions['known']} is the newest that this version knows")]
+    rows += [("schema", f"{versions['known']} (latest supported by this version)")]
     rows += [("database", _database_words(versions))]
     width = max(len(name) for name, _ in rows) + 2
     for name, words in rows:
@@ -109,7 +109,7 @@ def _database_words(versions: dict[str, object]) -> str:
     if "fault" in versions:
         return str(versions["fault"])
     server = f", server {versions['server']}" if versions["server"] else ""
-    step = f"at step {versions['here']}" if versions["here"] else "not yet created"
+    step = f"schema {versions['here']}" if versions["here"] else "not created yet"
     return f"{versions['database']}{server}: {step}"
 
 
@@ -118,7 +118,7 @@ def _show_licences(licences: list[Licence], *, is_json: bool) -> None:
         print_json([{name: getattr(each, name) for name in each.__struct_fields__} for each in licences])
         return
     width = max((len(_titled(each)) for each in licences), default=0) + 2
-    print("Software that this program contains, and its licences. The full texts follow.\n")
+    print("This program includes the following software. The full licence texts follow the list.\n")
     for each in licences:
         print(f"  {_titled(each):<{width}}{each.licence}")
     for each in licences:

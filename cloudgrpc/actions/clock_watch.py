@@ -79,7 +79,7 @@ class ClockWatch:
             doubt = ClockUnconfirmed(finding=verdict.state.finding)
             log.warning("%s", verdict.finding if verdict.state.is_confirmed else doubt.message)
         if verdict.confirmed_by:
-            log.info("the time was confirmed by %s", verdict.confirmed_by)
+            log.info("time confirmed by %s", verdict.confirmed_by)
 
     async def confirm(self, operator: Operator, shown_at: int) -> None:
         """Accept an operator's word that the time `shown_at` is right. Raises: ClockDiffers."""
@@ -114,7 +114,7 @@ class ClockWatch:
     def _times_of_nodes(self, monotonic: int) -> dict[str, int]:
         """Return the present time of each other machine that was heard just now."""
         by_clock = {
-            its_clock_id: (f"the clock of {node_id}", at + monotonic - heard_us)
+            its_clock_id: (f"the clock on {node_id}", at + monotonic - heard_us)
             for node_id, (its_clock_id, at, heard_us) in self._heard.copy().items()
             if monotonic - heard_us <= TOLERANCE_US
         }

@@ -32,7 +32,7 @@ def read_token(token: str, *shape: type) -> Any:
         or [type(one) for one in values] != list(shape)
         or not all(map(_can_be_stored, values))
     ):
-        raise InvalidField(field="page_token", reason="must come from the reply to a list request")
+        raise InvalidField(field="page_token", reason="must come from a previous list response")
     return tuple(values)
 
 

@@ -158,10 +158,10 @@ class Upkeep:
                     has_more = await self._run_unless_paused(task)
         except CloudError as error:
             if self._failures.get(name) != error.code:
-                log.warning("upkeep, %s: %s", name, error)
+                log.warning("maintenance (%s): %s", name, error)
             self._failures[name] = error.code
         except Exception as error:
-            log.exception("upkeep, %s: a round failed and will be retried", name)
+            log.exception("maintenance (%s): run failed; will retry", name)
             self._failures[name] = type(error).__name__
         else:
             self._failures.pop(name, None)

@@ -50,7 +50,7 @@ def _run_dashboard(config: Config, args: argparse.Namespace) -> int:
     # The dashboard needs all three streams, because Textual reads keys from stdin and draws on stderr.
     if not all(stream.isatty() for stream in (sys.stdin, sys.stdout, sys.stderr)):
         flags = ", ".join(f"--{name}" for name in selection.VIEWS)
-        raise UsageWrong(reason=f"the dashboard needs a terminal; scripts can use {flags} with --json")
+        raise UsageWrong(reason=f"the dashboard requires a terminal; in scripts, use {flags} with --json")
     with gateway_of(config, args) as gateway:
         client = AdminClient(gateway, admin_key(config))
         # This call raises errors, such as that of a wrong key, before the dashboard fills the screen.
@@ -63,7 +63,9 @@ def _run_dashboard(config: Config, args: argparse.Namespace) -> int:
 
 def _run_subcommand(config: Config, args: argparse.Namespace) -> int:
     if selection.given(args):
-        raise UsageWrong(reason="a subcommand cannot be combined with a view; put its options after it")
+        raise UsageWrong(
+            reason="you can't combine a subcommand with a view; put the subcommand's options after its name"
+        )
     options = parsed(args.words)
     options.settings = config
     options.invocation = args.invocation

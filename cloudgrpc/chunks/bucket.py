@@ -24,11 +24,11 @@ ENDPOINT = re.compile(r"https?://([\w.-]+|\[[0-9a-f:]+\])(:(?P<port>\d{1,5}))?(/
 PROVIDER_VARIABLES = ("AWS_", "GOOGLE_", "AZURE_", "AZURITE_")
 # Words in the library's reports and their meanings, the most specific first.
 CAUSES = {
-    "InvalidCertificate": "its TLS certificate is not trusted; see ca_file",
-    "BadScheme": "an http:// address must be set as endpoint in [store]",
-    "TimedOut": "no answer in time",
+    "InvalidCertificate": "its TLS certificate isn't trusted; check the ca_file setting",
+    "BadScheme": "to use an http:// URL, set it as endpoint in [store]",
+    "TimedOut": "the request timed out",
     "ConnectionRefused": "the connection was refused",
-    "dns error": "its host name cannot be resolved",
+    "dns error": "its hostname couldn't be resolved",
     "error sending request": "the connection failed",
 }
 
@@ -56,8 +56,10 @@ class Bucket:
         # The message omits the URL, which may contain a password.
         if not URL.match(url):
             raise UsageWrong(
-                reason="--store must be s3://BUCKET/PREFIX, gs://BUCKET/PREFIX or az://CONTAINER/PREFIX,"
-                " with names of letters, digits and . _ -"
+                reason=(
+                    "--store must be s3://BUCKET/PREFIX, gs://BUCKET/PREFIX or az://CONTAINER/PREFIX, and names can "
+                    "only contain letters, digits and . _ -"
+                )
             )
         self.url = url.rstrip("/")
         self._client = _client(self.url, settings)
@@ -134,9 +136,9 @@ def _check_settings(url: str, settings: Store) -> None:
     if settings.endpoint and not (endpoint and int(endpoint["port"] or 0) <= 65535):
         raise StoreUnusable(url=url, reason="endpoint must be https://HOST[:PORT] or http://HOST[:PORT]")
     if not re.fullmatch(r"[A-Za-z0-9._-]*", settings.region):
-        raise StoreUnusable(url=url, reason="region must be a name such as eu-west-3")
+        raise StoreUnusable(url=url, reason="region must be a region name, such as eu-west-3")
     if not re.fullmatch(r"[!-~]*", settings.key_id):
-        raise StoreUnusable(url=url, reason="key_id must be ASCII without spaces")
+        raise StoreUnusable(url=url, reason="key_id must contain only ASCII characters, with no spaces")
 
 
 def _provider_options(url: str, settings: Store) -> dict[str, Any]:
@@ -148,7 +150,7 @@ def _provider_options(url: str, settings: Store) -> dict[str, Any]:
     }[url[:2]]
     missing = [key for key in ("key_id", "secret") if key in names and not getattr(settings, key)]
     if missing and settings.credentials == "settings":
-        raise StoreUnusable(url=url, reason=f'set {" and ".join(missing)}, or credentials = "environment"')
+        raise StoreUnusable(url=url, reason=f'set {" and ".join(missing)}, or use credentials = "environment"')
     options = {name: getattr(settings, key) for key, name in names.items() if getattr(settings, key)}
     # Chunks are deleted one by one anyway, and some servers lack the bulk request or answer it with 404.
     return options | {"disable_bulk_delete": True} if url.startswith("s3") else options
@@ -183,7 +185,7 @@ def _summary(report: str) -> BucketError:
         code = re.search(r"<Code>(\w+)</Code>", report)
         return BucketError(f"HTTP {status[1]}" + (f" ({code[1]})" if code else ""), int(status[2]))
     if "redirect" in report:
-        return BucketError("the bucket is in another region", 301)
+        return BucketError("the bucket is in a different region", 301)
     for mark, reason in CAUSES.items():
         if mark in report:
             return BucketError(reason)

@@ -50,7 +50,7 @@ class BucketOwner:
         if record is not None and record.node_id != node_id:
             raise StoreForeign(url=bucket.url, owner=f"node {record.node_id}")
         if record is None or instance_id not in {"", record.instance_id}:
-            raise StoreMismatch(node_id=node_id, reason=f"{bucket.url} is not the store that it used before")
+            raise StoreMismatch(node_id=node_id, reason=f"{bucket.url} isn't the object store it used before")
         return cls(bucket, record)
 
     async def adopt(self, cluster_id: str) -> None:
@@ -72,7 +72,9 @@ class BucketOwner:
         if record.instance_id != self.identity.instance_id:
             raise StoreForeign(url=self._bucket.url, owner=f"another node named {record.node_id}")
         if had_taken_over and record.process != self._process:
-            raise StoreForeign(url=self._bucket.url, owner=f"a newer process of {record.node_id} ({record.process})")
+            raise StoreForeign(
+                url=self._bucket.url, owner=f"a newer process running {record.node_id} ({record.process})"
+            )
         return record
 
 
@@ -87,7 +89,7 @@ async def _read(bucket: Bucket) -> Record | None:
 async def _read_existing(bucket: Bucket) -> Record:
     record = await _read(bucket)
     if record is None:
-        raise BucketError(f"the bucket or its {KEY} is gone")
+        raise BucketError(f"the bucket or its {KEY} no longer exists")
     return record
 
 
@@ -95,4 +97,4 @@ async def _refuse_used(bucket: Bucket) -> None:
     async with contextlib.aclosing(bucket.listing("")) as listing:
         async for key, _ in listing:
             if key != KEY:
-                raise StoreForeign(url=bucket.url, owner=f"another program: it contains objects, but no {KEY}")
+                raise StoreForeign(url=bucket.url, owner=f"another program (it contains objects but no {KEY})")

@@ -126,7 +126,7 @@ class BucketStore:
         for start in range(0, len(chunk_ids), AT_ONCE):
             outcomes += await _each(self.get, chunk_ids[start : start + AT_ONCE])
             if sum(len(one.data) for one in outcomes if isinstance(one, Chunk)) > max_bytes:
-                raise InvalidField(field="chunk_ids", reason=f"must name at most {max_bytes} bytes per call")
+                raise InvalidField(field="chunk_ids", reason=f"must not request more than {max_bytes} bytes at a time")
         return [
             Chunk(one.chunk_id, bytes(one.data), one.checksum) if isinstance(one, Chunk) else one for one in outcomes
         ]
@@ -149,7 +149,7 @@ class BucketStore:
                         continue
                     # A list that is out of order would skip chunks, and the gateway would take those for lost.
                     if key[-32:] <= (ids[-1] if ids else after):
-                        raise BucketError("it does not list objects in order")
+                        raise BucketError("it doesn't list objects in order")
                     ids.append(key[-32:])
                     if len(ids) >= limit:
                         return ids[:limit]
@@ -190,13 +190,13 @@ class BucketStore:
             await self._owner.check()
         except BucketError as error:
             if not self._outage:
-                log.warning("%s failed, so this node goes offline until it works again: %s", self.path, error)
+                log.warning("%s failed; this node will be offline until it recovers: %s", self.path, error)
             self._outage = str(error)
             return
         if self._is_probe_due:
             await self._probe()
         if self._outage:
-            log.info("%s works again", self.path)
+            log.info("%s has recovered", self.path)
         self._outage = ""
         idle = [chunk_id for chunk_id in self._unconfirmed if not self._lock(chunk_id).locked()]
         await _each(self._look_up, idle[:AT_ONCE])
@@ -269,7 +269,7 @@ class BucketStore:
             if error.status not in UNREADABLE:
                 raise
             await self._owner.check()
-            raise DiskFailed(node_id=self.name, reason=f"chunk {chunk_id} cannot be read: {error}") from error
+            raise DiskFailed(node_id=self.name, reason=f"couldn't read chunk {chunk_id}: {error}") from error
         if stored is None:
             await self._owner.check()
             raise ChunkMissing(chunk_id=chunk_id)
@@ -280,7 +280,7 @@ class BucketStore:
         await self._bucket.write(target, bytes(stored))
         self._quarantined += 1
         await self._remove(chunk_id, len(stored))
-        log.error("chunk %s is damaged; it was moved to %s/%s", chunk_id, self.path, target)
+        log.error("chunk %s is damaged; moved to %s/%s", chunk_id, self.path, target)
 
     async def _delete(self, chunk_id: str) -> None:
         async with self._lock(chunk_id):

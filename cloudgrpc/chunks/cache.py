@@ -208,7 +208,7 @@ class ChunkCache:
         def finish(writing: asyncio.Future[None]) -> None:
             self._forget_unwritten(chunk.chunk_id, counted_bytes)
             if error := writing.exception():
-                log.debug("chunk %s is not cached: %s", chunk.chunk_id, error)
+                log.debug("couldn't cache chunk %s: %s", chunk.chunk_id, error)
                 self.discard(chunk.chunk_id)
 
         submitted = self._writer.submit(self._write_file, self._path(chunk.chunk_id, priority), chunk.data)

@@ -292,7 +292,7 @@ class DiskStore:
         except OSError as error:
             if error.errno != errno.EIO:
                 raise
-            log.warning("chunk %s can no longer be read: %s", path.name, error)
+            log.warning("chunk %s is no longer readable: %s", path.name, error)
         self._quarantine(path)
         return False
 
@@ -321,7 +321,7 @@ class DiskStore:
                 continue
             free_bytes -= len(chunk.data)
             if free_bytes < 0:
-                raise InvalidField(field="chunk_ids", reason="name more bytes than fit into one reply")
+                raise InvalidField(field="chunk_ids", reason="must not request more data than fits in one response")
             yield chunk
 
     def _read(self, path: Path) -> Chunk:
@@ -344,7 +344,7 @@ class DiskStore:
         stored_bytes = _stored_bytes(path.stat().st_size)
         self._disk.rename(path, target)
         self._count(-1, -stored_bytes)
-        log.error("chunk %s is damaged; it was moved to %s", path.name, target)
+        log.error("chunk %s is damaged; moved to %s", path.name, target)
 
     def _delete(self, chunk_id: str) -> bool:
         """Delete a chunk and return whether it is gone.
@@ -360,7 +360,7 @@ class DiskStore:
             except FileNotFoundError:
                 return path.parent.is_dir()
             except OSError as error:
-                log.warning("chunk %s cannot be deleted: %s", chunk_id, error)
+                log.warning("couldn't delete chunk %s: %s", chunk_id, error)
                 return False
         self._count(-1, -stored_bytes)
         self._read_only.note_space_freed()
@@ -423,7 +423,7 @@ class DiskStore:
                     self._count(1, _stored_bytes(entry.stat(follow_symlinks=False).st_size))
                 except OSError as error:
                     # One damaged inode must not take the disk's other chunks offline.
-                    log.warning("cannot read %s: %s", entry.path, error)
+                    log.warning("couldn't read %s: %s", entry.path, error)
 
     def _reserve(self, length: int) -> None:
         """Count a chunk before it is written, so that concurrent writers cannot overfill the node.

@@ -142,7 +142,7 @@ def _refuse_foreign(path: Path, node_id: str) -> Identity | None:
     except FileNotFoundError:
         # A lost identity must not be replaced by a new one: the gateway would count all chunks of the old one as lost.
         if path.is_dir() and not all(BEFORE_IDENTITY.fullmatch(entry.name) for entry in path.iterdir()):
-            raise FolderForeign(folder=path, owner="another program: it contains files, but no identity.json") from None
+            raise FolderForeign(folder=path, owner="another program (it contains files but no identity.json)") from None
         return None
     except msgspec.DecodeError as error:
         raise FolderForeign(folder=path, owner=f"a node whose identity.json is damaged ({error})") from error

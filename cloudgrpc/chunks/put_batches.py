@@ -68,9 +68,9 @@ class PutBatcher:
         except CloudError as error:
             return [error] * len(batch)
         except Exception as error:  # noqa: BLE001 - a put must not wait for ever
-            return [RuntimeError(f"a message to a node failed: {error!r}")] * len(batch)
+            return [RuntimeError(f"a request to a node failed: {error!r}")] * len(batch)
         if len(outcomes) != len(batch):
-            return [RuntimeError("a node did not tell what became of each chunk")] * len(batch)
+            return [RuntimeError("a node didn't return a result for every chunk")] * len(batch)
         return outcomes
 
 

@@ -99,7 +99,7 @@ class ReadOnly:
             self.note_failure(error)
         else:
             self._trouble = None
-            log.info("%s can be written again", self._folder.path)
+            log.info("%s is writable again", self._folder.path)
         finally:
             self._is_trying = False
 

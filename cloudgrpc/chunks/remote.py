@@ -150,7 +150,7 @@ class RemoteStore:
                 self._watch(error)
             raise
         if len(response.chunks) != len(chunk_ids):
-            raise self._unavailable("it did not tell what became of each chunk")
+            raise self._unavailable("it didn't return a result for every chunk")
         outcomes: list[Chunk | CloudError] = []
         for chunk_id, one in zip(chunk_ids, response.chunks, strict=True):
             failure = _outcome(one.outcome)
@@ -219,7 +219,7 @@ class RemoteStore:
         response = await self._call(lambda calls: calls.stub.VerifyChunks, request, timeouts=timeouts)
         outcomes = [_outcome(outcome) for outcome in response.outcomes]
         if len(outcomes) != len(claims):
-            raise self._unavailable("it did not tell what became of each chunk")
+            raise self._unavailable("it didn't return a result for every chunk")
         return Verified(outcomes, response.bytes_read)
 
     async def direct_access(self) -> DirectAccess | None:
@@ -320,7 +320,7 @@ class RemoteStore:
                 was_slow = clock.monotonic() - began > self._timeout_s and not _is_from_node(failure)
                 if self._closed or not tries_left or not (is_aged or was_slow):
                     raise
-        raise AssertionError("the last try returns or raises")
+        raise AssertionError("the last attempt always returns or raises")
 
     async def _error(self, failure: grpc.aio.AioRpcError | TimeoutError, timeout_s: float) -> CloudError:
         """Convert a failed call to an error.
@@ -328,7 +328,7 @@ class RemoteStore:
         If the failure has no CloudGrpc error code, it did not come from the node itself.
         """
         if isinstance(failure, TimeoutError):
-            return self._unavailable(f"no answer within {timeout_s:g} s")
+            return self._unavailable(f"no response within {timeout_s:g} s")
         if _is_from_node(failure):
             return rpc.error_of(failure, self.name)
         if why := await self._channel.why(failure):

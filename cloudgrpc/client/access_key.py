@@ -27,7 +27,7 @@ def given_key(file: str | Path | None = None) -> str:
     if file is None:
         return ""
     if not file:
-        raise InvalidField(field="key file", reason="its name is empty")
+        raise InvalidField(field="key file", reason="the file name is empty")
     try:
         return _checked(text_files.read(Path(file).expanduser()), str(file))
     except OSError as error:
@@ -40,5 +40,5 @@ def given_key(file: str | Path | None = None) -> str:
 def _checked(text: str, source: str) -> str:
     key = text.strip()
     if not (is_access_key(key) and key.isascii() and key.removeprefix(PREFIX).isalnum()):
-        raise InvalidField(field=source, reason=f"must contain only an access key, which begins with {PREFIX}")
+        raise InvalidField(field=source, reason=f"must contain only an access key, which starts with {PREFIX}")
     return key

@@ -147,7 +147,9 @@ def inside(folder: RemotePlace, name: str) -> str:
 def changeable(place: RemotePlace) -> str:
     """Return the ID of a file or folder. Raises: UsageWrong if it cannot be moved, copied or deleted."""
     if not place.entry_id:
-        raise UsageWrong(reason="the root folder cannot be moved, copied or deleted")
+        raise UsageWrong(reason="the root folder can't be moved, copied or deleted")
     if place.is_shared_list:
-        raise UsageWrong(reason=f"{place.path} lists what others share; it cannot be moved, copied or deleted")
+        raise UsageWrong(
+            reason=f"{place.path} is a list of items shared with you, so it can't be moved, copied or deleted"
+        )
     return place.entry_id

@@ -25,6 +25,6 @@ def favourites(session: Session) -> list[RemotePlace]:
 def set_favourite(session: Session, place: RemotePlace, *, is_favourite: bool) -> None:
     """Mark a file or folder, or remove the mark. Raises: UsageWrong, Missing."""
     if place.path == "/" or not place.entry_id:
-        raise UsageWrong(reason=f"{place.path} cannot be a favourite; name a file or folder in it")
+        raise UsageWrong(reason=f"{place.path} can't be added to favourites; choose a file or folder inside it")
     request = pb.SetFavouriteRequest(session_token=session.token, file_id=place.entry_id, is_favourite=is_favourite)
     session.call(session.gateway.files.SetFavourite, request)

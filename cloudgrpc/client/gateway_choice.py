@@ -24,7 +24,7 @@ def usual_address(store: SessionStore, default: str, *, is_terminal: bool) -> st
     except LocalFile:
         # The commands that need a session report this error themselves.
         return default
-    print(f"Using {default}. For the gateway of your last sign-in, add --gateway {last}", file=sys.stderr)  # noqa: T201
+    print(f"Using {default}. To use the gateway you last signed in to, add --gateway {last}", file=sys.stderr)  # noqa: T201
     return default
 
 
@@ -34,5 +34,5 @@ def gateway_address(address: str, option: str = "--gateway") -> str:
     for one in listed.split(","):
         host, _, port = one.rpartition(":")
         if not host or not port.isdecimal() or not 1 <= int(port) <= 65535 or any(letter.isspace() for letter in one):
-            raise UsageWrong(reason=f"{option} needs HOST:PORT, not {one or address!r}")
+            raise UsageWrong(reason=f"{option} must be HOST:PORT, not {one or address!r}")
     return listed

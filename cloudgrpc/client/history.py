@@ -95,7 +95,7 @@ def preview_rewind(
     `trash_photos`: also move the photos and videos that were added since to the trash, instead of keeping them.
     """
     if folder and (folder.is_shared_list or not folder.is_folder):
-        raise UsageWrong(reason=f"{folder.path} is not a folder of your drive")
+        raise UsageWrong(reason=f"{folder.path} isn't a folder in your drive")
     folder_id = folder.entry_id if folder else ""
     options = pb.RewindOptions(reveal=reveal, trash_photos=trash_photos)
     request = pb.PreviewRewindRequest(session_token=session.token, folder_id=folder_id, moment=moment, options=options)

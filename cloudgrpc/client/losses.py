@@ -39,7 +39,9 @@ def preview_previous_versions(session: Session, place: RemotePlace) -> pb.Loss:
 def versions_scope_id(place: RemotePlace) -> str:
     """Return the ID of a file or folder whose previous versions are to be deleted. Raises: UsageWrong."""
     if place.is_shared_list:
-        raise UsageWrong(reason=f"{place.path} lists what others share; only they can delete its versions")
+        raise UsageWrong(
+            reason=f"{place.path} is a list of items shared with you; only their owners can delete previous versions"
+        )
     return place.entry_id
 
 

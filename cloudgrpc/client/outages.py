@@ -99,13 +99,13 @@ class Outages:
             return 0
         if time.monotonic() >= self._overload_reported_until_s:
             self._overload_reported_until_s = time.monotonic() + DEFAULT_RETRY_S
-            self._report(f"{self._gateway.address} is too busy. Waiting for it{self._limit}.")
+            self._report(f"{self._gateway.address} is overloaded. Retrying{self._limit}.")
         stop.wait(pause_s)
         return pause_s
 
     @property
     def _limit(self) -> str:
-        return "; Ctrl-C stops" if math.isinf(self._retry_s) else f" for up to {self._retry_s:g} s"
+        return "; press Ctrl-C to stop" if math.isinf(self._retry_s) else f" for up to {self._retry_s:g} s"
 
     @property
     def is_waiting(self) -> bool:
@@ -124,5 +124,5 @@ class Outages:
             if self._is_reported == is_away:
                 return
             self._is_reported = is_away
-            waiting = f"No connection to {self._gateway.address}. Waiting for it{self._limit}."
-            self._report(waiting if is_away else "The connection is back.")
+            waiting = f"Can't connect to {self._gateway.address}. Retrying{self._limit}."
+            self._report(waiting if is_away else "Connection restored.")

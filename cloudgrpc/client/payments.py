@@ -55,7 +55,7 @@ class Payments:
         if beginning is None:
             newest = next(iter(next(self.pages(1))), None)
             if newest is None:
-                raise PaymentUnknown.told("You have no payments yet.")
+                raise PaymentUnknown.told("You don't have any payments yet.")
             return newest.payment_id
         # The gateway checks a full ID.
         return beginning if len(beginning) >= WHOLE_ID else named(beginning, self.all()).payment_id
@@ -64,7 +64,7 @@ class Payments:
         """Return the payments that have not ended. Raises: PaymentUnknown if there are none."""
         found = [payment for payment in self.all() if payment.status in OPEN]
         if not found:
-            raise PaymentUnknown.told("You have no open payment.")
+            raise PaymentUnknown.told("You don't have any pending payments.")
         return found
 
     def newest_unused_gift(self) -> pb.PaymentRecord:
@@ -72,7 +72,7 @@ class Payments:
         for payment in self.all():
             if payment.is_gift and payment.status == State.COMPLETED and not payment.is_gift_used:
                 return payment
-        raise PaymentUnknown.told("You have no gift that is paid and not used yet.")
+        raise PaymentUnknown.told("You don't have any paid gifts waiting to be redeemed.")
 
     def check(self, payment_id: str) -> pb.CheckPaymentStatusResponse:
         """Return the current status of a payment. Raises: PaymentUnknown, and other errors of the gateway."""
@@ -141,12 +141,14 @@ def named(beginning: str, payments: Iterable[pb.PaymentRecord]) -> pb.PaymentRec
     """Return the one payment whose ID begins with `beginning`. Raises: PaymentUnknown, UsageWrong."""
     start = beginning.strip().lower()
     if len(start) < MIN_ID_DIGITS:
-        raise UsageWrong(reason=f"{beginning!r} is too short for a payment ID; type at least {MIN_ID_DIGITS} digits")
+        raise UsageWrong(
+            reason=f"{beginning!r} is too short for a payment ID; enter at least {MIN_ID_DIGITS} characters"
+        )
     found = list(islice((each for each in payments if each.payment_id.startswith(start)), 2))
     if not found:
-        raise PaymentUnknown.told(f"There is no payment {start}.")
+        raise PaymentUnknown.told(f"Payment {start} wasn't found.")
     if len(found) > 1:
-        raise UsageWrong(reason=f"the IDs of several payments begin with {start}; type more of it")
+        raise UsageWrong(reason=f"more than one payment ID starts with {start}; enter more characters")
     return found[0]
 
 

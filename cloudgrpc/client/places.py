@@ -134,9 +134,9 @@ class Places:
         """
         found = self.find(word)
         if not found.is_folder:
-            raise UsageWrong(reason=f"{found.path} is a file; a folder is needed here")
+            raise UsageWrong(reason=f"{found.path} is a file, not a folder")
         if found.is_shared_list:
-            raise UsageWrong(reason=f"{found.path} lists what others share; name a folder in it")
+            raise UsageWrong(reason=f"{found.path} is a list of items shared with you; choose a folder inside it")
         return found
 
     def new(self, word: str) -> tuple[RemotePlace, str]:
@@ -149,7 +149,7 @@ class Places:
         address = self.address(word)
         last = word.rstrip("/").rpartition("/")[2]
         if last in {"", ".", ".."} or not address.names:
-            raise InvalidField(field="path", reason=f"{word} is not a name for something new")
+            raise InvalidField(field="path", reason=f"{word} isn't a valid name for a new file or folder")
         check_name(address.name, "path")
         return self._require_folder(self.at(address.parent)), address.name
 
@@ -280,7 +280,7 @@ class Places:
 
     def _require_folder(self, place: RemotePlace) -> RemotePlace:
         if not place.is_folder or place.is_shared_list:
-            raise UsageWrong(reason=f"nothing can be created in {place.path}, which is not a folder")
+            raise UsageWrong(reason=f"can't create anything in {place.path} because it isn't a folder")
         return place
 
     def _resolve(self, address: Address, start_id: str, names: Sequence[str]) -> RemotePlace:
@@ -326,7 +326,7 @@ class Places:
             # Nothing has exactly this name, or the pattern is not a valid name.
             found = self._matching(address, patterns[0])
         if not found:
-            raise Missing.told(f"Nothing matches {word}.")
+            raise Missing.told(f"No files or folders match {word}.")
         return found
 
     def _matching(self, address: Address, first: int) -> list[RemotePlace]:
@@ -404,7 +404,7 @@ def check_word(word: str) -> None:
     try:
         word.encode()
     except UnicodeEncodeError as error:
-        raise InvalidField(field="path", reason=f"{word} is not valid UTF-8") from error
+        raise InvalidField(field="path", reason=f"{word} isn't valid UTF-8") from error
 
 
 def sure_start(pattern: str) -> str:

@@ -56,7 +56,7 @@ class RemoteFile(io.RawIOBase):
     def seek(self, offset: int, whence: int = io.SEEK_SET) -> int:
         origin = {io.SEEK_SET: 0, io.SEEK_CUR: self._position, io.SEEK_END: self.size}.get(whence)
         if origin is None or origin + offset < 0:
-            raise OSError(errno.EINVAL, "The file has no such position", self.name)
+            raise OSError(errno.EINVAL, "Invalid seek position", self.name)
         self._position = origin + operator.index(offset)
         return self._position
 

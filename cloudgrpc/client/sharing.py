@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 def sharable(place: RemotePlace) -> RemotePlace:
     """Return the place. Raises: UsageWrong if it cannot be shared."""
     if not place.entry_id or place.is_shared_list:
-        raise UsageWrong(reason=f"{place.path} cannot be shared; share the files and folders in it")
+        raise UsageWrong(reason=f"{place.path} can't be shared; share the files and folders inside it instead")
     return place
 
 
@@ -68,7 +68,7 @@ def unshare(session: Session, place: RemotePlace, email: str) -> None:
     try:
         session.call(session.gateway.sharing.UnshareFile, request)
     except ShareUnknown as error:
-        raise ShareUnknown.told(f"{place.path} is not shared with {email}.") from error
+        raise ShareUnknown.told(f"{place.path} isn't shared with {email}.") from error
 
 
 def end_share(session: Session, token: str) -> None:
@@ -106,7 +106,7 @@ def open_share(session: Session, token: str) -> pb.SharedFileEntry:
 
 def create_link(session: Session, place: RemotePlace, options: pb.LinkOptions) -> pb.LinkInfo:
     if not place.entry_id or place.is_shared_list:
-        raise UsageWrong(reason=f"{place.path} cannot have a link; link to the files and folders in it")
+        raise UsageWrong(reason=f"can't create a link to {place.path}; link to the files and folders inside it instead")
     request = pb.CreateLinkRequest(session_token=session.token, file_id=place.entry_id, options=options)
     return session.call(session.gateway.sharing.CreateLink, request).link
 

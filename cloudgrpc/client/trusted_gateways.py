@@ -79,7 +79,7 @@ class KnownGateways:
         except FileNotFoundError:
             return {}
         except (msgspec.MsgspecError, UnicodeDecodeError) as error:
-            raise LocalFile(path=self.file, reason=f"it is damaged: {error}") from error
+            raise LocalFile(path=self.file, reason=f"the file is damaged: {error}") from error
         except OSError as error:
             raise LocalFile(path=self.file, reason=error.strerror or error) from error
 
@@ -111,14 +111,14 @@ def connect(config: Config, address: str, *, wants_system: bool = False, remembe
             rpc.check_call(address, config.cluster.allow_plaintext)
         return Gateway(address) if own is None else Gateway(address, Tls(b"", b"", own.encode()))
     used = roots
-    way_out = f"run: cloudgrpc gateways forget {entry}" if is_remembered else "leave out --tls and --ca."
+    way_out = f"run: cloudgrpc gateways forget {entry}" if is_remembered else "omit --tls and --ca."
 
     def remember_gateway() -> None:
         try:
             known.remember(address, used)
         except LocalFile as error:
             # This is only a warning, because the call itself has succeeded.
-            print(f"That {address} speaks TLS is not remembered: {error}", file=sys.stderr)  # noqa: T201
+            print(f"Couldn't record that {address} uses TLS: {error}", file=sys.stderr)  # noqa: T201
 
     return Gateway(
         address, Tls(b"", b"", used.encode()), on_met=remember_gateway if remembers else lambda: None, way_out=way_out
@@ -147,11 +147,11 @@ def _authorities(path: Path) -> str:
         # Comments in the file may contain letters outside ASCII.
         pem = text_files.read(path).encode("ascii", "ignore").decode()
     except ValueError as error:
-        raise SettingsWrong(faults=f"{path}: contains no PEM certificate") from error
+        raise SettingsWrong(faults=f"{path}: doesn't contain a PEM certificate") from error
     except OSError as error:
         raise LocalFile(path=path, reason=error.strerror or error) from error
     if "-----BEGIN CERTIFICATE-----" not in pem:
-        raise SettingsWrong(faults=f"{path}: contains no PEM certificate")
+        raise SettingsWrong(faults=f"{path}: doesn't contain a PEM certificate")
     return pem
 
 

@@ -84,13 +84,16 @@ def _skipped(binding: Binding, setting_name: re.Pattern[str]) -> str:
     lines = ["" if _COMMENT.match(typed) else typed for typed in visible.strip().split("\n")]
     first, *swallowed = (setting_name.search(re.split("[=#]", typed)[0]) for typed in lines)
     if any(swallowed):
-        return "a quote is not closed on this line, and hides the settings below it"
+        return "an unclosed quote on this line hides the settings below it"
     if not first:
         return ""
     if binding.error and _typed_value(binding).lstrip().startswith(_QUOTES):
-        return f"{first[0]}: a quote is not closed, or text follows it; write a quote in a value as \\\" or \\'"
+        return (
+            f'{first[0]}: unclosed quote, or text after the closing quote; to include a quote in a value, use \\" or '
+            "\\'"
+        )
     if binding.value is None or binding.key != first[0].upper():
-        return f"write {first[0].upper()}=VALUE, with nothing before or inside the name"
+        return f"use the format {first[0].upper()}=VALUE, with no extra characters before or inside the name"
     return ""
 
 
@@ -102,14 +105,20 @@ def _cut(binding: Binding, names: Names) -> str:
         is_one_line = is_secret or str(binding.key).endswith(("_FILE", "_FOLDER", "_CA"))
         escaped = "\a\b\f\r\t\v\n" if is_one_line else "\a\b\f\r\t\v"
         if "\\" in typed and any(letter in escaped for letter in binding.value or ""):
-            return f"{binding.key}: a backslash between double quotes makes a control character; use single quotes"
+            return (
+                f"{binding.key}: a backslash inside double quotes creates a control character; use single quotes "
+                "instead"
+            )
     elif not typed.lstrip().startswith("'"):
         comment = re.search(r"\s#(.?)", typed)
         first_letter = comment[1].strip() if comment else ""
         # A value that is cut away entirely may be a colour.
         is_number = first_letter.isdigit() and (binding.key in names.texts or not binding.value)
         if is_number or (is_secret and first_letter):
-            return f"{binding.key}: # cuts the value; put the value in quotes, or a space after the # of a comment"
+            return (
+                f"{binding.key}: the value is cut off at #; put the value in quotes, or add a space after # if it "
+                "starts a comment"
+            )
     return ""
 
 
@@ -121,8 +130,8 @@ def _unset(binding: Binding, known: Container[str], *, is_secret: bool) -> str:
         is_part_of_secret = is_secret and found[0] != binding.value
         if is_part_of_secret or not _USUAL_NAME.fullmatch(found["name"]):
             return (
-                f"{binding.key}: ${{…}} names no variable, and would vanish; remove it if the value has worked so far,"
-                " or else move the setting to config.toml, which keeps it as typed"
+                f"{binding.key}: ${{…}} refers to an undefined variable and would be dropped; remove that part if the "
+                "value has worked so far, or move the setting to config.toml, where it's used exactly as typed"
             )
     return ""
 

@@ -178,12 +178,14 @@ def _parse_toml(text: str) -> dict[str, Any]:
         place = re.search(r"line (\d+), column (\d+)", str(error))
         line = text.split("\n")[int(place[1]) - 1] if place else ""
         if numbers.doubt(line.partition("=")[2].partition("#")[0]):
-            raise ValueError(f"{error}: write numbers as 2000 or 1.5, and put other text in quotes") from error
+            raise ValueError(
+                f"{error}: use a format like 2000 or 1.5 for numbers, and put any other text in quotes"
+            ) from error
         letter = line[int(place[2]) - 1 :][:1] if place else ""
         if letter.isascii() or letter.isalnum():
             raise
         name = unicodedata.name(letter, "special character").lower()
-        raise ValueError(f"{error}: found a {name}; use plain spaces and quotes") from error
+        raise ValueError(f"{error}: unexpected {name}; use plain spaces and straight quotes") from error
 
 
 def _from_dotenv(path: Path, environment: Mapping[str, str], faults: list[str]) -> Raw:
@@ -206,7 +208,7 @@ def _from_dotenv(path: Path, environment: Mapping[str, str], faults: list[str]) 
     variables, wrong_lines = env_file.parse(text, environment, env_file.Names(pattern, secrets, texts))
     faults += [f".env: {fault}" for fault in wrong_lines]
     for name in (variables.keys() & OUTSIDE_SECTIONS) - environment.keys():
-        faults.append(f".env: {name}: is read only from the environment; export it")
+        faults.append(f".env: {name}: can only be set as an environment variable; export it instead")
     return _from_environment(variables, ".env", faults)
 
 
@@ -218,10 +220,13 @@ def _from_environment(variables: Mapping[str, str], source: str, faults: list[st
         elif name in KEY_VARIABLES:
             # Silently ignoring the key would run the command with the wider rights of a session.
             if source == ".env":
-                faults.append(f"{source}: {name}: is read only from the environment; export it, or use --key-file")
+                faults.append(
+                    f"{source}: {name}: can only be set as an environment variable; export it instead, or use "
+                    "--key-file"
+                )
         elif name in CLIENT_VARIABLES:
             if source == ".env":
-                faults.append(f"{source}: {name}: is read only from the environment; export it")
+                faults.append(f"{source}: {name}: can only be set as an environment variable; export it instead")
         elif name.startswith(PREFIX) and name not in OUTSIDE_SECTIONS:
             section, _, key = name.removeprefix(PREFIX).lower().partition("_")
             if _is_known(section, key):
@@ -241,7 +246,7 @@ def _resolve_files(raw: Raw, faults: list[str]) -> Raw:
         elif (section, plain) in ROTATED and value == "":
             continue
         elif (section, plain) in raw:
-            faults.append(f"{source}: {plain} is set, too; set only one of them")
+            faults.append(f"{source}: {plain} is also set; use one or the other")
         else:
             decode = text_files.decode_digest_key if plain == "digest_key" else text_files.decode
             try:

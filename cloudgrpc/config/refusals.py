@@ -18,7 +18,7 @@ def explain(error: Exception, hint: Any) -> str:
     """
     # `setup` asks for such addresses, and explains a refusal in the operator's language.
     if hint == Url:
-        return Message("must be an address that begins with https:// or http://")
+        return Message("must be a URL starting with https:// or http://")
     kind = inspect.type_info(hint)
     path = re.search(r" - at `\$\[(\d+)\](?:\.(\w+))?`$", str(error))
     if not path or not isinstance(kind, inspect.VarTupleType):
@@ -39,24 +39,24 @@ def _accepted(kind: inspect.Type) -> str:
         case inspect.IntType() | inspect.FloatType():
             return _number(kind)
         case inspect.VarTupleType():
-            return f"a list in square brackets, of which each entry is {_accepted(kind.item_type)}"
+            return f"a list in square brackets, where each entry is {_accepted(kind.item_type)}"
         case inspect.StructType():
             required = ", ".join(field.name for field in kind.fields if field.required)
             optional = ", ".join(field.name for field in kind.fields if not field.required)
-            return f"a table that has {required}, and may have {optional}"
-    return _text(kind) if isinstance(kind, inspect.StrType) else "of the form that `cloudgrpc config` shows"
+            return f"a table with {required}, and optionally {optional}"
+    return _text(kind) if isinstance(kind, inspect.StrType) else "in the format shown by `cloudgrpc config`"
 
 
 def _number(kind: inspect.IntType | inspect.FloatType) -> str:
     noun = "a whole number" if isinstance(kind, inspect.IntType) else "a number"
     bounds = {"at least": kind.ge, "more than": kind.gt, "at most": kind.le, "less than": kind.lt}
     limits = " and ".join(f"{words} {bound:.15g}" for words, bound in bounds.items() if bound is not None)
-    return f"{noun} of {limits}" if limits else noun
+    return f"{noun} that is {limits}" if limits else noun
 
 
 def _text(kind: inspect.StrType) -> str:
     if choices := re.fullmatch(r"\^\(([a-z|-]+)\)\$", kind.pattern or ""):
         return "one of " + ", ".join(f'"{choice}"' for choice in choices[1].split("|"))
     if kind.max_length:
-        return f"a text in quotes, of {kind.min_length or 0} to {kind.max_length} characters"
-    return "a text in quotes"
+        return f"a quoted string of {kind.min_length or 0} to {kind.max_length} characters"
+    return "a quoted string"

@@ -18,9 +18,9 @@ EMAIL = r"[\w.+'-]+@[\w-]+(\.[\w-]+)+"
 SIGN_IN_TEXT_LETTERS = 1000
 
 SITE_RULES = {
-    "country": "must be the code of a country, such as KE",
-    "currency": "must be the code of a currency, such as KES",
-    "time_zone": "must be a name such as Africa/Nairobi",
+    "country": "must be a country code, such as KE",
+    "currency": "must be a currency code, such as KES",
+    "time_zone": "must be a time zone name, such as Africa/Nairobi",
 }
 
 
@@ -35,19 +35,25 @@ def broken_rules(config: Config) -> list[str]:
     rules = [
         (
             cluster.write_quorum <= cluster.replication_factor,
-            "[cluster] write_quorum: must not be more than replication_factor",
+            "[cluster] write_quorum: can't be greater than replication_factor",
         ),
-        (cluster.offline_after_s > cluster.heartbeat_s, "[cluster] offline_after_s: must be more than heartbeat_s"),
-        (drive.shared_space or drive.new_account_mb > 0, "[drive] new_account_mb: may be 0 only with shared_space"),
-        (upkeep.grace_s > drive.upload_lease_s, "[upkeep] grace_s: must be more than [drive] upload_lease_s"),
+        (cluster.offline_after_s > cluster.heartbeat_s, "[cluster] offline_after_s: must be greater than heartbeat_s"),
+        (
+            drive.shared_space or drive.new_account_mb > 0,
+            "[drive] new_account_mb: can only be 0 when shared_space is enabled",
+        ),
+        (upkeep.grace_s > drive.upload_lease_s, "[upkeep] grace_s: must be greater than [drive] upload_lease_s"),
         (
             "@" in (mail.sender or mail.user or "@"),
-            setting_fault("[mail] sender", Message("must be set, because [mail] user is not an address")),
+            setting_fault("[mail] sender", Message("is required when [mail] user isn't an email address")),
         ),
-        (mail.security != "none" or is_this_machine(mail.host), '[mail] security: "none" is only for this machine'),
+        (
+            mail.security != "none" or is_this_machine(mail.host),
+            '[mail] security: "none" is only allowed for a mail server on this machine',
+        ),
         (
             all(re.fullmatch(EMAIL, email) for email in config.alerts.emails),
-            setting_fault("[alerts] emails", Message("must be e-mail addresses")),
+            setting_fault("[alerts] emails", Message("must be valid email addresses")),
         ),
         (
             is_one_line(mail.sender_name),
@@ -55,22 +61,22 @@ def broken_rules(config: Config) -> list[str]:
         ),
         (
             bool(mail.password) or not mail.user,
-            setting_fault("[mail] password", Message("must be set, because [mail] user is set")),
+            setting_fault("[mail] password", Message("is required when [mail] user is set")),
         ),
         (
             bool(campay.password) or not campay.username,
-            setting_fault("[campay] password", Message("must be set, because [campay] username is set")),
+            setting_fault("[campay] password", Message("is required when [campay] username is set")),
         ),
-        (campay.is_here or not campay.base_url.startswith("http://"), "[campay] base_url: must begin with https://"),
+        (campay.is_here or not campay.base_url.startswith("http://"), "[campay] base_url: must start with https://"),
         (bool(campay.host), "[campay] base_url: must be a URL"),
         (
             not config.database.host or all(_is_server(*server) for server in config.database.servers),
-            "[database] host: must be HOST or HOST:PORT, or several of these with commas between",
+            "[database] host: must be HOST or HOST:PORT, or a comma-separated list of these",
         ),
         (
             not config.node.gateways
             or all(one.strip() and _is_address(one.strip()) for one in config.node.gateways.split(",")),
-            "[node] gateways, --gateway: must be HOST:PORT, or several of these with commas between",
+            "[node] gateways, --gateway: must be HOST:PORT, or a comma-separated list of these",
         ),
         (
             _is_address(config.node.address) and re.fullmatch(r"[A-Za-z0-9.:\[\]-]{0,255}", config.node.address),
@@ -84,13 +90,16 @@ def broken_rules(config: Config) -> list[str]:
         ),
         (
             config.gateway.processes == 1 or not cluster.gateway_host,
-            "[gateway] processes: must be 1 for a drive without a public name, which has [cluster] gateway_host",
+            "[gateway] processes: must be 1 when [cluster] gateway_host is set (a server with no public domain)",
         ),
-        (config.gateway.number <= config.gateway.processes, "[gateway] number: must not be more than processes"),
+        (config.gateway.number <= config.gateway.processes, "[gateway] number: can't be greater than processes"),
         (
             config.gateway.processes == 1
             or (bool(config.database.host and config.http.port) and hosts == {"127.0.0.1"}),
-            "[gateway] processes: several need PostgreSQL, [http] port, and 127.0.0.1 as host of gateway, web and http",
+            (
+                "[gateway] processes: multiple processes require PostgreSQL, [http] port, and host set to 127.0.0.1 "
+                "for gateway, web and http"
+            ),
         ),
         (
             bool(config.tls.certificate_file) == bool(config.tls.key_file),
@@ -98,22 +107,25 @@ def broken_rules(config: Config) -> list[str]:
         ),
         (
             all(map(_is_other_url, config.web.other_urls)),
-            "[web] other_urls: each must be like https://drive.example.org, or like http://192.168.1.20 at home",
+            (
+                "[web] other_urls: each entry must be a URL such as https://drive.example.org, or http://192.168.1.20 "
+                "on a home network"
+            ),
         ),
         (
             _are_hosts_distinct(config.web.public_url, *config.web.other_urls),
-            "[web] other_urls: each needs a host name of its own, which is not that of public_url",
+            "[web] other_urls: each URL must have a unique hostname, different from the one in public_url",
         ),
         (
             _is_contact(config.web.security_contact),
-            "[web] security_contact: must be an e-mail address or begin with https://",
+            "[web] security_contact: must be an email address or a URL starting with https://",
         ),
         *((False, f"[payments] {key}: {reason}") for key, reason in tier_faults(config.payments.tiers)),
         *((False, setting_fault(f"[site] {key}", reason)) for key, reason in site_faults(config.site)),
-        (_strong(config.admin.key), "[admin] key: needs at least 16 characters"),
-        (_strong(config.cluster.secret), "[cluster] secret: needs at least 16 characters"),
-        (all(map(_strong, cluster.old_secrets)), "[cluster] old_secrets: each needs at least 16 characters"),
-        (_strong(config.gateway.digest_key), "[gateway] digest_key: needs at least 16 characters"),
+        (_strong(config.admin.key), "[admin] key: must be at least 16 characters"),
+        (_strong(config.cluster.secret), "[cluster] secret: must be at least 16 characters"),
+        (all(map(_strong, cluster.old_secrets)), "[cluster] old_secrets: each secret must be at least 16 characters"),
+        (_strong(config.gateway.digest_key), "[gateway] digest_key: must be at least 16 characters"),
     ]
     return [fault for holds, fault in rules if not holds]
 
@@ -122,7 +134,7 @@ def tier_faults(tiers: tuple[Tier, ...]) -> list[tuple[str, str]]:
     """Return what is wrong with these tiers, each as a key and a reason."""
     words = [text for tier in tiers for text in (tier.tier_id, tier.name, tier.description)]
     rules = [
-        (len({tier.tier_id for tier in tiers}) == len(tiers), "tiers", "each needs its own tier_id"),
+        (len({tier.tier_id for tier in tiers}) == len(tiers), "tiers", "must each have a unique tier_id"),
         (all(map(is_one_line, words)), "tiers", "name and description must contain only printable characters"),
     ]
     return [(key, reason) for holds, key, reason in rules if not holds]
@@ -139,7 +151,7 @@ def site_faults(site: Site) -> list[tuple[str, str]]:
         (
             are_domains and max(len(site.domains), len(site.blocked_domains)) <= 1000,
             "domains",
-            "must be at most 1,000 names such as example.org",
+            "must be a list of up to 1,000 domains, such as example.org",
         ),
         (re.fullmatch("[A-Z]{2}", site.country), "country", SITE_RULES["country"]),
         (re.fullmatch("[A-Z]{3}", site.currency), "currency", SITE_RULES["currency"]),
@@ -148,7 +160,7 @@ def site_faults(site: Site) -> list[tuple[str, str]]:
             "time_zone",
             SITE_RULES["time_zone"],
         ),
-        (site.join != "domain" or site.domains, "domains", "needs an entry if people join by domain"),
+        (site.join != "domain" or site.domains, "domains", "can't be empty when sign-up is restricted by domain"),
         (len(site.name) <= 40 and is_one_line(site.name), "name", Message("must be at most 40 printable characters")),
         (
             len(site.text) <= SIGN_IN_TEXT_LETTERS and is_one_line(site.text.replace("\n", "")),
@@ -159,15 +171,15 @@ def site_faults(site: Site) -> list[tuple[str, str]]:
             (
                 len(getattr(site, key)) <= 200 and is_one_line(getattr(site, key)),
                 key,
-                Message("must be one line of at most 200 characters"),
+                Message("must be a single line of up to 200 characters"),
             )
             for key in ("seller_name", "seller_address", "seller_tax_id", "server_countries")
         ),
-        (is_url and site.terms_url.isprintable(), "terms_url", "must be an address such as https://example.org/terms"),
+        (is_url and site.terms_url.isprintable(), "terms_url", "must be a URL, such as https://example.org/terms"),
         (
             re.fullmatch(r"(?a)([\w.+'-]{1,64}@[\w-]{1,63}(\.[\w-]{1,63}){1,5})?", site.contact_email),
             "contact_email",
-            Message("must be an address such as help@example.org"),
+            Message("must be an email address, such as help@example.org"),
         ),
         (
             re.fullmatch(r"(\+?[0-9]([ .-]?[0-9]){2,14})?", site.contact_phone),
@@ -177,7 +189,7 @@ def site_faults(site: Site) -> list[tuple[str, str]]:
         (
             re.fullmatch(r"(\+[1-9]([ .-]?[0-9]){6,14})?", site.contact_whatsapp),
             "contact_whatsapp",
-            "must be a phone number with + and the country code",
+            "must be a phone number starting with + and the country code",
         ),
     ]
     return [(key, reason) for holds, key, reason in rules if not holds]

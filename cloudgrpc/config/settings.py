@@ -22,13 +22,13 @@ Text = Annotated[str, Meta(min_length=1, max_length=4096)]
 Texts = tuple[str, ...]
 
 # The description of a pattern completes the refusal "must be …". A plain choice of words needs none.
-Url = Annotated[str, Meta(pattern=r"^(https?://\S+)?$", description="an address that begins with https:// or http://")]
+Url = Annotated[str, Meta(pattern=r"^(https?://\S+)?$", description="a URL starting with https:// or http://")]
 Header = Annotated[str, Meta(pattern=r"^([\w-]+:[ -~]+)?$", description='a header such as "Authorization: Bearer abc"')]
 Host = Annotated[
     str,
     Meta(
         pattern=r"^([A-Za-z0-9._-]{0,253}|[0-9A-Fa-f]*:[0-9A-Fa-f]*:[0-9A-Fa-f:.]*)$",
-        description="a host name or an IP address, without a port",
+        description="a hostname or IP address, without a port",
     ),
 ]
 Prefixes = tuple[
@@ -36,7 +36,7 @@ Prefixes = tuple[
         str,
         Meta(
             pattern="^[0-9]{1,9}(-[0-9]{1,9})?$",
-            description='the first digits of phone numbers in quotes, such as "67" or "650-654"',
+            description='a quoted phone number prefix, such as "67" or "650-654"',
         ),
     ],
     ...,
@@ -133,7 +133,7 @@ class Cluster(Struct, frozen=True, forbid_unknown_fields=True):
     allow_plaintext: bool = False
     listen: str = ""
     gateway_host: Annotated[
-        str, Meta(pattern=r"^[A-Za-z0-9.-]{0,253}$", description="a host name or an IPv4 address, without a port")
+        str, Meta(pattern=r"^[A-Za-z0-9.-]{0,253}$", description="a hostname or IPv4 address, without a port")
     ] = ""
     replication_factor: Annotated[int, Meta(ge=1, le=16)] = 2
     accepted_copies: Annotated[int, Meta(ge=0, le=16)] = 0
@@ -176,7 +176,7 @@ class Node(Struct, frozen=True, forbid_unknown_fields=True):
         str,
         Meta(
             pattern=r"^([A-Za-z0-9][A-Za-z0-9._-]{0,62})?$",
-            description='a name of at most 63 letters, digits, points, - or _, such as "douala-1"',
+            description='a name of up to 63 letters, digits, dots, hyphens or underscores, such as "douala-1"',
         ),
     ] = ""
     http_port: Annotated[int, Meta(ge=0, le=65535)] = 0
@@ -184,9 +184,7 @@ class Node(Struct, frozen=True, forbid_unknown_fields=True):
     scrub_mib_s: Annotated[float, Meta(ge=0, le=100_000)] = 0
     upkeep_hours: Annotated[
         str,
-        Meta(
-            pattern=r"^(([01]?[0-9]|2[0-4])-([01]?[0-9]|2[0-4]))?$", description='two hours of the day, such as "22-6"'
-        ),
+        Meta(pattern=r"^(([01]?[0-9]|2[0-4])-([01]?[0-9]|2[0-4]))?$", description='a range of hours, such as "22-6"'),
     ] = ""
     direct: bool = True
     direct_port: Annotated[int, Meta(ge=0, le=65535)] = 0
@@ -270,7 +268,11 @@ class Tier(Struct, frozen=True, forbid_unknown_fields=True):
     """A storage tier for sale. Changing it does not change what was already sold."""
 
     tier_id: Annotated[
-        str, Meta(pattern="^[a-z0-9][a-z0-9_-]{0,31}$", description="1 to 32 small letters, digits, - or _")
+        str,
+        Meta(
+            pattern="^[a-z0-9][a-z0-9_-]{0,31}$",
+            description="1 to 32 lowercase letters, digits, hyphens or underscores",
+        ),
     ]
     name: Annotated[str, Meta(min_length=1, max_length=40)]
     storage_mb: Annotated[int, Meta(ge=1, le=1_000_000_000)]
@@ -285,9 +287,9 @@ class Payments(Struct, frozen=True, forbid_unknown_fields=True):
     """Storage tiers, the phone prefixes of the mobile operators, and how often payments are checked."""
 
     tiers: tuple[Tier, ...] = (
-        Tier("starter", "Starter", 250, 500, "A shelf for documents"),
+        Tier("starter", "Starter", 250, 500, "Everyday documents"),
         Tier("basic", "Basic", 512, 900, "Documents and some photos"),
-        Tier("standard", "Standard", 1024, 1500, "A family's photos"),
+        Tier("standard", "Standard", 1024, 1500, "Family photos"),
         Tier("premium", "Premium", 2048, 2500, "Photos and videos"),
     )
     mtn_prefixes: Prefixes = ("67", "650-654", "680-683")
@@ -304,7 +306,7 @@ class Campay(Struct, frozen=True, forbid_unknown_fields=True):
         str,
         Meta(
             pattern="^https?://[^/?#@]+(/[^?#]*)?$",
-            description='an address such as "https://www.campay.net/api", without a password',
+            description='a URL without a password, such as "https://www.campay.net/api"',
         ),
     ] = "https://demo.campay.net/api"
     username: str = ""
@@ -359,7 +361,7 @@ class Web(Struct, frozen=True, forbid_unknown_fields=True):
         str,
         Meta(
             pattern="^(https?://[^/?#@]+/?)?$",
-            description='an address such as "https://drive.example.org", without a path',
+            description='a URL without a path, such as "https://drive.example.org"',
         ),
     ] = ""
     other_urls: Texts = ()

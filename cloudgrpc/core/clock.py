@@ -110,11 +110,17 @@ def find_jump(seen_at: int, now: int, elapsed_us: int | None = None) -> tuple[in
     """
     passed_us = now - seen_at
     if passed_us < -TOLERANCE_US:
-        return passed_us, f"the clock jumped {span_words(passed_us)} back, to {minute(now)}"
+        return passed_us, f"the clock jumped back {span_words(passed_us)} to {minute(now)}"
     if elapsed_us is not None and passed_us > elapsed_us + TOLERANCE_US:
-        return passed_us - elapsed_us, f"the clock jumped {span_words(passed_us - elapsed_us)} ahead, to {minute(now)}"
+        return passed_us - elapsed_us, f"the clock jumped forward {span_words(passed_us - elapsed_us)} to {minute(now)}"
     if passed_us > PAUSE_US:
-        return passed_us, f"the clock jumped ahead, or no gateway ran, for {span_words(passed_us)} until {minute(now)}"
+        return (
+            passed_us,
+            (
+                f"there was a gap of {span_words(passed_us)} ending at {minute(now)} (either the clock jumped forward "
+                "or no gateway was running)"
+            ),
+        )
     return 0, ""
 
 

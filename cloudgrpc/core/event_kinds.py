@@ -30,7 +30,7 @@ REFUSAL = "refused."
 
 REFUSALS = (NotSignedIn, Limit, CodeSpent, AdminRoleTooLow)
 
-ALLOWED = {"read": "to read", "write": "to read and write"}
+ALLOWED = {"read": "for viewing", "write": "for viewing and editing"}
 
 
 class Event(Entry):
@@ -98,7 +98,10 @@ class OfInventory(OfNode):
 # Accounts.
 class KeyAdded(AccountEvent):
     code = "access_key.added"
-    words = "the access key {name} was created to read[{read_only:unless} and write] {folder}[ until {until:time}]"
+    words = (
+"the access key {name} was created with read[{read_only:unless} and write] access to {folder}[ until "
+    "{until:time}]"
+)
     name: str
     key_id: str
     folder: str
@@ -107,12 +110,12 @@ class KeyAdded(AccountEvent):
     for_backups: bool
 class KeyEnded(AccountEvent):
     code = "access_key.ended"
-    words = "the access key {name} was ended"
+    words = "the access key {name} was revoked"
     name: str
     key_id: str
 class ImportBegun(AccountEvent):
     code = "account.import_begun"
-    words = "the operator opened the account to import the folder {name}"
+    words = "an admin accessed the account to import the folder {name}"
     name: str
 class PasskeyAdded(AccountEvent):
     code = "passkey.added"
@@ -123,75 +126,75 @@ class PasskeyRemoved(PasskeyAdded):
     words = "a passkey was removed"
 class Enrolled(OfPerson):
     code = "account.enrolled"
-    words = "{email} enrolled"
+    words = "{email} signed up"
 class AccountCreated(OfPerson):
     code = "account.enrolled/by_operator"
-    words = "the account of {email} was created"
+    words = "an account was created for {email}"
 class Renamed(OfPerson):
     code = "account.renamed"
-    words = "{email} changed the account's name"
+    words = "{email} changed their account name"
 class RenamedByOperator(OfPerson):
     code = "account.renamed/by_operator"
-    words = "the name of {email} was changed"
+    words = "the account name for {email} was changed"
 class AddressChanged(OfPerson):
     code = "account.moved"
-    words = "the address of {before} was changed to {email}"
+    words = "the account's email address was changed from {before} to {email}"
     before: str
 class AccountClosed(OfPerson):
     code = "account.closed"
-    words = "{email} closed the account"
+    words = "{email} closed their account"
     closes_at: int
 class AccountReopened(OfPerson):
     code = "account.reopened"
-    words = "{email} reopened the account"
+    words = "{email} reopened their account"
 class AccountRemoved(OfPerson, OfBytes):
     code = "account.removed"
-    words = "the account of {email} was removed"
+    words = "the account {email} was removed"
 class QuotaChanged(OfPerson):
     code = "quota.changed"
-    words = "the quota of {email} was changed from {before_bytes:size} to {after_bytes:size}"
+    words = "the storage quota for {email} was changed from {before_bytes:size} to {after_bytes:size}"
     before_bytes: int
     after_bytes: int
 class Disabled(OfPerson):
     code = "user.disabled"
-    words = "the account of {email} was disabled[: {reason}]"
+    words = "the account {email} was disabled[: {reason}]"
     reason: str
     sessions_ended: int
 class Enabled(OfPerson):
     code = "user.enabled"
-    words = "the account of {email} was enabled again"
+    words = "the account {email} was re-enabled"
 class FilesExported(OfPerson):
     code = "account.exported"
-    words = "the operator keeps an unencrypted copy of the files of {email}"
+    words = "an admin is keeping an unencrypted copy of {email}'s files"
 class SignedIn(OfPerson):
     code = "session.started"
     words = "{email} signed in"
 class SignInLinkMade(OfPerson):
     code = "sign_in_link.made"
-    words = "a sign-in link was made for {email}"
+    words = "a sign-in link was created for {email}"
 class SignInLinkUsed(OfPerson):
     code = "sign_in_link.used"
-    words = "the sign-in link of {email} was used"
+    words = "the sign-in link for {email} was used"
 class PairingCodeMade(OfPerson):
     code = "pairing_code.made"
-    words = "{email} made a code that signs in another device"
+    words = "{email} created a pairing code to sign in on another device"
 class PairingCodeUsed(OfPerson):
     code = "pairing_code.used"
-    words = "another device used the pairing code of {email}"
+    words = "the pairing code for {email} was used on another device"
 class SignedOut(OfPerson):
     code = "session.ended"
     words = "{email} signed out"
 class SessionEnded(OfPerson):
     code = "session.ended/one"
-    words = "{email} ended a session"
+    words = "{email} signed out of a session"
     session_id: str
 class OtherSessionsEnded(OfPerson):
     code = "session.ended/others"
-    words = "{email} ended all other sessions"
+    words = "{email} signed out of all other sessions"
     ended: int
 class SessionExpired(OfPerson):
     code = "session.expired"
-    words = "a session of {email} expired"
+    words = "a session for {email} expired"
 
 # Files.
 class Uploaded(OfVersion, OfBytes):
@@ -199,18 +202,18 @@ class Uploaded(OfVersion, OfBytes):
     words = "{path} was uploaded"
 class UploadAbandoned(AccountEvent):
     code = "upload.abandoned"
-    words = "an upload of {name} was abandoned"
+    words = "an upload of {name} was aborted"
     name: str
 class SidecarTooLarge(OfPath):
     code = "sidecar.too_large"
     words = "{path} is too large for a sidecar file, so it won't date or hide its photo"
 class FolderMade(OfPath):
     code = "folder.made"
-    words = "folder {path} was created"
+    words = "the folder {path} was created"
     folder_id: str
 class AttributesChanged(OfEntry):
     code = "entry.changed"
-    words = "the time or mode of {path} was changed"
+    words = "the modification time or file mode of {path} was changed"
 class Copied(OfEntry, OfBytes):
     code = "entry.copied"
     words = "{source} was copied to {path}"
@@ -229,7 +232,7 @@ class Restored(OfEntry):
     words = "{path} was restored from the trash"
 class SavedAgain(OfEntry):
     code = "entry.restored/saved"
-    words = "{path} was saved again, and stays the same file"
+    words = "{path} was saved again and kept its previous versions, links and shares"
 class Rewound(OfEntry):
     code = "folder.rewound"
     words = "{path} was rewound to {moment:minute}"
@@ -242,14 +245,14 @@ class TemporaryFilePurged(OfEntry):
     words = "the temporary file {path} was permanently deleted"
 class TrashEmptied(OfBytes, AccountEvent):
     code = "trash.emptied"
-    words = "the trash was emptied; permanently deleted items: {entries}"
+    words = "the trash was emptied (items permanently deleted: {entries})"
     entries: int  # type: ignore[assignment]  # a released name
 class TrashExpired(OfEntry, OfBytes):
     code = "trash.ended"
     words = "{path} expired in the trash and was permanently deleted"
 class VersionCorrected(OfVersion):
     code = "version.corrected"
-    words = "version {version} of {path} was sent with a wrong checksum; check its content"
+    words = "version {version} of {path} was uploaded with an incorrect checksum; check its contents"
 class VersionDeleted(OfVersion, OfBytes):
     code = "version.deleted"
     words = "version {version} of {path} was permanently deleted"
@@ -259,33 +262,36 @@ class VersionRestored(OfVersion):
     restored: int
 class VersionsDeleted(OfEntry, OfBytes):
     code = "versions.deleted"
-    words = "older versions in {path} were permanently deleted: {versions}"
+    words = "previous versions in {path} were permanently deleted ({versions} in total)"
     versions: int
 class VersionsPruned(OfPath, OfBytes):
     code = "versions.ended"
-    words = "older versions of {path} were deleted because of the version limit: {versions}"
+    words = "previous versions of {path} were deleted to stay within the version limit ({versions} in total)"
     file_id: str
     versions: int
 class VersionsDropped(VersionsPruned):
     code = "versions.ended/full"
-    words = "older versions of {path} were deleted because the storage is full: {versions}"
+    words = "previous versions of {path} were deleted because storage was full ({versions} in total)"
 class AutoFreeChosen(AccountEvent):
     code = "storage.auto_free"
-    words = "freeing storage automatically was turned [{enabled:if}on][{enabled:unless}off]"
+    words = "“Free up space automatically” was turned [{enabled:if}on][{enabled:unless}off]"
     enabled: bool
 class StorageFreed(OfPath, OfBytes):
     code = "storage.freed"
-    words = "{bytes:size} were freed for {path}; items of the trash: {entries}, older versions: {versions}"
+    words = (
+"{bytes:size} was freed up to make room for {path} (items in the trash: {entries}, previous versions: "
+    "{versions})"
+)
     entries: int  # type: ignore[assignment]  # a released name
     versions: int
 class ExcessDeleted(OfBytes, AccountEvent):
     code = "storage.removed"
-    words = "{bytes:size} were deleted, because the account was long over its quota"
+    words = "{bytes:size} was deleted because the account had been over its storage quota for a long time"
 
 # Shares and links.
 class Shared(OfEntry, OfPerson):
     code = "share.made"
-    words = "{path} is shared with {email} {permission:allowed}[ until {until:time}]"
+    words = "{path} was shared with {email} {permission:allowed}[ until {until:time}]"
     permission: str
     until: str
     link_id: str
@@ -296,7 +302,7 @@ class ShareEnded(OfEntry, OfPerson):
     words = "{path} is no longer shared with {email}"
 class ShareExpired(ShareEnded):
     code = "share.ended/expired"
-    words = "{path} is no longer shared with {email}: the share expired"
+    words = "{path} is no longer shared with {email} because the share expired"
 class LinkMade(OfLink):
     code = "link.made"
     words = "{is_invitation:link} to {path} was created: {access:access}[ until {until:time}]"
@@ -308,22 +314,22 @@ class LinkChanged(LinkMade):
     words = "{is_invitation:link} to {path} was changed: {access:access}[ until {until:time}]"
 class LinkEnded(OfLink):
     code = "link.ended"
-    words = "{is_invitation:link} to {path} was ended"
+    words = "{is_invitation:link} to {path} was disabled"
 class LinkReceived(OfPath, OfBytes):
     code = "link.received"
-    words = "{path} arrived through a public link"
+    words = "{path} was uploaded through a public link"
     link_id: str
     file_id: str
 class LinkHandled(OfAddress):
     code = "link.handled"
-    words = "the link {link_id} of {email} was handled: {action}[ ({reason})]"
+    words = "action was taken on {email}'s link {link_id}: {action}[ ({reason})]"
     page_words = (
-        "[{action:=review}A link of {email} was reviewed]",
-        "[{action:=dismiss}A link of {email} was left as it is]",
-        "[{action:=take_down}A link of {email} was taken down]",
-        "[{action:=restore}A link of {email} was restored]",
-        "[{action:=suspend}The links of {email} were suspended]",
-        "[{action:=resume}The links of {email} were restored]",
+        "[{action:=review}A link shared by {email} was reviewed]",
+        "[{action:=dismiss}No action was taken on a link shared by {email}]",
+        "[{action:=take_down}A link shared by {email} was taken down]",
+        "[{action:=restore}A link shared by {email} was restored]",
+        "[{action:=suspend}Links shared by {email} were suspended]",
+        "[{action:=resume}Links shared by {email} were restored]",
         "[ ({reason})]",
     )
     link_id: str
@@ -331,82 +337,82 @@ class LinkHandled(OfAddress):
     reason: str
 class LinkUsedUp(OfPath):
     code = "link.used_up"
-    words = "the downloads of a public link to {path} are used up"
+    words = "a public link to {path} reached its download limit"
     link_id: str
 
 # Payments.
 class PaymentBegun(OfPayment):
     code = "payment.begun"
-    words = "{email} buys {tier_name} ({bytes:size})"
+    words = "{email} started a payment for {tier_name} ({bytes:size})"
 class PaymentRequested(OfPayment):
     code = "payment.processing"
-    words = "{tier_name} ({bytes:size}): Campay is asked to collect {amount_xaf:,} {currency}"
+    words = "{tier_name} ({bytes:size}): Campay was asked to collect {amount_xaf:,} {currency}"
 class PaymentReferenced(OfPayment):
     code = "payment.referenced"
-    words = "{tier_name} ({bytes:size}): Campay's reference is {reference}"
+    words = "{tier_name} ({bytes:size}): the Campay reference is {reference}"
 class PaymentCompleted(OfPayment):
     code = "payment.completed"
     gravity = "good"
-    words = "{tier_name} ({bytes:size}) was paid for with {amount_xaf:,} {currency}"
+    words = "{tier_name} ({bytes:size}) was purchased for {amount_xaf:,} {currency}"
 class PaymentFailed(OfPayment):
     code = "payment.failed"
     words = "{tier_name} ({bytes:size}): {reason}"
 class PaymentUnclear(OfPayment):
     code = "payment.unclear"
     gravity = "warning"
-    words = "{tier_name} ({bytes:size}): it is not clear whether money moved: {reason}"
+    words = "{tier_name} ({bytes:size}): it's unclear whether the payment went through: {reason}"
 class PaymentFlagged(OfPayment):
     code = "payment.attention"
-    words = "{tier_name} ({bytes:size}) waits for an operator"
+    words = "{tier_name} ({bytes:size}): the payment is waiting for an admin"
     gravity = "warning"
 class PaymentClaimed(OfPayment):
     code = "payment.claimed"
-    words = "{tier_name} ({bytes:size}): {email} reports the transaction {reference}"
+    words = "{tier_name} ({bytes:size}): {email} submitted transaction ID {reference}"
 class PaymentConfirmed(OfPayment):
     code = "payment.confirmed"
-    words = "{tier_name} ({bytes:size}): an operator found the transaction {reference}"
+    words = "{tier_name} ({bytes:size}): an admin confirmed transaction {reference}"
 class PaymentAutoConfirmed(OfPayment):
     code = "payment.auto_confirmed"
-    words = "{tier_name} ({bytes:size}): a forwarded SMS reported the transaction {reference}"
+    words = "{tier_name} ({bytes:size}): a forwarded payment SMS confirmed transaction {reference}"
 class PaymentAttached(OfPayment):
     code = "payment.attached"
-    words = "{tier_name} ({bytes:size}): an operator attached a further transaction ID"
+    words = "{tier_name} ({bytes:size}): an admin added another transaction ID"
 class PaymentKept(OfPayment):
     code = "payment.kept"
-    words = "{tier_name} ({bytes:size}): an operator checked the transaction {reference}, and kept the payment"
+    words = "{tier_name} ({bytes:size}): an admin reviewed transaction {reference} and kept the payment"
 class PaymentRefused(OfPayment):
     code = "payment.refused"
-    words = "{tier_name} ({bytes:size}): the transaction {reference} was refused: {reason}"
+    words = "{tier_name} ({bytes:size}): transaction {reference} was rejected: {reason}"
 class PaymentCancelled(OfPayment):
     code = "payment.cancelled"
-    words = "{tier_name} ({bytes:size}) was cancelled"
+    words = "{tier_name} ({bytes:size}): the payment was cancelled"
 class PaymentClosed(OfPayment):
     code = "payment.closed"
-    words = "{tier_name} ({bytes:size}) was closed: {reason}"
+    words = "{tier_name} ({bytes:size}): the payment was closed: {reason}"
 class PaymentRefunded(OfPayment):
     code = "payment.refunded"
-    words = "{tier_name} ({bytes:size}) was refunded ({reason})"
+    words = "{tier_name} ({bytes:size}): the payment was refunded ({reason})"
 class PaymentReconciled(OfPayment):
     code = "payment.reconciled"
-    words = "{tier_name} ({bytes:size}): an operator asked Campay"
+    words = "{tier_name} ({bytes:size}): an admin checked the payment with Campay"
 class PlanEnded(OfBytes, AccountEvent):
     code = "plan.ended"
-    words = "{bytes:size} of storage ran out"
+    words = "{bytes:size} of storage expired"
 
 # The rest is only for operators. Signing in, and settings.
 class CodeMade(OfAddress):
     code = "code.made"
-    words = "a sign-in code for {email} was created"
+    words = "a sign-in code was created for {email}"
 class CodeUndelivered(OfAddress):
     code = "code.undelivered"
-    words = "the sign-in code for {email} could not be delivered"
+    words = "the sign-in code for {email} couldn't be delivered"
     gravity = "warning"
 class CodeVerified(OfAddress):
     code = "code.verified"
     words = "{email} was verified"
 class CodeWrong(OfAddress):
     code = "code.wrong"
-    words = "a wrong sign-in code was entered for {email}"
+    words = "an incorrect sign-in code was entered for {email}"
     left: int
 class MailLimited(Event):
     code = "mail.limited"
@@ -416,8 +422,10 @@ class MailLimited(Event):
     sent: int
 class HostLimited(Event):
     code = "mail.limited/host"
-    words = ("callers at {host} left too many codes unused, so only existing accounts get more there. "
-             "See [limits] codes_per_day.")
+    words = (
+"too many codes requested from {host} went unused, so only existing accounts can request more from there. See "
+    "[limits] codes_per_day."
+)
     host: str
     sent: int
 class Invited(OfAddress):
@@ -425,10 +433,10 @@ class Invited(OfAddress):
     words = "{email} was invited"
 class InvitationRevoked(OfAddress):
     code = "invitation.revoked"
-    words = "the invitation of {email} was withdrawn"
+    words = "the invitation for {email} was revoked"
 class AdminKeyAdded(Event):
     code = "admin_key.added"
-    words = "the admin key {name} was created with the role {role}"
+    words = "the admin key {name} was created with the {role} role"
     name: str
     role: str
 class AdminKeyRevoked(Event):
@@ -437,22 +445,22 @@ class AdminKeyRevoked(Event):
     name: str
 class SiteChanged(Event):
     code = "site.changed"
-    words = "settings of the site were changed: {settings:list}"
+    words = "site settings were changed: {settings:list}"
     settings: dict[str, object]
 class PlacesChanged(Event):
     code = "places.changed"
-    words = "the places to pay were changed to: {places}"
+    words = "the payment numbers were changed to: {places}"
     gravity = "warning"
     places: str
 class TransactionsImported(Event):
     code = "transactions.imported"
-    words = "incoming transactions were added: {count}"
+    words = "incoming transactions were added ({count} in total)"
     count: int
 class ForwarderChanged(Event):
     code = "forwarder.changed"
     words = (
-        "the SMS forwarder was set to the senders {senders}[{has_new_key:if}, with a new key]"
-        "[{confirms:if}, and confirms automatically]"
+        "the SMS forwarder was set to accept messages from {senders}[{has_new_key:if}, with a new key][{confirms:if}, "
+        "and to confirm payments automatically]"
     )
     gravity = "warning"
     senders: str
@@ -460,20 +468,20 @@ class ForwarderChanged(Event):
     confirms: bool
 class ForwarderDisconnected(Event):
     code = "forwarder.disconnected"
-    words = "the key of the SMS forwarder was ended"
+    words = "the SMS forwarder's key was revoked"
 class Announced(Event):
     code = "site.announced"
-    words = "an announcement went to all {count} accounts: {text}"
+    words = "an announcement was sent to all {count} accounts: {text}"
     count: int
     text: str
 class VouchersMade(Event):
     code = "voucher.made"
-    words = "vouchers for {tier_name} were created: {count}"
+    words = "vouchers were created for {tier_name} ({count} in total)"
     tier_name: str
     count: int
 class VoucherRevoked(Event):
     code = "voucher.revoked"
-    words = "the voucher {voucher_id} was revoked"
+    words = "voucher {voucher_id} was revoked"
     voucher_id: str
 
 # Backups, the clock and encryption.
@@ -484,55 +492,57 @@ class BackupMade(OfBytes):
     rows: dict[str, int]
 class BackupStored(OfBytes):
     code = "backup.stored"
-    words = "the metadata was backed up onto {node_ids:list}"
+    words = "the metadata was backed up to {node_ids:list}"
     made_at: int
     node_ids: list[str]
 class BackupFailed(Event):
     code = "backup.failed"
-    words = "the backup onto the nodes failed: {reason}"
+    words = "the backup to the nodes failed: {reason}"
     reason: str
 class BackupTried(Event):
     code = "backup.tried"
-    words = "a backup was read from the nodes, and restored into a temporary database"
+    words = "a backup from the nodes was tested by restoring it to a temporary database"
 class ClusterFound(Event):
     code = "cluster.found"
-    words = "the database is empty, but nodes hold the files of cluster {cluster_id}"
+    words = "the database is empty, but the nodes contain files from cluster {cluster_id}"
     cluster_id: str
 class ClusterStopped(Event):
     code = "cluster.stopped"
-    words = "the drive refuses changes, because it moves to another server"
+    words = "this server is read-only because the cluster is moving to another server"
 class ClusterResumed(Event):
     code = "cluster.resumed"
-    words = "the move was called off"
+    words = "the move to another server was cancelled"
 class ClusterReplaced(Event):
     code = "cluster.replaced"
-    words = "the drive refuses changes, because another server has taken it over"
+    words = "this server is read-only because another server has taken over"
 class ClusterRestored(Event):
     code = "cluster.restored"
-    words = "the metadata of {cluster_id} was restored from a backup"
+    words = "the metadata for {cluster_id} was restored from a backup"
     cluster_id: str
     backup_made_at: int
     rows: dict[str, int]
 class DatabaseRolledBack(Event):
     code = "cluster.rolled_back"
-    words = "the server is read-only, because the nodes have newer changes than its database"
+    words = "the server is read-only because the nodes have newer changes than its database"
     state_at: int
     newer_at: int
 class TimelineAbandoned(Event):
     code = "backup.abandoned"
-    words = "changes that the database doesn't have are kept on the nodes as an abandoned timeline"
+    words = "changes missing from the database are being kept on the nodes as an abandoned timeline"
     made_at: int
     expires_at: int
 class ClusterReconciled(Event):
     code = "cluster.reconciled"
-    words = "the restored drive accepts writes again"
+    words = "the restored server is accepting writes again"
     not_waited_for: str
     chunks_lost: int
     files_lost: int
     files_unknown: int
 class AccessCorrected(OfAccess):
     code = "restore.corrected"
-    words = "a later backup ended what was restored (accounts: {accounts}, links: {links}, shares: {shares})"
+    words = (
+"restored access was revoked to match a newer backup (accounts: {accounts}, links: {links}, shares: {shares})"
+)
     backup_made_at: int
 class AccessSuspended(OfAccess):
     code = "restore.suspended"
@@ -544,35 +554,35 @@ class AccessResumed(AccessSuspended):
 class PaymentUnknown(Event):
     code = "payment.unknown"
     words = "{transaction}"
-    page_words = ("Campay knows the payment {reference}, which the database lacks",)
+    page_words = ("Payment {reference} exists at Campay but is missing from the database",)
     transaction: str
     reference: str
     payment_id: str
 class WebhookCalled(Event):
     code = "webhook.called"
-    words = "the webhook was called for payment {payment_id}[{is_refused:if}, and has refused the call]"
+    words = "a webhook request for payment {payment_id} was received[{is_refused:if} and rejected]"
     payment_id: str
     is_refused: bool
     method: str
     field_names: list[str]
 class MoneyReplayed(Event):
     code = "payments.replayed"
-    words = "taken over from the nodes: {payments} payments and {vouchers} vouchers"
+    words = "{payments} payments and {vouchers} vouchers were recovered from the nodes"
     payments: int
     vouchers: int
 class RevocationsReplayed(Event):
     code = "restore.revoked"
-    words = "revocations from after the restored backup were taken over from the nodes: {count}"
+    words = "revocations made since the restored backup were recovered from the nodes ({count} in total)"
     count: int
     by_kind: dict[str, int]
 class PaymentsCompared(Event):
     code = "payments.compared"
-    words = "payments since the backup were compared with Campay: {missing} are missing here"
+    words = "payments made since the backup were checked against Campay: {missing} missing from this server"
     missing: int
 class ClockJumped(Event):
     code = "clock.jumped"
     words = "{finding}"
-    page_words = ("The clock jumped or differs[ by {seconds} s]",)
+    page_words = ("The clock jumped or is out of sync[ by {seconds} s]",)
     gravity = "warning"
     finding: str
     seconds: int
@@ -583,8 +593,8 @@ class ClockConfirmed(Event):
     witness: str
 class KeysRewrapped(Event):
     code = "master_key.rewrapped"
-    words = "the keys of {accounts} accounts were wrapped again with master key {key_id}"
-    words_for_one = "the key of {accounts} account was wrapped again with master key {key_id}"
+    words = "the keys for {accounts} accounts were rewrapped with master key {key_id}"
+    words_for_one = "the key for {accounts} account was rewrapped with master key {key_id}"
     counted_by = "accounts"
     key_id: str
     accounts: int
@@ -597,52 +607,55 @@ class KeysRepaired(Event):
     count: int
 class SealingBegun(Event):
     code = "sealing.begun"
-    words = "the background encryption of previously stored data started"
+    words = "background encryption of existing data started"
 class SealingDone(Event):
     code = "sealing.done"
-    words = "all stored data is encrypted; make a new backup, because older ones refer to chunks that will be deleted"
+    words = (
+"all stored data is now encrypted; create a new backup, because older backups refer to chunks that will be "
+    "deleted"
+)
 
 # Nodes and their certificates.
 class NodeInvited(OfNode):
     code = "node.invited"
-    words = "a join code for {node_id} was created"
+    words = "a join code was created for {node_id}"
 class NodeJoined(OfNode):
     code = "node.joined"
-    words = "{node_id} joined with {capacity_bytes:size}"
+    words = "{node_id} joined with {capacity_bytes:size} of capacity"
     gravity = "good"
     capacity_bytes: int
 class NodeReturned(OfNode):
     code = "node.returned"
-    words = "{node_id} is back[ with {capacity_bytes:size}]"
+    words = "{node_id} is back online[ with {capacity_bytes:size} of capacity]"
     gravity = "good"
     capacity_bytes: int = 0
 class NodeReachable(OfNode):
     code = "node.returned/reachable"
-    words = "{node_id} can be reached again"
+    words = "{node_id} is reachable again"
 class NodeOffline(OfNode):
     code = "node.offline"
     words = "{node_id} went offline"
     gravity = "warning"
 class NodeShutOut(OfNode):
     code = "node.offline/revoked"
-    words = "{node_id} went offline: its certificates were revoked"
+    words = "{node_id} went offline because its certificates were revoked"
 class NodeUnreachable(OfNode):
     code = "node.unreachable"
-    words = "{node_id} sends heartbeats, but no gateway can read from it"
+    words = "{node_id} is sending heartbeats, but no gateway can read from it"
 class NodeReadOnly(OfNode):
     code = "node.read_only"
-    words = "{node_id} takes no new chunks[: {reason}]"
+    words = "{node_id} isn't accepting new chunks[: {reason}]"
     gravity = "warning"
     reason: Entry | None
 class NodeWritable(OfNode):
     code = "node.writable"
-    words = "{node_id} takes chunks again[: {reason}]"
+    words = "{node_id} is accepting chunks again[: {reason}]"
     gravity = "good"
     reason: Entry | None
 class NodeReplaced(OfNode):
     code = "node.replaced"
     gravity = "warning"
-    words = "{node_id} registered with another data folder: its copies count as lost"
+    words = "{node_id} registered with a different data folder, so its copies are considered lost"
 class ZoneChanged(OfNode):
     code = "node.zone"
     words = "{node_id} is [now in zone {zone}][{zone:unless}no longer in a zone]"
@@ -650,14 +663,19 @@ class ZoneChanged(OfNode):
 class NodeDistrusted(OfNode):
     code = "node.distrusted"
     gravity = "warning"
-    words = "{node_id} could not return chunks that it should have: it gets no new ones, and its copies are made again"
+    words = (
+"{node_id} couldn't return chunks it should have stored, so it won't receive new chunks and its copies will be "
+    "recreated elsewhere"
+)
 class NodeTrusted(OfNode):
     code = "node.trusted"
-    words = "{node_id} is trusted again, and earns its share like a new node"
+    words = "{node_id} is trusted again and, like a new node, will receive more data as it proves reliable"
     gravity = "good"
 class NodeLimited(OfNode):
     code = "node.limited"
-    words = "the capacity of {node_id} is [at most {limit_bytes:size}][{limit_bytes:unless}what it offers]"
+    words = (
+"the capacity of {node_id} is [limited to {limit_bytes:size}][{limit_bytes:unless}the full amount it offers]"
+)
     limit_bytes: int
 class NodeUpgradeAsked(OfNode):
     code = "node.upgrade_asked"
@@ -669,35 +687,37 @@ class NodeUpgradeFailed(OfNode):
     reason: str
 class NodeDraining(OfNode):
     code = "node.draining"
-    words = "{node_id} is being drained: it gets no new chunks, and its copies move to other nodes"
+    words = "{node_id} is being drained: it won't receive new chunks, and its copies will move to other nodes"
     copies_wanted: int
 class NodeUndrained(OfNode):
     code = "node.undrained"
-    words = "{node_id} is no longer being drained and gets new chunks again"
+    words = "{node_id} is no longer being drained and will receive new chunks again"
 class NodeDrained(OfNode):
     code = "node.drained"
     words = "{node_id} is empty and can be removed"
 class NodeRemoved(OfNode):
     code = "node.removed"
-    words = "{node_id} was removed[ with {copies} copies][, the last of {chunks_lost} chunks]"
+    words = (
+"{node_id} was removed[ with {copies} copies still on it][, including the last copies of {chunks_lost} chunks]"
+)
     copies: int
     chunks_lost: int
     files_lost: int
     serials: list[str]
 class CertificateIssued(OfNode):
     code = "certificate.issued"
-    words = "{node_id} joined and got a certificate"
+    words = "{node_id} joined and was issued a certificate"
     serial: str
     authority: str
 class CertificateRenewed(CertificateIssued):
     code = "certificate.issued/renewed"
-    words = "the certificate of {node_id} was renewed"
+    words = "the certificate for {node_id} was renewed"
 class CertificateFound(CertificateIssued):
     code = "certificate.found"
-    words = "{node_id} presented a certificate that was not recorded, as after a restore"
+    words = "{node_id} presented a certificate that wasn't on record, which can happen after a restore"
 class CertificatesRevoked(OfNode):
     code = "certificate.revoked"
-    words = "the certificates of {node_id} were revoked: it is refused until it is invited again"
+    words = "the certificates for {node_id} were revoked, so it can't connect until it's invited again"
     serials: list[str]
 class CertificateEnding(OfNode):
     code = "certificate.unrenewed"
@@ -713,15 +733,15 @@ class RepairAsked(Event):
     now: bool
 class CopyBad(OfChunk):
     code = "copy.bad"
-    words = "the copy of chunk {chunk_id} on {node_id} is bad: {reason}"
+    words = "the copy of chunk {chunk_id} on {node_id} is unusable: {reason}"
     gravity = "warning"
     reason: str
 class CopyMissing(OfChunk):
     code = "copy.bad/missing"
-    words = "chunk {chunk_id} is missing on {node_id}"
+    words = "chunk {chunk_id} is missing from {node_id}"
 class CopiesMissing(OfChunk):
     code = "copy.bad/many"
-    words = "{copies:,} chunks are missing on {node_id}"
+    words = "{copies:,} chunks are missing from {node_id}"
     copies: int
 class CopyMade(OfChunk, OfBytes):
     code = "copy.made"
@@ -733,7 +753,7 @@ class CopiesMade(CopyMade):
     words = "{copies:,} chunks were copied to {node_id}"
 class CopiesGivenUp(OfNode):
     code = "copies.given_up"
-    words = "{copies} surplus copies on {node_id} will be deleted"
+    words = "{copies} extra copies on {node_id} will be deleted"
     copies: int
 class ChunksCollected(OfNode):
     code = "chunks.collected"
@@ -741,29 +761,31 @@ class ChunksCollected(OfNode):
     chunks: int
 class Reclaimed(OfBytes):
     code = "chunks.reclaimed"
-    words = "{bytes:size} of unused chunks are deleted early"
+    words = "{bytes:size} of unused chunks will be deleted early"
 class ReclaimedOnNode(OfNode, OfBytes):
     code = "chunks.reclaimed/node"
-    words = "{node_id} is nearly full, so {bytes:size} of unused chunks are deleted early"
+    words = "{node_id} is almost full, so {bytes:size} of unused chunks will be deleted early"
 class ReclaimedOfAccount(OfBytes):
     code = "chunks.reclaimed/account"
-    words = "an account has too many unused chunks, so {bytes:size} of them are deleted early"
+    words = "an account has too many unused chunks, so {bytes:size} of them will be deleted early"
     owner_id: str
 class CollectingStopped(OfInventory):
     code = "collecting.stopped"
     gravity = "warning"
-    words = ("{unknown} of {files} files on {node_id} are not in the database: nothing is deleted there;"
-             " check that this is the right database")
+    words = (
+"cleanup was paused on {node_id} because {unknown} of its {files} files aren't in the database; check that "
+    "this is the right database"
+)
 class CollectingResumed(OfInventory):
     code = "collecting.resumed"
     gravity = "good"
-    words = "{unknown} of {files} files on {node_id} are not in the database: unused chunks are deleted there again"
+    words = "cleanup of unused chunks resumed on {node_id} ({unknown} of its {files} files aren't in the database)"
 class ScrubAsked(OfNode):
     code = "scrub.asked"
     words = "a scrub of {node_id} was requested"
 class ScrubDone(OfNode):
     code = "scrub.done"
-    words = "every chunk on {node_id} was read: [{bad}][{bad:unless}no] bad copies"
+    words = "every chunk on {node_id} was checked: [{bad}][{bad:unless}no] damaged copies found"
     bad: int
     chunks: int
     seconds: int
@@ -773,8 +795,8 @@ class ScrubDone(OfNode):
 class Refused(OfNode):
     code = "refused"
     gravity = "warning"
-    words = "[{node_id} refused ]{method}[{node_id:unless} was refused]: {reason}"
-    page_words = ("The call {method} was refused[ by {node_id}] ({error})",)
+    words = "[{node_id} rejected ]{method}[{node_id:unless} was rejected]: {reason}"
+    page_words = ("The {method} request was rejected[ by {node_id}] ({error})",)
     method: str
     error: str
     reason: str
@@ -810,7 +832,7 @@ def kinds_of(types: Iterable[str]) -> frozenset[str]:
     for count, wanted in enumerate(types, 1):
         found = {kind for kind in KINDS if kind == wanted or (wanted.endswith(".") and kind.startswith(wanted))}
         if count > MAX_TYPES:
-            raise InvalidField(field="types", reason=f"must not be more than {MAX_TYPES}")
+            raise InvalidField(field="types", reason=f"must not contain more than {MAX_TYPES} event types")
         if not found:
             raise InvalidField(field="types", reason=f"unknown event type {wanted[:100]!r}")
         selected |= found

@@ -14,12 +14,12 @@ class FieldFault(Entry):
 
     @classmethod
     def note_for_translators(cls) -> str:
-        return "This follows “The server refuses this value (…):”."
+        return "This follows “The server rejected this value (…):”."
 
 
 class NotInRange(FieldFault):
     code = "not_in_range"
-    words = "must be {minimum} to {maximum}"
+    words = "must be between {minimum} and {maximum}"
     minimum: int
     maximum: int
 
@@ -53,7 +53,7 @@ class BadOptionalText(BadText):
 
 class BadCharacter(FieldFault):
     code = "bad_character"
-    words = "has the unprintable character {character} in line {line}; type that line again"
+    words = "contains the unprintable character {character} on line {line}; retype that line"
     character: str
     line: int
 
@@ -86,17 +86,17 @@ class NotSixDigits(FieldFault):
 
 class NotEmail(FieldFault):
     code = "not_email"
-    words = "is not an e-mail address"
+    words = "isn't a valid email address"
 
 
 class OwnAddress(FieldFault):
     code = "own_address"
-    words = "is your own address"
+    words = "is your own email address"
 
 
 class ListTooLong(FieldFault):
     code = "list_too_long"
-    words = "must not have more than {maximum:,} {unit}"
+    words = "must not contain more than {maximum:,} {unit}"
     page_words = ("the list exceeds the limit of {maximum:,}",)
     maximum: int
     unit: str
@@ -121,64 +121,64 @@ class NameUnusable(FieldFault):
 
 class NotOneLine(BadText):
     code = "not_one_line"
-    words = "must be one line of at most {maximum} characters"
+    words = "must be a single line of up to {maximum} characters"
 
 
 class BadPassword(BadText):
     code = "bad_password"
-    words = "must be 1 to {maximum} characters, not only spaces"
+    words = "must be 1 to {maximum} characters and can't be all spaces"
 
 
 class BadAddressCount(FieldFault):
     code = "bad_address_count"
-    words = "must be 1 to {maximum} addresses"
+    words = "must contain 1 to {maximum} email addresses"
     maximum: int
 
 
 class NotPositive(FieldFault):
     code = "not_positive"
-    words = "must be more than 0"
+    words = "must be greater than 0"
 
 
 class BadQuota(FieldFault):
     code = "bad_quota"
-    words = "must be 0 to 1 PiB"
+    words = "must be between 0 and 1 PiB"
 
 
 class BadNodeId(FieldFault):
     code = "bad_node_id"
-    words = "must be 1 to 63 characters of a-z, 0-9 and -, and not begin with -"
+    words = "must be 1 to 63 lowercase letters, digits or hyphens, and can't start with a hyphen"
 
 
 class BadKeyName(FieldFault):
     code = "bad_key_name"
-    words = "must be 1 to 63 characters of a-z 0-9 . _ - and begin with a letter or digit"
+    words = "must be 1 to 63 lowercase letters, digits, dots, underscores or hyphens, and start with a letter or digit"
 
 
 class NotReference(FieldFault):
     code = "not_reference"
-    words = "is not a Campay reference"
+    words = "isn't a valid Campay reference"
 
 
 class NotConfirmed(FieldFault):
     code = "not_confirmed"
-    words = "must be the e-mail address of the account"
+    words = "must match the account's email address"
 
 
 class OtherQuantityOpen(FieldFault):
     code = "other_quantity_open"
-    words = "a payment for {quantity} of this tier is still open; confirm or cancel it first"
+    words = "a payment for this plan (quantity: {quantity}) is still pending; confirm or cancel it first"
     quantity: int
 
 
 class PlaceNameTaken(FieldFault):
     code = "place_name_taken"
-    words = "must be different for each place to pay"
+    words = "must be different for each payment number"
 
 
 class BadLogo(FieldFault):
     code = "bad_logo"
-    words = "must be a PNG, JPEG, WebP or SVG of at most {maximum_kb} KB"
+    words = "must be a PNG, JPEG, WebP or SVG image no larger than {maximum_kb} KB"
     maximum_kb: int
 
 
@@ -187,26 +187,29 @@ class BadSetting(FieldFault):
     words = "{rule}"
     shown_in = Shown.CONSOLE
     page_words = (
-        "[{setting:=domains}must be at most 1,000 names such as example.org, and at least one to join by domain]",
-        "[{setting:=name}must be at most 40 printable characters, and a plan needs a name]",
+        (
+            "[{setting:=domains}must be a list of up to 1,000 domains, such as example.org, and can't be empty when "
+            "sign-up is restricted by domain]"
+        ),
+        "[{setting:=name}must be at most 40 printable characters, and can't be empty for a plan]",
         "[{setting:=text}must be at most 1,000 printable characters]",
-        "[{setting:=seller_name}must be one line of at most 200 characters]",
-        "[{setting:=seller_address}must be one line of at most 200 characters]",
-        "[{setting:=seller_tax_id}must be one line of at most 200 characters]",
-        "[{setting:=server_countries}must be one line of at most 200 characters]",
-        "[{setting:=description}must be one line of at most 200 characters]",
-        "[{setting:=terms_url}must be an address such as https://example.org/terms]",
-        "[{setting:=contact_email}must be an address such as help@example.org]",
-        "[{setting:=contact_phone}must be a number of your country, or have + and its country code]",
-        "[{setting:=contact_whatsapp}must be a number of your country, or have + and its country code]",
-        "[{setting:=tiers}must each have their own ID, and printable texts]",
-        "[{setting:=tier_id}must be 1 to 32 small letters, digits, - or _]",
-        "[{setting:=storage_mb}must be 1 to 1,000,000,000 MB]",
-        "[{setting:=price_xaf}must be a price of 1 to 100,000,000]",
-        "[{setting:=country}must be the code of a country, such as KE]",
-        "[{setting:=currency}must be the code of a currency, such as KES]",
-        "[{setting:=time_zone}must be a name such as Africa/Nairobi]",
-        "[{setting:=days}must be 0 to 3,660 days]",
+        "[{setting:=seller_name}must be a single line of up to 200 characters]",
+        "[{setting:=seller_address}must be a single line of up to 200 characters]",
+        "[{setting:=seller_tax_id}must be a single line of up to 200 characters]",
+        "[{setting:=server_countries}must be a single line of up to 200 characters]",
+        "[{setting:=description}must be a single line of up to 200 characters]",
+        "[{setting:=terms_url}must be a URL, such as https://example.org/terms]",
+        "[{setting:=contact_email}must be an email address, such as help@example.org]",
+        "[{setting:=contact_phone}must be a phone number in your country, or start with + and the country code]",
+        "[{setting:=contact_whatsapp}must be a phone number in your country, or start with + and the country code]",
+        "[{setting:=tiers}must each have a unique ID and contain only printable characters]",
+        "[{setting:=tier_id}must be 1 to 32 lowercase letters, digits, hyphens or underscores]",
+        "[{setting:=storage_mb}must be between 1 and 1,000,000,000 MB]",
+        "[{setting:=price_xaf}must be a price between 1 and 100,000,000]",
+        "[{setting:=country}must be a country code, such as KE]",
+        "[{setting:=currency}must be a currency code, such as KES]",
+        "[{setting:=time_zone}must be a time zone, such as Africa/Nairobi]",
+        "[{setting:=days}must be between 0 and 3,660 days]",
     )
     # The setting is a key of [site] or of a tier.
     setting: str

@@ -1,17 +1,17 @@
 """Recover the code and the facts from the English sentences that releases before 0.4.0 stored.
 
-The page needs a code and facts to translate a message. This module reverses the catalogues' templates: it turns
-each into a regular expression, and matches the stored sentence against them. A file name that quotes a template's words
-may be cut at the wrong place, so only the wording of a message may depend on the result.
+The page needs a code and facts to translate a message. This module turns each template in `legacy_templates` into a
+regular expression, and matches the stored sentence against them. A file name that quotes a template's words may be cut
+at the wrong place, so only the wording of a message may depend on the result.
 """
 
 import functools
 import re
-from collections.abc import Iterable
+from collections.abc import Mapping
 from typing import Any
 
 from cloudgrpc.catalogue import Entry
-from cloudgrpc.core import event_kinds
+from cloudgrpc.core import event_kinds, legacy_templates
 from cloudgrpc.core.payments import reasons
 from cloudgrpc.languages.placeholders import OPTIONAL_PART, PLACE, is_condition
 
@@ -27,8 +27,8 @@ def event(kind: str, message: str) -> tuple[str, dict[str, Any]]:
     if kind.startswith(event_kinds.REFUSAL):
         return event_kinds.Refused.code, {"error": kind.removeprefix(event_kinds.REFUSAL)}
     # The code of an event is its kind, or "KIND/VARIANT".
-    variants = [entry for code, entry in _EVENTS.items() if code.partition("/")[0] == kind]
-    found = _matching(message, variants)
+    variants = {code: template for code, template in legacy_templates.EVENTS.items() if code.partition("/")[0] == kind}
+    found = _matching(message, variants, _EVENTS)
     if found is None:
         return "", {}
     # An event has its node's ID in a column of its own.
@@ -38,18 +38,16 @@ def event(kind: str, message: str) -> tuple[str, dict[str, Any]]:
 
 def failure(reason: str) -> Entry | None:
     """Return why a payment failed, from its stored reason, which is in Campay's words or in ours."""
-    # Where Campay gave no reason, the gateway stored the words of `Unconfirmed` in its place.
-    campay_reason = reason.removeprefix(str(reasons.Unconfirmed()))
+    campay_reason = reason.removeprefix(legacy_templates.UNCONFIRMED)
     reported = reasons.reported(campay_reason)
     if not isinstance(reported, reasons.Failed):
         return reported
-    own_failures = [reasons.NeverSent, reasons.Refused, *reasons.REFUSALS.values()]
-    return _matching(reason, own_failures)
+    return _matching(reason, legacy_templates.FAILURES, reasons.Failure.entries())
 
 
 def attention(text: str) -> Entry | None:
     """Return why a payment waits for an operator, from the stored sentence."""
-    found = _matching(text, reasons.Attention.entries().values())
+    found = _matching(text, legacy_templates.REVIEW_REASONS, reasons.Attention.entries())
     if isinstance(found, reasons.Mismatch):
         # The sentence of a mismatch contains another sentence, which names the difference.
         difference = attention(str(found.difference))
@@ -58,23 +56,23 @@ def attention(text: str) -> Entry | None:
     return found
 
 
-def _matching(sentence: str, entries: Iterable[type[Entry]]) -> Entry | None:
+def _matching(sentence: str, templates: Mapping[str, str], entries: Mapping[str, type[Entry]]) -> Entry | None:
     """Return the entry whose template matches the sentence, with the facts that stand in the sentence as plain text.
 
-    `entry.words` is a template such as "{path} was uploaded", and PLACE finds its placeholders. Return None if no
-    template matches.
+    `templates` and `entries` are keyed by code. A template looks like "{path} was uploaded". Return None if no template
+    matches.
     """
     # The longest template is tried first, because a shorter one may match the sentence of a longer variant, too.
-    for entry in sorted(entries, key=lambda entry: len(entry.words), reverse=True):
-        match = _pattern(entry.words).fullmatch(sentence)
+    for code, template in sorted(templates.items(), key=lambda item: len(item[1]), reverse=True):
+        match = _pattern(template).fullmatch(sentence)
         if not match:
             continue
         facts = {}
-        for (name, format_name), text in zip(PLACE.findall(entry.words), match.groups(), strict=True):
+        for (name, format_name), text in zip(PLACE.findall(template), match.groups(), strict=True):
             # A formatted fact, such as "1.5 GB", cannot be turned back into its value.
             if text and not format_name:
                 facts[name] = text
-        return entry(**facts)
+        return entries[code](**facts)
     return None
 
 

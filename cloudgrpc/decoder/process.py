@@ -111,7 +111,7 @@ class Decoder:
                         stack.callback(writer.transport.abort)
                         await _send(reader, writer, request, content)
                 except (OSError, EOFError) as error:
-                    raise DecoderUnavailable(reason=str(error) or "the content came too slowly") from error
+                    raise DecoderUnavailable(reason=str(error) or "the file took too long to arrive") from error
                 result = await receive(reader)
         finally:
             if result is None:
@@ -172,11 +172,11 @@ async def _send(
 ) -> None:
     """Wait until the child reports that it is confined, then send the request and the content. Raises: EOFError."""
     if await reader.read(1) != STARTED:
-        raise EOFError("the decoding process did not start")
+        raise EOFError("the decoder process didn't start")
     writer.write(msgspec.json.encode(request) + b"\n")
     async for piece in content:
         if writer.is_closing():
-            raise EOFError("the decoding process ended")
+            raise EOFError("the decoder process exited")
         writer.write(piece)
         await writer.drain()
 

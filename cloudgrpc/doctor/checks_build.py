@@ -42,16 +42,17 @@ def judge_build(record: Path = RECORD) -> Iterator[Finding]:
     names = ", ".join(Path(library.path).name for library in libraries if _has_update(library))
     newest_s = max((library.modified_s for library in libraries), default=0)
     advice = tr(
-        "Update the system. Then install a newer release, or run in your clone: sudo python3 scripts/run.py upgrade"
+        "Update the system. Then install a newer release, or run this in your clone of the repository: sudo python3 "
+        "scripts/run.py upgrade"
     )
     if names:
-        words = tr("old: the system has newer versions of {names}", names=names)
+        words = tr("outdated: the system has newer versions of {names}", names=names)
         yield note("build", words, advice)
     elif libraries and time.time() - newest_s > MAX_AGE_S:
-        words = tr("old: its libraries are over a year old")
+        words = tr("outdated: the bundled libraries are over a year old")
         yield note("build", words, advice)
     else:
-        yield ok("build", tr("the system has no newer libraries"))
+        yield ok("build", tr("no newer libraries found on this system"))
 
 
 def _has_update(library: Library) -> bool:

@@ -48,17 +48,19 @@ def _place(config: Config) -> str:
     if config.database.host:
         name = config.database.name
         addresses = connection.addresses(config.database)
-        return tr("PostgreSQL {name} on {addresses}", name=name, addresses=addresses)
+        return tr("PostgreSQL database {name} on {addresses}", name=name, addresses=addresses)
     path = config.data_folder / db.SQLITE_FILE
-    return tr("SQLite in {path}", path=path)
+    return tr("SQLite database at {path}", path=path)
 
 
 def _advice(config: Config) -> str:
     if config.database.host:
-        return tr("Start the server, or correct [database] host, port, name, user, password and sslmode (DB_HOST, …).")
+        return tr(
+            "Start the database server, or check [database] host, port, name, user, password and sslmode (DB_HOST, …)."
+        )
     return tr(
-        "Stop the gateway, move the database aside, start the gateway again, and restore the backup from the nodes"
-        " with: cloudgrpc admin backups --restore newest"
+        "Stop the gateway, move the database somewhere else and start the gateway again. Then restore the backup from "
+        "the nodes by running: cloudgrpc admin backups --restore newest"
     )
 
 
@@ -71,7 +73,7 @@ def _sqlite(config: Config, place: str) -> Iterator[Finding]:
     db.check_sqlite()
     path = config.data_folder / db.SQLITE_FILE
     if not path.exists():
-        yield note(CHECK, tr("{place} does not exist yet; the gateway creates it at its first start", place=place))
+        yield note(CHECK, tr("{place} doesn't exist yet; the gateway will create it when it first starts", place=place))
         return
     seen = inspection.look_at_sqlite(path, CHECK_S)
     if seen.faults:
@@ -80,7 +82,9 @@ def _sqlite(config: Config, place: str) -> Iterator[Finding]:
         return
     if seen.faults is None:
         words = tr(
-            "{place} is large, so its check was stopped after {seconds} s", place=place, seconds=f"{CHECK_S:.0f}"
+            "{place} is large, so the integrity check was stopped after {seconds} s",
+            place=place,
+            seconds=f"{CHECK_S:.0f}",
         )
     else:
         words = tr("{place} is intact", place=place)
@@ -103,7 +107,10 @@ def _schema(words: str, steps: list[str]) -> Finding:
         return note(
             CHECK,
             # Translators: {finding} is a whole statement, such as “… is intact”.
-            tr("{finding}; the database is empty, and gets its tables at the gateway's first start", finding=words),
+            tr(
+                "{finding}; the database is empty, and the gateway will create the tables when it first starts",
+                finding=words,
+            ),
         )
     if lacking:
         missing = ", ".join(lacking)
@@ -111,15 +118,15 @@ def _schema(words: str, steps: list[str]) -> Finding:
             CHECK,
             # Translators: {finding} is a whole statement, such as “… is intact”.
             tr(
-                "{finding}; schema at {migration}; the gateway adds {migrations} at its next start",
+                "{finding}; schema is at {migration}; the gateway will apply {migrations} the next time it starts",
                 finding=words,
                 migration=steps[-1],
                 migrations=missing,
             ),
-            tr("Back it up first."),
+            tr("Back up the database first."),
         )
     # Translators: {finding} is a whole statement, such as “… is intact”.
-    return ok(CHECK, tr("{finding}; schema at {migration}, the newest", finding=words, migration=steps[-1]))
+    return ok(CHECK, tr("{finding}; schema is up to date ({migration})", finding=words, migration=steps[-1]))
 
 
 def _postgres(config: Config, place: str) -> Iterator[Finding]:
@@ -130,7 +137,7 @@ def _postgres(config: Config, place: str) -> Iterator[Finding]:
     if the user may use every table.
     """
     seen = inspection.look_at_postgres(config.database)
-    yield _schema(tr("{place} (server {version}) answers", place=place, version=seen.version), seen.steps)
+    yield _schema(tr("{place} (version {version}) is responding", place=place, version=seen.version), seen.steps)
     yield _protection(config)
     yield from _server(seen)
     yield from _rights(config, seen)
@@ -168,7 +175,7 @@ def judge_damaged_keys(check: str, count: int) -> Finding:
             "{n} encryption keys are damaged, so some files can't be read",
             count,
         ),
-        tr("Repair the live database from the backups on the nodes with: cloudgrpc admin backups --now"),
+        tr("To repair the live database from the backups on the nodes, run: cloudgrpc admin backups --now"),
     )
 
 
@@ -182,18 +189,21 @@ def _jumps(config: Config, steps: list[str], now_s: float) -> Iterator[Finding]:
     state = inspection.clock_state(config.database, path) if steps == schema_steps.known() else None
     if state is None:
         return
-    advice = tr("Correct the clock. If it is right, run this while the gateway runs: {command}", command=CONFIRM)
+    advice = tr(
+        "Set the correct time. If it's already correct, run this while the gateway is running: {command}",
+        command=CONFIRM,
+    )
     if not state.is_confirmed:
         yield wrong(
             "clock",
             # Translators: {finding} is a whole statement about a jump of the clock.
-            tr("{finding}; nothing expired is deleted until the time is confirmed", finding=state.finding),
+            tr("{finding}; expired items won't be deleted until you confirm the time", finding=state.finding),
             advice,
         )
     elif finding := find_jump(state.seen_at, int(now_s * 1_000_000))[1]:
         yield note("clock", finding, advice)
     elif state.finding:
-        yield ok("clock", tr("confirmed after its last jump: {finding}", finding=state.finding))
+        yield ok("clock", tr("time confirmed after the last clock jump: {finding}", finding=state.finding))
 
 
 def _protection(config: Config) -> Finding:
@@ -214,30 +224,30 @@ def _server(seen: PostgresLook) -> Iterator[Finding]:
         yield wrong(
             CHECK,
             tr("PostgreSQL {version} is too old", version=seen.version),
-            tr("Use {version} or newer.", version=OLDEST),
+            tr("Upgrade to version {version} or later.", version=OLDEST),
         )
     if seen.is_standby:
         yield wrong(
             CHECK,
-            tr("this server is a standby, which does not accept writes"),
-            tr("Set [database] host to the primary server, or list all servers there."),
+            tr("this database server is a read-only standby"),
+            tr("Set [database] host to the primary server, or to a list of all the servers."),
         )
     if seen.encoding != "UTF8":
         yield wrong(
             CHECK,
-            tr("its encoding is {encoding}, which cannot store all file names", encoding=seen.encoding),
+            tr("the database uses the {encoding} encoding, which can't store some file names", encoding=seen.encoding),
             "CREATE DATABASE … ENCODING 'UTF8'",
         )
     if not seen.sorts_ids:
         yield wrong(
             CHECK,
-            tr("its language sorts IDs in another order than the nodes do, so repair overlooks some chunks"),
-            tr("Move the data with pg_dump into a database made by: createdb -E UTF8 -l C -T template0"),
+            tr("the database's collation sorts IDs differently from the nodes, so repair will miss some chunks"),
+            tr("Use pg_dump to move the data to a new database created with: createdb -E UTF8 -l C -T template0"),
         )
     if not seen.is_durable:
         yield wrong(
             CHECK,
-            tr("the server does not flush commits to disk, so a power failure can lose confirmed data"),
+            tr("the database server doesn't flush commits to disk, so committed data could be lost in a power cut"),
             tr("Set fsync, full_page_writes and synchronous_commit to on in postgresql.conf."),
         )
     free = seen.max_connections - seen.taken
@@ -248,9 +258,9 @@ def _server(seen: PostgresLook) -> Iterator[Finding]:
         needed=NEEDED,
     )
     if seen.max_connections < NEEDED:
-        yield wrong(CHECK, words, tr("Raise max_connections, or the limit of this user or database."))
+        yield wrong(CHECK, words, tr("Increase max_connections, or the connection limit for this user or database."))
     elif free < NEEDED:
-        yield note(CHECK, words, tr("If they do not belong to this gateway, raise max_connections."))
+        yield note(CHECK, words, tr("If these connections aren't from this gateway, increase max_connections."))
     else:
         yield ok(CHECK, words)
 
@@ -261,10 +271,10 @@ def _rights(config: Config, seen: PostgresLook) -> Iterator[Finding]:
     if not seen.may_create:
         yield wrong(
             CHECK,
-            tr("{user} cannot create tables there, which schema updates need", user=user),
+            tr("{user} doesn't have permission to create tables, which is required for schema updates", user=user),
             tr(
-                'As its owner: ALTER DATABASE "{database}" OWNER TO "{user}";'
-                ' GRANT CREATE ON SCHEMA public TO "{user}"',
+                'Run this as the database owner: ALTER DATABASE "{database}" OWNER TO "{user}"; GRANT CREATE ON '
+                'SCHEMA public TO "{user}"',
                 database=config.database.name,
                 user=user,
             ),
@@ -273,6 +283,6 @@ def _rights(config: Config, seen: PostgresLook) -> Iterator[Finding]:
         few = ", ".join(seen.unusable[:3]) + (", …" if len(seen.unusable) > 3 else "")
         yield wrong(
             CHECK,
-            tr("{user} cannot read and write {tables}", user=user, tables=few),
+            tr("{user} doesn't have read and write access to {tables}", user=user, tables=few),
             f'GRANT ALL ON ALL TABLES IN SCHEMA public TO "{user}"',
         )

@@ -44,9 +44,13 @@ def look(config: Config) -> Iterator[Finding]:
     """
     folder = config.data_folder
     for mount_point, record in own_disk.unmounted(folder).items():
-        advice = tr("Mount it or a new one there. To give up the node's copies instead, delete {path}", path=record)
+        advice = tr(
+            "Mount the disk or a replacement there. To discard the node's copies instead, delete {path}", path=record
+        )
         yield wrong(
-            DISK, tr("a node waits for its disk: nothing is mounted at {mount_point}", mount_point=mount_point), advice
+            DISK,
+            tr("a node is waiting for its disk: nothing is mounted at {mount_point}", mount_point=mount_point),
+            advice,
         )
     if not folder.exists():
         above = next(parent for parent in folder.parents if parent.exists())
@@ -56,7 +60,7 @@ def look(config: Config) -> Iterator[Finding]:
     if not folder.is_dir():
         yield wrong(
             FOLDER,
-            tr("{folder} is not a folder", folder=folder),
+            tr("{folder} isn't a folder", folder=folder),
             tr("Choose another folder with --data-dir DIR or [data] folder."),
         )
         return
@@ -71,14 +75,14 @@ def _not_there(folder: Path, above: Path) -> Finding:
         return wrong(
             FOLDER,
             tr(
-                "{folder} cannot be created: no write permission for {parent_folder}",
+                "can't create {folder}: no write permission for {parent_folder}",
                 folder=folder,
                 parent_folder=above,
             ),
             tr("Choose another folder with --data-dir DIR."),
         )
     return note(
-        FOLDER, tr("{folder} does not exist yet; a gateway or node creates it at its first start", folder=folder)
+        FOLDER, tr("{folder} doesn't exist yet; a gateway or node will create it when it first starts", folder=folder)
     )
 
 
@@ -87,7 +91,7 @@ def _access(folder: Path) -> Iterator[Finding]:
     facts = folder.stat()
     if facts.st_uid != os.geteuid():
         words = tr(
-            "{folder} belongs to another user (uid {owner_id}), but doctor runs as uid {user_id}",
+            "{folder} is owned by another user (uid {owner_id}), but doctor is running as uid {user_id}",
             folder=folder,
             owner_id=facts.st_uid,
             user_id=os.geteuid(),
@@ -96,7 +100,7 @@ def _access(folder: Path) -> Iterator[Finding]:
     if stat.S_IMODE(facts.st_mode) & 0o077:
         yield note(
             FOLDER,
-            tr("{folder} is accessible to other users of this machine", folder=folder),
+            tr("{folder} is accessible to other users on this machine", folder=folder),
             tr("Restrict access: chmod 700 {folder}", folder=folder),
         )
     yield _check_write(folder)
@@ -118,20 +122,24 @@ def _check_write(folder: Path) -> Finding:
     except OSError as error:
         return wrong(
             FOLDER,
-            tr("{folder} cannot be written: {reason}", folder=folder, reason=system_reason(error)),
+            tr("can't write to {folder}: {reason}", folder=folder, reason=system_reason(error)),
             _write_advice(error),
         )
     ahead_s = file_time - time.time()
     if abs(ahead_s) > FILE_SKEW_S:
         words = tr(
-            "the clock of {folder} differs from this machine's by {seconds} s", folder=folder, seconds=f"{ahead_s:+.0f}"
+            "file timestamps in {folder} differ from this machine's clock by {seconds} s",
+            folder=folder,
+            seconds=f"{ahead_s:+.0f}",
         )
-        return note(FOLDER, words, tr("The folder is on another machine. Synchronize the clocks of both machines."))
+        return note(FOLDER, words, tr("The folder is on another machine. Synchronise the clocks on both machines."))
     if took_s > SLOW_FLUSH_S:
         return note(
             FOLDER,
-            tr("{folder} took {seconds} s to flush {size} bytes", folder=folder, seconds=f"{took_s:.1f}", size=BLOCK),
-            tr("Every upload waits for this."),
+            tr(
+                "flushing {size} bytes to {folder} took {seconds} s", folder=folder, seconds=f"{took_s:.1f}", size=BLOCK
+            ),
+            tr("This delay affects every upload."),
         )
     return ok(
         FOLDER,
@@ -145,11 +153,11 @@ def _check_write(folder: Path) -> Finding:
 
 def _write_advice(error: OSError) -> str:
     if error.errno in {errno.ENOSPC, errno.EDQUOT}:
-        return tr("Free some disk space.")
+        return tr("Free up some disk space.")
     # Linux makes a file system read-only after errors of its disk.
     if error.errno in {errno.EIO, errno.EROFS}:
-        return tr("Check the disk and its cable, and mount it again for writing. Replace it if it fails again.")
-    return tr("Give the user of the gateway or node write permission.")
+        return tr("Check the disk and its cable, then remount it as read-write. If it fails again, replace it.")
+    return tr("Give write permission to the user that runs the gateway or node.")
 
 
 def _disk(folder: Path, config: Config) -> Iterator[Finding]:
@@ -164,31 +172,36 @@ def _disk(folder: Path, config: Config) -> Iterator[Finding]:
         yield wrong(
             DISK,
             tr(
-                "{free} free on the disk of {folder}, which is less than the {reserve} that nodes keep free",
+                "only {free} free on the disk containing {folder}, less than the {reserve} that nodes keep in reserve",
                 free=size_words(free),
                 folder=folder,
                 reserve=size_words(reserve),
             ),
-            tr("Free some disk space."),
+            tr("Free up some disk space."),
         )
     elif free < 4 * reserve:
         yield note(
             DISK,
             tr(
-                "{free} free on the disk of {folder}; below {reserve} nodes accept no more data",
+                "{free} free on the disk containing {folder}; nodes will stop accepting data when less than {reserve} "
+                "is left",
                 free=size_words(free),
                 folder=folder,
                 reserve=size_words(reserve),
             ),
-            tr("Free some disk space before that."),
+            tr("Free up some disk space before that happens."),
         )
     else:
-        yield ok(DISK, tr("{free} free on the disk of {folder}", free=size_words(free), folder=folder))
+        yield ok(DISK, tr("{free} free on the disk containing {folder}", free=size_words(free), folder=folder))
     names = os.statvfs(folder)
     if names.f_files and names.f_favail < FEW_NAMES:
         yield wrong(
             DISK,
-            trn("only {n} inode is free, for one file", "only {n} inodes are free, each for one file", names.f_favail),
+            trn(
+                "only {n} inode is free, and each file needs one",
+                "only {n} inodes are free, and each file needs one",
+                names.f_favail,
+            ),
             tr("Use a file system with more inodes."),
         )
     yield from _kind(folder, config)
@@ -205,24 +218,24 @@ def _kind(folder: Path, config: Config) -> Iterator[Finding]:
         )
     elif kind in ACROSS_A_NETWORK and config.database.host:
         words = tr(
-            "{folder} is on another machine ({file_system}), where a flush may not reach the disk",
+            "{folder} is on a network file system ({file_system}), where flushed data may not reach the disk",
             folder=folder,
             file_system=kind,
         )
         yield note(DISK, words, tr("A local disk is safer."))
     elif kind in ACROSS_A_NETWORK:
         words = tr(
-            "{folder} is on another machine ({file_system}), where a flush may not reach the disk,"
-            " and SQLite needs reliable file locks",
+            "{folder} is on a network file system ({file_system}), where flushed data may not reach the disk; SQLite "
+            "also needs reliable file locking",
             folder=folder,
             file_system=kind,
         )
-        yield wrong(DISK, words, tr("Use a local disk, or PostgreSQL."))
+        yield wrong(DISK, words, tr("Use a local disk, or switch to PostgreSQL."))
     elif kind == "overlay":
         yield note(
             DISK,
-            tr("{folder} is in the container's own file system and is deleted with the container", folder=folder),
-            tr("Mount a volume there."),
+            tr("{folder} is on the container's own file system and will be deleted with the container", folder=folder),
+            tr("Mount a volume at that path."),
         )
 
 
@@ -252,18 +265,18 @@ def _node(folder: Path) -> Iterator[Finding]:
         place = os.path.realpath(folder)
         yield wrong(
             "node",
-            tr("{place} cannot be found", place=place),
+            tr("can't find {place}", place=place),
             tr(
-                "Mount its disk. If that is a new one, then run sudo cloudgrpc setup,"
-                " or on a box: sudo cloudgrpc setup node"
+                "Mount the node's disk. If it's a new disk, also run sudo cloudgrpc setup, or on a remote node: sudo "
+                "cloudgrpc setup node"
             ),
         )
         return
     if not os.access(folder, os.R_OK | os.X_OK):
         yield wrong(
             "node",
-            tr("{folder} is not readable and writable", folder=folder),
-            tr("Give it to the node's user: chown -R USER {folder}", folder=folder),
+            tr("no read and write access to {folder}", folder=folder),
+            tr("Change its owner to the user that runs the node: chown -R USER {folder}", folder=folder),
         )
         return
     # Only a write shows that a disk has failed, because the system answers the rest from its cache.
@@ -274,11 +287,13 @@ def _node(folder: Path) -> Iterator[Finding]:
     bad = sum(1 for _ in folder.glob("quarantine/*"))
     if bad:
         words = trn(
-            "{folder}: {n} file in quarantine did not match its checksum",
-            "{folder}: {n} files in quarantine did not match their checksum",
+            "{folder}: {n} file was quarantined after a checksum mismatch",
+            "{folder}: {n} files were quarantined after checksum mismatches",
             bad,
             folder=folder,
         )
-        yield note("node", words, tr("Good copies were restored elsewhere. If there are more soon, check the disk."))
+        yield note(
+            "node", words, tr("Intact copies were restored elsewhere. If this happens again soon, check the disk.")
+        )
     else:
         yield ok("node", tr("{folder} is readable and writable", folder=folder))

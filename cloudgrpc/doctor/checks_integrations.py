@@ -34,7 +34,7 @@ def look_at_mail(config: Config) -> Iterator[Finding]:
         yield note(
             "mail",
             tr("not configured; the gateway prints sign-in codes to its console"),
-            tr("To send codes by e-mail, set [mail] user and password (GMAIL_USER, GMAIL_APP_PASSWORD)."),
+            tr("To send codes by email, set [mail] user and password (GMAIL_USER, GMAIL_APP_PASSWORD)."),
         )
         return
     from cloudgrpc.integrations.mail import fault_of
@@ -44,18 +44,22 @@ def look_at_mail(config: Config) -> Iterator[Finding]:
     except SettingsWrong as error:
         fault = str(error)
     if fault:
-        yield wrong("mail", tr("no code could be sent: {reason}", reason=fault), mail_advice(fault))
+        yield wrong("mail", tr("can't send sign-in codes: {reason}", reason=fault), mail_advice(fault))
     elif is_login(mail.sender or mail.user):
         yield wrong(
-            "mail", tr("the relay drops mails from its own login"), tr("Set [mail] sender to a verified address.")
+            "mail",
+            tr("the relay drops emails that use its login as the sender address"),
+            tr("Set [mail] sender to a verified email address."),
         )
     elif not mail.user:
-        yield ok("mail", tr("the relay {host}:{port} answers; no mail was sent", host=mail.host, port=mail.port))
+        yield ok(
+            "mail", tr("the relay at {host}:{port} is responding; no email was sent", host=mail.host, port=mail.port)
+        )
     else:
         yield ok(
             "mail",
             tr(
-                "{user} can sign in to {host}:{port} over TLS; no mail was sent",
+                "{user} can sign in to {host}:{port} over TLS; no email was sent",
                 user=mail.user,
                 host=mail.host,
                 port=mail.port,
@@ -65,10 +69,10 @@ def look_at_mail(config: Config) -> Iterator[Finding]:
 
 def _without_mail(config: Config) -> Finding:
     """Judge a drive whose operator has chosen sign-in links. That suits a family, but not customers."""
-    words = tr("none; people sign in with the operator's links")
+    words = tr("not used; users sign in with links from an admin")
     if not config.site.sells:
         return ok("mail", words)
-    advice = tr("Customers need mail to sign up. Add a mail server with: sudo cloudgrpc setup")
+    advice = tr("Customers can't sign up without email. To add a mail server, run: sudo cloudgrpc setup")
     return note("mail", words, advice)
 
 
@@ -79,15 +83,18 @@ def is_login(address: str) -> bool:
 
 def mail_advice(fault: str) -> str:
     """Return advice for a failure of the mail server, chosen by the step and the reason that `fault` names."""
-    from cloudgrpc.integrations.mail_connections import ASKS_TO_WAIT
+    from cloudgrpc.integrations.mail_connections import ASKS_TO_WAIT, CONNECTING, SIGNING_IN, TIMED_OUT
 
     if ASKS_TO_WAIT in fault:
-        return tr("Wait some minutes, then try again. The settings need no change.")
-    if "signing in" in fault:
+        return tr("Wait a few minutes, then try again. You don't need to change any settings.")
+    if SIGNING_IN in fault:
         return tr("Correct [mail] user and password. For Gmail, turn on 2-Step Verification and use an app password.")
-    if fault.startswith("connecting") and "not done within" in fault:
-        return tr("Your hosting company may block this port. Try 587, 2525 or 2465, as cloudgrpc setup does.")
-    return tr("Correct [mail] host, port, security and ca_file, and check that this machine can reach the server.")
+    if fault.startswith(CONNECTING) and TIMED_OUT in fault:
+        return tr(
+            "Your hosting provider may be blocking this port. Try 587, 2525 or 2465, the ports that cloudgrpc setup "
+            "tries."
+        )
+    return tr("Check [mail] host, port, security and ca_file, and make sure this machine can reach the mail server.")
 
 
 def look_at_campay(config: Config) -> Iterator[Finding]:
@@ -102,10 +109,10 @@ def look_at_campay(config: Config) -> Iterator[Finding]:
     if not campay.mode:
         yield note(
             "campay",
-            tr("not configured; storage cannot be bought through Campay"),
+            tr("not configured; customers can't buy storage through Campay"),
             tr(
-                "To use it, set [campay] username, password and base_url (CAMPAY_APP_USERNAME, …). "
-                "To sell without it, see: cloudgrpc admin places"
+                "To use Campay, set [campay] username, password and base_url (CAMPAY_APP_USERNAME, …). To sell "
+                "storage without it, see: cloudgrpc admin places"
             ),
         )
         return
@@ -119,7 +126,7 @@ def look_at_campay(config: Config) -> Iterator[Finding]:
         return
     if result.fault:
         yield wrong(
-            "campay", f"{campay.api_url}: {result.fault}", tr("Correct [campay] username, password and base_url.")
+            "campay", f"{campay.api_url}: {result.fault}", tr("Check [campay] username, password and base_url.")
         )
     else:
         yield ok(
@@ -133,15 +140,16 @@ def look_at_campay(config: Config) -> Iterator[Finding]:
 def _acceptance(campay: Campay) -> str:
     return {
         "sandbox": tr(
-            "{url} accepts the credentials and is a sandbox on this machine, which charges no money", url=campay.api_url
+            "{url} accepted the credentials; this is a local sandbox, so no money is charged", url=campay.api_url
         ),
         "demo": tr(
-            "{url} accepts the credentials and is the demo environment, which charges real money, at most {amount} XAF",
+            "{url} accepted the credentials; this is the demo environment, which charges real money (up to {amount} "
+            "XAF)",
             url=campay.api_url,
             amount=campay.demo_max_xaf,
         ),
         "production": tr(
-            "{url} accepts the credentials and is the production environment, which charges real prices",
+            "{url} accepted the credentials; this is the production environment, which charges real prices",
             url=campay.api_url,
         ),
     }[campay.mode]

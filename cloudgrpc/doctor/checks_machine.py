@@ -51,21 +51,21 @@ def judge_skew(ahead_s: float, service: str) -> Finding:
     """
     seconds = max(1, round(abs(ahead_s)))
     if abs(ahead_s) <= SKEW_S:
-        return ok("clock", tr("within {seconds} s of {service}'s", seconds=seconds, service=service))
+        return ok("clock", tr("within {seconds} s of {service}'s clock", seconds=seconds, service=service))
     if ahead_s > 0:
         words = tr(
-            "{seconds} s ahead of {service}'s; codes, sessions and certificates depend on the clock",
+            "{seconds} s ahead of {service}'s clock; codes, sessions and certificates depend on accurate time",
             seconds=seconds,
             service=service,
         )
     else:
         words = tr(
-            "{seconds} s behind {service}'s; codes, sessions and certificates depend on the clock",
+            "{seconds} s behind {service}'s clock; codes, sessions and certificates depend on accurate time",
             seconds=seconds,
             service=service,
         )
     return wrong(
-        "clock", words, tr("Synchronize both clocks with a time server, for example: timedatectl set-ntp true")
+        "clock", words, tr("Synchronise both clocks with a time server, for example: timedatectl set-ntp true")
     )
 
 
@@ -74,7 +74,7 @@ def _python() -> Finding:
     bits = sys.maxsize.bit_length() + 1
     words = tr("{name}, {bits}-bit", name=name, bits=bits)
     if sys.version_info < OLDEST:
-        return wrong("python", words, tr("CloudGrpc needs Python 3.11 or newer."))
+        return wrong("python", words, tr("CloudGrpc requires Python 3.11 or later."))
     return ok("python", words)
 
 
@@ -85,9 +85,9 @@ def _memory() -> Iterator[Finding]:
         return
     words = tr("{free} available", free=size_words(free))
     if free < MIN_MEMORY:
-        yield wrong("memory", words, tr("Stop other programs or add memory: a gateway needs at least 150 MB."))
+        yield wrong("memory", words, tr("Stop other programs or add more memory. A gateway needs at least 150 MB."))
     elif free < MEMORY:
-        yield note("memory", words, tr("During transfers, a gateway needs at least 150 MB and a node 100 MB."))
+        yield note("memory", words, tr("During transfers, a gateway needs at least 150 MB and a node needs 100 MB."))
     else:
         yield ok("memory", words)
 
@@ -110,13 +110,17 @@ def _open_files() -> Finding:
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     if soft == resource.RLIM_INFINITY:
         return ok("open files", tr("unlimited"))
-    words = tr("at most {limit} per process", limit=soft)
+    words = tr("limited to {limit} per process", limit=soft)
     higher = min(hard, 65536) if hard > 0 else 65536
-    more = tr("Raise the limit, for example: ulimit -n {limit}", limit=higher)
+    more = tr("Increase the limit, for example: ulimit -n {limit}", limit=higher)
     if soft < FEW_FILES:
         return wrong("open files", words, more)
     if soft < FILES:
-        return note("open files", tr("at most {limit} per process, which is low for many clients", limit=soft), more)
+        return note(
+            "open files",
+            tr("limited to {limit} per process, which may be too low if you have many clients", limit=soft),
+            more,
+        )
     return ok("open files", words)
 
 
@@ -132,15 +136,17 @@ def _clock(config: Config) -> Iterator[Finding]:
                 yield wrong(
                     "clock",
                     tr(
-                        "{seconds} s behind the time of the last change to {file}, so it was set back",
+                        "{seconds} s behind the time {file} was last modified, so the clock must have been set back",
                         seconds=f"{ahead_s:.0f}",
                         file=path.name,
                     ),
-                    tr("Synchronize it with a time server, for example: timedatectl set-ntp true"),
+                    tr("Synchronise the clock with a time server, for example: timedatectl set-ntp true"),
                 )
     if (state := kernel_clock()[0]) == TIME_ERROR:
         yield note(
-            "clock", tr("not synchronized, according to the kernel"), tr("Synchronize it: timedatectl set-ntp true")
+            "clock",
+            tr("not synchronised, according to the kernel"),
+            tr("To synchronise the clock, run: timedatectl set-ntp true"),
         )
     elif state is not None:
-        yield ok("clock", tr("synchronized, according to the kernel"))
+        yield ok("clock", tr("synchronised, according to the kernel"))

@@ -143,8 +143,10 @@ def _check_other_ports(config: Config, *, is_ours: bool) -> Iterator[Finding]:
         if found is None:
             yield _judge_user(config, host, port, flag, is_ours=is_ours)
         elif is_ours and found.status == "ok":
-            words = tr("the gateway runs, but does not listen on {address}", address=rpc.address(host, port))
-            yield note(PORTS, words, tr("{flag} was changed after its start. Restart the gateway.", flag=flag))
+            words = tr("the gateway is running, but isn't listening on {address}", address=rpc.address(host, port))
+            yield note(
+                PORTS, words, tr("{flag} was changed after the gateway started. Restart the gateway.", flag=flag)
+            )
         else:
             yield found
 
@@ -164,7 +166,7 @@ def _judge_user(config: Config, host: str, port: int, flag: str, *, is_ours: boo
     found = _port_in_use(host, port, flag)
     if (flag, port) == (WEB_FLAG, Web().port):
         # Translators: {finding} is a whole statement, such as “… is in use by another program”.
-        return note(PORTS, tr("{finding}; the page is not served", finding=found.words), found.to_do)
+        return note(PORTS, tr("{finding}; the web app isn't being served", finding=found.words), found.to_do)
     return found
 
 
@@ -176,7 +178,7 @@ def _check_port(host: str, port: int, flag: str) -> Finding | None:
         return None
     except CloudError as error:
         return failed(PORTS, error)
-    return ok(PORTS, tr("{address} is free", address=rpc.address(host, port)))
+    return ok(PORTS, tr("{address} is available", address=rpc.address(host, port)))
 
 
 def _call_as_node(config: Config, joined: JoinRecord) -> Finding:
@@ -194,14 +196,16 @@ def _call_as_node(config: Config, joined: JoinRecord) -> Finding:
             socket.create_connection((host.strip("[]"), port), CALL_S).close()
         except OSError as error:
             faults.append(
-                tr("The gateway at {address} does not answer: {reason}.", address=address, reason=system_reason(error))
+                tr("The gateway at {address} isn't responding: {reason}.", address=address, reason=system_reason(error))
             )
             continue
         problem = tls_diagnosis.diagnose(host, port, credentials.tls, THE_GATEWAY.host) if credentials else None
         if problem:
             return failed(GATEWAY, problem)
-        return ok(GATEWAY, tr("answers nodes on {address}", address=address))
-    return wrong(GATEWAY, " ".join(faults), tr("Start it there, and check that this machine can reach it."))
+        return ok(GATEWAY, tr("responding to nodes on {address}", address=address))
+    return wrong(
+        GATEWAY, " ".join(faults), tr("Start the gateway on its machine, and make sure this machine can reach it.")
+    )
 
 
 def _call_gateway(config: Config, address: str) -> Finding:
@@ -222,11 +226,12 @@ def _call_gateway(config: Config, address: str) -> Finding:
         host, _, port = address.rpartition(":")
         return _port_in_use(host, int(port), "--port")
     if is_serving:
-        return ok(GATEWAY, tr("answers on {address} and accepts files", address=address))
+        return ok(GATEWAY, tr("responding on {address} and accepting files", address=address))
     return note(
         GATEWAY,
         tr(
-            "answers on {address}, but accepts no files now: too few nodes are online, or a restore is not reconciled",
+            "responding on {address}, but not accepting files right now: too few nodes are online, or a restore "
+            "hasn't been reconciled",
             address=address,
         ),
         tr("Check the status with: cloudgrpc admin --status"),
@@ -237,10 +242,10 @@ def _port_in_use(host: str, port: int, flag: str) -> Finding:
     address = rpc.address(host, port)
     if program := listening_program(port):
         words = tr(
-            "{address} is in use by {program}, which is not a CloudGrpc gateway", address=address, program=program
+            "{address} is in use by {program}, which isn't a CloudGrpc gateway", address=address, program=program
         )
     else:
-        words = tr("{address} is in use by another program, which is not a CloudGrpc gateway", address=address)
+        words = tr("{address} is in use by a program that isn't a CloudGrpc gateway", address=address)
     return wrong(PORTS, words, tr("Stop that program, or choose another port with {flag}", flag=flag))
 
 

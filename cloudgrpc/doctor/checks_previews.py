@@ -26,26 +26,28 @@ def look(config: Config) -> Iterator[Finding]:
     system folders in `confinement.READABLE`.
     """
     if not config.previews.enabled:
-        yield note("previews", tr("this gateway makes none"), tr("Set [previews] enabled = true."))
+        yield note("previews", tr("disabled on this gateway"), tr("Set [previews] enabled = true."))
         return
     if failed := asyncio.run(_failing_samples()):
         yield wrong(
-            "previews", tr("the sample {file} could not be decoded", file=failed[0]), tr("Install CloudGrpc again.")
+            "previews", tr("couldn't decode the sample file {file}", file=failed[0]), tr("Reinstall CloudGrpc.")
         )
         return
     has_ffmpeg = bool(programs.find("video"))
     if has_ffmpeg:
-        yield ok("previews", tr("are made of pictures, PDFs, videos"))
+        yield ok("previews", tr("available for images, PDFs and videos"))
     else:
-        yield ok("previews", tr("are made of pictures, PDFs"))
-        advice = tr("Install it on each gateway (Debian: apt install ffmpeg). Stored files then get theirs.")
-        yield note("previews", tr("videos get none, because ffmpeg is not installed"), advice)
+        yield ok("previews", tr("available for images and PDFs"))
+        advice = tr(
+            "Install ffmpeg on each gateway (Debian: apt install ffmpeg). Existing videos will then get previews too."
+        )
+        yield note("previews", tr("not available for videos because ffmpeg isn't installed"), advice)
     if not confinement.hides_files():
-        words = tr("this system cannot hide the key files from the process that decodes pictures")
-        yield note("previews", words, tr("For customers, use Linux 5.13 or newer with Landlock turned on."))
+        words = tr("this system can't hide the key files from the image decoder process")
+        yield note("previews", words, tr("If you have customers, use Linux 5.13 or later with Landlock enabled."))
     elif any(config.data_folder.resolve().is_relative_to(folder) for folder in confinement.READABLE):
-        words = tr("the data folder lies among the system's programs, which the process that decodes pictures can read")
-        yield note("previews", words, tr("Move it, for example to /var/lib/cloudgrpc."))
+        words = tr("the data folder is inside a system program folder, which the image decoder process can read")
+        yield note("previews", words, tr("Move the data folder, for example to /var/lib/cloudgrpc."))
 
 
 async def _failing_samples() -> list[str]:

@@ -52,19 +52,23 @@ def look_at_tls(config: Config) -> Iterator[Finding]:
     """
     has_certificates = (config.data_folder / FOLDER / "gateway.crt").exists()
     if has_certificates:
-        yield ok("tls", tr("gateway and nodes use certificates"))
+        yield ok("tls", tr("the gateway and nodes use certificates"))
     elif config.cluster.allow_plaintext:
         yield note(
-            "tls", tr("gateway and nodes talk unencrypted"), tr("Keep the network of gateway and nodes private.")
+            "tls",
+            tr("traffic between the gateway and nodes isn't encrypted"),
+            tr("Keep the gateway and nodes on a private network."),
         )
     if _is_at_home(config):
         return
     if config.web.port:
         yield from _page(config, has_own_tls=has_certificates and not rpc.is_loopback(config.web_host))
     elif not has_certificates and config.gateway.behind_proxy:
-        yield note("tls", tr("left to the proxy, and not checked"), tr("Check that the shell connects with --tls."))
+        yield note(
+            "tls", tr("not checked because the proxy handles it"), tr("Check that the shell can connect with --tls.")
+        )
     elif not has_certificates:
-        yield wrong("tls", tr("people cannot connect by TLS"), tr("Create certificates with: cloudgrpc certs init"))
+        yield wrong("tls", tr("users can't connect over TLS"), tr("Create certificates with: cloudgrpc certs init"))
 
 
 def _page(config: Config, *, has_own_tls: bool) -> Iterator[Finding]:
@@ -76,29 +80,35 @@ def _page(config: Config, *, has_own_tls: bool) -> Iterator[Finding]:
     url = config.web.public_url.rstrip("/")
     if not url.startswith("https:"):
         yield wrong(
-            "tls", tr("the page has no public HTTPS address"), tr("Serve it by HTTPS, and set [web] public_url.")
+            "tls",
+            tr("the web app has no public HTTPS URL"),
+            tr("Serve the web app over HTTPS, and set [web] public_url."),
         )
         return
     if not has_own_tls and not config.gateway.behind_proxy:
-        yield wrong("tls", tr("everybody behind the proxy shares one rate limit"), tr("Set [gateway] behind_proxy."))
+        yield wrong(
+            "tls",
+            tr("everyone who connects through the proxy shares the same rate limit"),
+            tr("Set [gateway] behind_proxy."),
+        )
     page = _get(config, url)
     if page.status != 200:
         yield wrong("tls", page.summary, tr("Check [web] public_url, the proxy and its certificate."))
         return
     words = trn(
-        "{url} answers; its certificate is trusted, and valid for {n} more day",
-        "{url} answers; its certificate is trusted, and valid for {n} more days",
+        "{url} is responding; its certificate is trusted and expires in {n} day",
+        "{url} is responding; its certificate is trusted and expires in {n} days",
         round(page.days_left),
         url=url,
     )
     if page.days_left < OWN_DAYS:
-        yield note("tls", words, tr("Renew the page's certificate."))
+        yield note("tls", words, tr("Renew the web app's certificate."))
     else:
         yield ok("tls", words)
     if METRIC in _get(config, f"{url}/metrics").body:
         yield wrong(
             "monitoring",
-            tr("anybody can read {url}/metrics", url=url),
+            tr("{url}/metrics is publicly accessible", url=url),
             tr("Forward only {path} to [http] port.", path=webhook.PATH),
         )
 
@@ -117,10 +127,10 @@ def look_at_home_page(config: Config) -> Iterator[Finding]:
         yield wrong("page", say(concern), advice_of(concern))
     url = running.web.public_url
     if fault := fault_of_page(config, url):
-        advice = tr("Run sudo cloudgrpc setup, which starts the services and notices a new address of this machine.")
+        advice = tr("Run sudo cloudgrpc setup to start the services and detect any change to this machine's address.")
         yield wrong("page", fault, advice)
     else:
-        yield ok("page", tr("{url} answers on the home network, unencrypted", url=url))
+        yield ok("page", tr("{url} is responding on the home network (unencrypted)", url=url))
 
 
 def fetch_page(config: Config) -> Answer:
@@ -134,7 +144,7 @@ def fault_of_page(config: Config, url: str = "") -> str:
     if page.status != 200:
         return page.summary
     if PAGE_MARK not in page.body:
-        return tr("{url} shows another page than the drive's", url=url)
+        return tr("{url} is serving something other than this server's web app", url=url)
     return ""
 
 
@@ -147,16 +157,16 @@ def look_at_gateways(config: Config) -> Iterator[Finding]:
         return
     for number in (idle := idle_gateways(config)):
         port = config.cluster_place[1] + number - 1
-        advice = tr("Open TCP port {port} for nodes, and read: journalctl -u 'cloudgrpc-gateway*'", port=port)
+        advice = tr("Open TCP port {port} for nodes, and check the logs: journalctl -u 'cloudgrpc-gateway*'", port=port)
         yield wrong(
-            "gateway", tr("gateway {number} does not run, or has not reached every node", number=number), advice
+            "gateway", tr("gateway {number} isn't running, or hasn't reached every node", number=number), advice
         )
     if not idle:
         yield ok(
             "gateway",
             trn(
-                "{n} gateway of this machine is in service",
-                "all {n} gateways of this machine are in service",
+                "{n} gateway on this machine is in service",
+                "all {n} gateways on this machine are in service",
                 config.gateway.processes,
             ),
         )
@@ -166,8 +176,10 @@ def look_at_payments(config: Config) -> Iterator[Finding]:
     if config.campay.mode == "production":
         yield ok("payments", tr("live mode"))
     elif config.campay.mode:
-        words = tr("{mode} mode: people get storage without paying its price", mode=config.campay.mode)
-        yield wrong("payments", words, tr("Set [campay] base_url to https://www.campay.net/api, with a live app."))
+        words = tr("{mode} mode: customers get storage without paying the real price", mode=config.campay.mode)
+        yield wrong(
+            "payments", words, tr("Set [campay] base_url to https://www.campay.net/api and use a live Campay app.")
+        )
 
 
 def look_at_webhook(config: Config, url: str | None) -> Iterator[Finding]:
@@ -179,17 +191,29 @@ def look_at_webhook(config: Config, url: str | None) -> Iterator[Finding]:
     if not config.campay.mode:
         return
     if not (config.campay.webhook_key and config.http.port):
-        yield note("webhook", tr("off, so payments are noticed later"), tr("Set [campay] webhook_key and [http] port."))
+        yield note(
+            "webhook",
+            tr("disabled, so payments take longer to be detected"),
+            tr("Set [campay] webhook_key and [http] port."),
+        )
         return
     url = url or config.web.public_url.rstrip("/") + webhook.PATH
     if not url.startswith("https://"):
-        yield wrong("webhook", tr("it has no HTTPS address"), tr("Set [web] public_url, or give --webhook https://…"))
+        yield wrong(
+            "webhook", tr("no HTTPS URL is configured"), tr("Set [web] public_url, or pass --webhook https://…")
+        )
         return
     answer = _get(config, url)
     if answer.body.strip() == webhook.UNSIGNED.encode():
-        yield ok("webhook", tr("{url} leads from this machine to a gateway, which checks signatures", url=url))
+        yield ok(
+            "webhook",
+            tr("{url} is reachable from this machine and points to a gateway that verifies signatures", url=url),
+        )
     else:
-        advice = tr("Forward {path} to [http] port. If it has another address, give --webhook URL.", path=webhook.PATH)
+        advice = tr(
+            "Forward {path} to [http] port. If the webhook is at a different URL, pass --webhook URL.",
+            path=webhook.PATH,
+        )
         yield wrong("webhook", answer.summary, advice)
 
 
@@ -200,17 +224,19 @@ def look_at_monitoring(config: Config) -> Iterator[Finding]:
     """
     if not config.http.port:
         yield wrong(
-            "monitoring", tr("no metrics are served"), tr("Set [http] port, and let Prometheus read /metrics there.")
+            "monitoring",
+            tr("metrics aren't being served"),
+            tr("Set [http] port, and configure Prometheus to scrape /metrics on that port."),
         )
         return
     url = f"http://{rpc.address(ANYWHERE.get(config.http.host, config.http.host), config.http.port)}/metrics"
     answer = _get(config, url)
     if METRIC in answer.body:
-        yield ok("monitoring", tr("{url} serves metrics", url=url))
+        yield ok("monitoring", tr("{url} is serving metrics", url=url))
     else:
         yield wrong(
             "monitoring",
-            tr("no metrics: {reason}", reason=answer.summary),
+            tr("metrics unavailable: {reason}", reason=answer.summary),
             tr("Start the gateway with these settings."),
         )
 
@@ -226,12 +252,12 @@ def _get(config: Config, url: str) -> Answer:
             shown = connection.sock.getpeercert() if isinstance(connection.sock, ssl.SSLSocket) else None
             left_s = ssl.cert_time_to_seconds(str(shown["notAfter"])) - time.time() if shown else 0
             with connection.getresponse() as reply:
-                summary = tr("{url} answers with {status}", url=url, status=reply.status)
+                summary = tr("{url} returned {status}", url=url, status=reply.status)
                 return Answer(summary, reply.status, reply.read(MAX_BYTES), left_s / DAY_S, _issuer(shown))
     except ssl.SSLCertVerificationError as error:
-        return Answer(tr("{url} has a certificate that is not trusted: {reason}", url=url, reason=error.verify_message))
+        return Answer(tr("{url} has an untrusted certificate: {reason}", url=url, reason=error.verify_message))
     except (OSError, ValueError, http.client.HTTPException) as error:
-        return Answer(tr("{url} cannot be reached: {reason}", url=url, reason=error))
+        return Answer(tr("can't reach {url}: {reason}", url=url, reason=error))
 
 
 def _issuer(certificate: dict[str, Any] | None) -> str:

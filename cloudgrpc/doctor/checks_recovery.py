@@ -45,28 +45,28 @@ def look_at_keys(config: Config) -> Iterator[Finding]:
     if unsaved_names:
         yield wrong(
             "keys",
-            tr("not saved: {names}", names=", ".join(unsaved_names)),
+            tr("not backed up: {names}", names=", ".join(unsaved_names)),
             tr("Get a recovery code: {command}", command=SAVE_SECRETS),
         )
     elif sealed_fingerprints(config):
-        yield ok("keys", tr("sealed on the nodes for your recovery code"))
+        yield ok("keys", tr("backed up on the nodes and protected by your recovery code"))
     elif generated:
-        yield ok("keys", tr("saved to {file} on {day}", file=backup.file, day=day(backup.made_at * 1_000_000)))
+        yield ok("keys", tr("backed up to {file} on {day}", file=backup.file, day=day(backup.made_at * 1_000_000)))
 
     configured_names = [name for name in NAMES.values() if name not in generated_names]
     if configured_names:
         words = tr(
-            "from the settings, so `secrets backup` does not save them: {names}", names=", ".join(configured_names)
+            "defined in your settings, so not included in `secrets backup`: {names}", names=", ".join(configured_names)
         )
-        yield note("keys", words, tr("Make sure that you have a copy of the configured keys elsewhere."))
+        yield note("keys", words, tr("Make sure you have a copy of these keys somewhere else."))
 
 
 def look_at_replica(config: Config) -> Iterator[Finding]:
     if config.database.host:
         yield judge_standbys(*inspection.standbys(config.database))
     else:
-        words = tr("SQLite has none, so a lost disk stops the drive until it is recovered")
-        advice = tr("Move to PostgreSQL with a synchronous standby.")
+        words = tr("SQLite has no replica, so if the disk fails, the server will be down until you recover it")
+        advice = tr("Switch to PostgreSQL with a synchronous standby.")
         # An operator who has accepted few copies has no machine for a standby.
         yield note("replica", words, "" if config.cluster.accepted_copies else advice)
 
@@ -81,10 +81,12 @@ def judge_standbys(connected: int, is_synchronous: bool) -> Finding:
     if is_synchronous:
         return wrong("replica", tr("commits wait for a standby, but none is connected"), tr("Start the standby."))
     if connected:
-        words = tr("commits do not wait for the standby, so a failover can lose confirmed changes")
-        return wrong("replica", words, tr("Set synchronous_standby_names, and synchronous_commit = on."))
+        words = tr("commits don't wait for the standby, so committed changes could be lost in a failover")
+        return wrong("replica", words, tr("Set synchronous_standby_names, and set synchronous_commit = on."))
     return note(
-        "replica", tr("no standby is connected"), tr("Add a synchronous standby, unless your provider has one.")
+        "replica",
+        tr("no standby is connected"),
+        tr("Add a synchronous standby, unless your provider already runs one."),
     )
 
 
@@ -105,12 +107,12 @@ def look_at_cluster(config: Config) -> Iterator[Finding]:
 
 def _health(status: pb.SystemStatusResponse) -> Finding:
     words = "; ".join(_message(each) for each in status.concerns if each.kind != KeyUnsaved.code)
-    advice = tr("Resolve the warnings of: cloudgrpc admin --status")
+    advice = tr("Resolve the warnings shown by: cloudgrpc admin --status")
     if status.chunks.lost or status.chunks.unreachable or not status.can_write or status.mode != "open":
         return wrong("cluster", words, advice)
     if words:
         return note("cluster", words, advice)
-    return ok("cluster", tr("accepts files, and has no warnings"))
+    return ok("cluster", tr("accepting files, with no warnings"))
 
 
 def _message(warning: pb.Concern) -> str:
@@ -127,19 +129,26 @@ def judge_space(nodes: Sequence[pb.NodeInfo], copies: int, copy_bytes: int, *, a
     remaining node needs space for only one copy.
     """
     if copies == 1:
-        advice = tr("Raise [cluster] replication_factor, unless all nodes use a store that keeps copies itself.")
-        return note(SPACE, tr("each chunk has one copy, which is lost with its node"), "" if accepts_fewer else advice)
+        advice = tr(
+            "Increase [cluster] replication_factor, unless every node uses storage that has its own redundancy."
+        )
+        return note(
+            SPACE,
+            tr("each chunk has only one copy, so losing a node means losing its chunks"),
+            "" if accepts_fewer else advice,
+        )
     staying = [node for node in nodes if not (node.offline_since or node.draining_since)]
     if len(staying) <= copies and accepts_fewer:
         words = tr(
-            "no spare node, so a lost copy is made again only when its node is replaced; online: {online}",
+            "no spare node, so lost copies can't be recreated until the failed node is replaced; nodes online: "
+            "{online}",
             online=len(staying),
         )
         return note(SPACE, words)
     if len(staying) <= copies:
         words = trn(
-            "{copies} copies need {n} node to keep working while one is off; online: {online}",
-            "{copies} copies need {n} nodes to keep working while one is off; online: {online}",
+            "with {copies} copies, you need {n} node to keep working when one is offline; nodes online: {online}",
+            "with {copies} copies, you need {n} nodes to keep working when one is offline; nodes online: {online}",
             copies + 1,
             copies=copies,
             online=len(staying),
@@ -165,14 +174,17 @@ def _judge_largest_loss(
     if (lacking := copy_bytes * copies_left - sum(min(size, copy_bytes) for size in left)) > 0:
         return wrong(
             SPACE,
-            tr("without {name}, {size} of copies would not fit", name=largest, size=size_words(lacking)),
+            tr("without {name}, there would be no room for {size} of copies", name=largest, size=size_words(lacking)),
             tr("Add a node."),
         )
     if copies_left < copies:
-        return ok(SPACE, tr("without {name}, each remaining node has space for a copy of everything", name=largest))
+        return ok(
+            SPACE,
+            tr("without {name}, each remaining node would still have room for a copy of everything", name=largest),
+        )
     if len(gone) > 1:
-        return ok(SPACE, tr("all copies fit without {name}, the largest zone", name=largest))
-    return ok(SPACE, tr("all copies fit without {name}, the largest node", name=largest))
+        return ok(SPACE, tr("all copies would still fit without the largest zone ({name})", name=largest))
+    return ok(SPACE, tr("all copies would still fit without the largest node ({name})", name=largest))
 
 
 def _backup(client: AdminClient, status: pb.SystemStatusResponse, grace_s: float) -> Finding:
@@ -190,17 +202,23 @@ def _backup(client: AdminClient, status: pb.SystemStatusResponse, grace_s: float
     if on_nodes < limit and status.is_backup_elsewhere:
         return ok(
             "backup",
-            tr("the last one is {hours} hours old, and lies on another machine", hours=f"{abs(on_nodes) / hour:.1f}"),
+            tr(
+                "the latest backup is {hours} hours old and is stored on another machine",
+                hours=f"{abs(on_nodes) / hour:.1f}",
+            ),
         )
     events = client.events(Kinds(["backup.made"]), Start(since=(now - limit).isoformat()), stop_at_end=True)
     age = min([on_nodes, *(now - datetime.fromisoformat(event.timestamp) for event in events)])
     if age >= limit:
         return wrong(
             "backup",
-            tr("none in the last {hours} hours", hours=f"{limit / hour:.3g}"),
-            tr("Make one: cloudgrpc admin backups --now"),
+            tr("no backups in the last {hours} hours", hours=f"{limit / hour:.3g}"),
+            tr("Create a backup: cloudgrpc admin backups --now"),
         )
     words = tr(
-        "the last one is {hours} hours old, but may be lost together with this machine", hours=f"{abs(age) / hour:.1f}"
+        "the latest backup is {hours} hours old, but could be lost if this machine fails",
+        hours=f"{abs(age) / hour:.1f}",
     )
-    return note("backup", words, tr("Add a node on another machine, or copy the file of `admin backup` elsewhere."))
+    return note(
+        "backup", words, tr("Add a node on another machine, or copy the file created by `admin backup` somewhere else.")
+    )

@@ -32,8 +32,15 @@ def judge_fstab(path: Path) -> Iterator[Finding]:
     for line in find_invalid_lines(path):
         yield wrong(
             "setup",
-            tr("{fstab} has an invalid line, which can stop the next boot: {line}", fstab=path, line=line),
-            tr("Before you reboot, run sudo cloudgrpc setup. It repairs its own lines; correct any other by hand."),
+            tr(
+                "{fstab} has an invalid line that could prevent this machine from booting: {line}",
+                fstab=path,
+                line=line,
+            ),
+            tr(
+                "Before you reboot, run sudo cloudgrpc setup to repair the lines it added. Fix any other lines "
+                "manually."
+            ),
         )
 
 
@@ -42,9 +49,9 @@ def _unfinished_runs() -> Iterator[Finding]:
         if os.path.lexists(record):
             yield wrong(
                 "setup",
-                tr("the last setup has not finished"),
+                tr("the last setup run hasn't finished"),
                 tr(
-                    "Run it again with the same options, which keeps what is done: sudo cloudgrpc {command}",
+                    "Run setup again with the same options (your progress will be kept): sudo cloudgrpc {command}",
                     command=command,
                 ),
             )

@@ -14,26 +14,32 @@ NEEDED = ("server_countries", "seller_name", "seller_address", "contact_email")
 def judge(site: pb.SiteSettings, *, is_selling: bool) -> Iterator[Finding]:
     """Yield one finding about the terms. Missing terms are a fault only on a drive that sells storage."""
     if site.terms_en or site.terms_fr or site.terms_translations:
-        yield ok("terms", tr("people accept your own text"))
+        yield ok("terms", tr("users are asked to accept your custom terms"))
         return
 
     # A family needs no terms, so a drive that sells nothing lacks none.
     if not admin_client.is_selling(site):
         if site.server_countries:
-            yield ok("terms", tr("the template is in force"))
+            yield ok("terms", tr("using the terms template"))
         else:
-            yield ok("terms", tr("none are published"))
+            yield ok("terms", tr("no terms published"))
         return
 
     missing = [name for name in NEEDED if not getattr(site, name)]
     if not missing:
         yield note(
-            "terms", tr("the template is in force"), tr("Let a lawyer read it, and save the result as your own text.")
+            "terms",
+            tr("using the terms template"),
+            tr("Have a lawyer review the template, then save the result as your custom terms."),
         )
         return
 
     # The template comes into force as soon as the countries are set.
-    problem = tr("the terms lack details") if site.server_countries else tr("customers have no terms to accept")
+    problem = (
+        tr("some details are missing from the terms")
+        if site.server_countries
+        else tr("there are no terms for customers to accept")
+    )
     options = " ".join(f"--{name.replace('_', '-')} …" for name in missing)
     finding = wrong if is_selling else note
     yield finding("terms", problem, tr("Run: cloudgrpc admin site set {options}", options=options))

@@ -60,14 +60,15 @@ def look_at_secrets(config: Config) -> Iterator[Finding]:
     there = [each for each in secrets if each.fingerprints]
     if not there:
         yield note(
-            SECRETS, tr("none yet in {folder}; the gateway creates them at its first start", folder=folder_of(config))
+            SECRETS,
+            tr("none in {folder} yet; the gateway will create them when it first starts", folder=folder_of(config)),
         )
         return
     listing = ", ".join(f"{each.name} {'+'.join(each.fingerprints)}" for each in there)
-    yield ok(SECRETS, tr("{names}, not accessible to other users", names=listing))
+    yield ok(SECRETS, tr("{names} (not accessible to other users)", names=listing))
     master = {fingerprint for each in there if each.name == NAMES[MASTER] for fingerprint in each.fingerprints}
     if is_generated(config, MASTER) and master - saved:
-        words = tr("the only copy of the master key is on this machine; without it, no file can be read")
+        words = tr("the only copy of the master key is on this machine; if it's lost, no files can be read")
         yield note(SECRETS, words, tr("Get a recovery code: {command}", command=SAVE_SECRETS))
 
 
@@ -88,7 +89,9 @@ def _foreign_folder(check: str, folder: Path) -> Finding | None:
     # Another check reads the folder, too, and reports the error.
     with contextlib.suppress(OSError):
         if (owner := folder.stat().st_uid) != os.geteuid():
-            words = tr("{folder} belongs to another user (uid {owner}) and was not checked", folder=folder, owner=owner)
+            words = tr(
+                "{folder} wasn't checked because it's owned by another user (uid {owner})", folder=folder, owner=owner
+            )
             return note(check, words, tr("Run doctor as the same user as the gateway or node."))
     return None
 
@@ -114,7 +117,9 @@ def look_at_certificates(config: Config) -> Iterator[Finding]:
             if credentials is not None:
                 yield _check_certificate(config, credentials)
             elif (folder / KEY_FILE).exists():
-                yield note(CERTIFICATES, tr("the gateway has none yet and creates it at its next start"))
+                yield note(
+                    CERTIFICATES, tr("the gateway has no certificate yet and will create one the next time it starts")
+                )
         yield from _check_client_certificate(config)
     except CloudError as error:
         yield failed(CERTIFICATES, error)
@@ -130,8 +135,11 @@ def _check_plaintext(config: Config) -> Iterator[Finding]:
         if config.tls.certificate_file:
             yield wrong(
                 CERTIFICATES,
-                tr("[tls] certificate_file is only for clients; the cluster's own machines have no certificates"),
-                tr("Create them first: cloudgrpc certs init"),
+                tr(
+                    "[tls] certificate_file is only used for client connections; the machines in the cluster have no "
+                    "certificates"
+                ),
+                tr("Create the cluster's certificates first: cloudgrpc certs init"),
             )
         rpc.check_listen(config.gateway.host, config.cluster.allow_plaintext)
     except CloudError as error:
@@ -140,14 +148,14 @@ def _check_plaintext(config: Config) -> Iterator[Finding]:
     is_loopback = rpc.is_loopback(config.gateway.host)
     # With allow_plaintext, the gateway may have got another address by --host.
     if is_loopback and config.cluster.allow_plaintext:
-        yield note(CERTIFICATES, tr("none; connections are not encrypted"))
+        yield note(CERTIFICATES, tr("none; connections aren't encrypted"))
     elif is_loopback:
-        yield note(CERTIFICATES, tr("none; connections are not encrypted, but do not leave this machine"))
+        yield note(CERTIFICATES, tr("none; connections aren't encrypted, but they never leave this machine"))
     else:
         yield note(
             CERTIFICATES,
-            tr("none; codes and files cross the network unencrypted"),
-            tr("Create them with: cloudgrpc certs init"),
+            tr("none; codes and files are sent over the network unencrypted"),
+            tr("Create certificates with: cloudgrpc certs init"),
         )
 
 
@@ -162,21 +170,30 @@ def _authority(config: Config) -> Iterator[Finding]:
     for known in authority.known if authority else []:
         days = (known.expires_at - time.time()) / DAY_S
         words = tr(
-            "the authority {authority_id} is valid until {day}",
+            "certificate authority {authority_id} is valid until {day}",
             authority_id=known.authority_id,
             day=_day(known.expires_at),
         )
         if days < SHORT_DAYS:
-            yield wrong(CERTIFICATES, words, tr("Replace it now: cloudgrpc certs ca add, then use, then remove"))
+            yield wrong(
+                CERTIFICATES,
+                words,
+                tr("Replace the CA now. Run cloudgrpc certs ca add, then certs ca use, then certs ca remove."),
+            )
         elif days < LONG_DAYS:
             yield note(
-                CERTIFICATES, words, tr("Replace it before it expires: cloudgrpc certs ca add, then use, then remove")
+                CERTIFICATES,
+                words,
+                tr(
+                    "Replace the CA before it expires. Run cloudgrpc certs ca add, then certs ca use, then certs ca "
+                    "remove."
+                ),
             )
         elif known.signs:
             yield ok(
                 CERTIFICATES,
                 tr(
-                    "the authority {authority_id} is valid until {day} and signs certificates",
+                    "certificate authority {authority_id} is valid until {day} and is used to sign certificates",
                     authority_id=known.authority_id,
                     day=_day(known.expires_at),
                 ),
@@ -200,30 +217,31 @@ def _check_certificate(config: Config, credentials: Credentials) -> Finding:
     is_authority_here = (config.data_folder / FOLDER / KEY_FILE).exists()
     if credentials.expires_at <= now:
         if is_gateway and is_authority_here:
-            advice = tr("Start the gateway, which then creates a new one.")
+            advice = tr("Start the gateway to create a new certificate.")
         elif not is_gateway:
             advice = tr(
-                "Start the gateway and the node, which renews it. If it is refused: cloudgrpc certs invite {holder}",
+                "Start the gateway and the node to renew the certificate. If the renewal is rejected, run: cloudgrpc "
+                "certs invite {holder}",
                 holder=whose,
             )
         else:
             advice = _replacement_advice(credentials)
-        return wrong(CERTIFICATES, tr("that of {holder} expired on {day}", holder=whose, day=until), advice)
+        return wrong(CERTIFICATES, tr("the certificate for {holder} expired on {day}", holder=whose, day=until), advice)
     if credentials.renew_at <= now:
         return note(
             CERTIFICATES,
-            tr("that of {holder} is valid until {day} and due for renewal", holder=whose, day=until),
-            tr("It is renewed automatically while the process runs."),
+            tr("the certificate for {holder} is valid until {day} and is due for renewal", holder=whose, day=until),
+            tr("It will be renewed automatically as long as the process is running."),
         )
     host = config.gateway.host
     if is_gateway and not rpc.is_loopback(host) and host not in {"0.0.0.0", "::", *credentials.names}:
         words = tr(
-            "that of the gateway is for {names}, but not for {host}, where the gateway listens",
+            "the gateway's certificate is valid for {names}, but not for {host}, which the gateway listens on",
             names=", ".join(credentials.names),
             host=host,
         )
         return wrong(CERTIFICATES, words, f"cloudgrpc certs init --name {host}")
-    return ok(CERTIFICATES, tr("that of {holder} is valid until {day}", holder=whose, day=until))
+    return ok(CERTIFICATES, tr("the certificate for {holder} is valid until {day}", holder=whose, day=until))
 
 
 def _distrust_reason(credentials: Credentials, now: float) -> str:
@@ -233,12 +251,13 @@ def _distrust_reason(credentials: Credentials, now: float) -> str:
     shown = x509.load_pem_x509_certificate(credentials.tls.certificate)
     if issuer_among(shown, authorities(credentials.bundle)) is None:
         return tr(
-            "that of {holder} is not signed by an authority that is trusted here", holder=credentials.identity.name
+            "the certificate for {holder} isn't signed by a certificate authority that this machine trusts",
+            holder=credentials.identity.name,
         )
     if (begins := shown.not_valid_before_utc.timestamp()) > now:
         return tr(
-            "that of {holder} is not valid before {day}: this machine's clock is behind,"
-            " or the issuer's clock was ahead",
+            "the certificate for {holder} isn't valid before {day}: either this machine's clock is behind, or the "
+            "issuer's clock was ahead",
             holder=credentials.identity.name,
             day=_day(begins),
         )
@@ -247,9 +266,10 @@ def _distrust_reason(credentials: Credentials, now: float) -> str:
 
 def _replacement_advice(credentials: Credentials) -> str:
     if credentials.identity == THE_GATEWAY:
-        return tr("Create a new one on the gateway's machine with: cloudgrpc certs init")
+        return tr("To create a new certificate, run this on the gateway's machine: cloudgrpc certs init")
     return tr(
-        "Join again with a new code, from the gateway's machine: cloudgrpc certs invite {name}",
+        "Rejoin the cluster with a new code. To get one, run this on the gateway's machine: cloudgrpc certs invite "
+        "{name}",
         name=credentials.identity.name,
     )
 
@@ -273,8 +293,8 @@ def _check_client_certificate(config: Config) -> Iterator[Finding]:
     except ValueError:
         yield wrong(
             CERTIFICATES,
-            tr("{path} is missing or is not a PEM certificate", path=path),
-            tr("Correct [tls] certificate_file."),
+            tr("{path} is missing or isn't a PEM certificate", path=path),
+            tr("Check [tls] certificate_file."),
         )
         return
     until = shown.not_valid_after_utc.timestamp()
@@ -282,18 +302,22 @@ def _check_client_certificate(config: Config) -> Iterator[Finding]:
         yield wrong(
             CERTIFICATES,
             tr("{path} and {key}: {reason}", path=path, key=key, reason=fault),
-            tr("Correct [tls] certificate_file and key_file."),
+            tr("Check [tls] certificate_file and key_file."),
         )
         return
-    words = tr("{path}, which is presented to clients, is valid until {day}", path=path, day=_day(until))
+    words = tr("the client-facing certificate {path} is valid until {day}", path=path, day=_day(until))
     if until <= time.time():
         yield wrong(
             CERTIFICATES,
-            tr("{path}, which is presented to clients, expired on {day}", path=path, day=_day(until)),
-            tr("Renew it with its issuer."),
+            tr("the client-facing certificate {path} expired on {day}", path=path, day=_day(until)),
+            tr("Renew the certificate with its issuer."),
         )
     elif until - time.time() < OWN_DAYS * DAY_S:
-        yield note(CERTIFICATES, words, tr("Renew it with its issuer. The gateway reloads the file automatically."))
+        yield note(
+            CERTIFICATES,
+            words,
+            tr("Renew the certificate with its issuer. The gateway will reload the file automatically."),
+        )
     else:
         yield ok(CERTIFICATES, words)
 

@@ -14,36 +14,42 @@ def add_doctor(roles: argparse._SubParsersAction[argparse.ArgumentParser], commo
         "doctor",
         parents=[common],
         help=tr("check this machine for problems"),
-        description=tr("""Check this machine for problems that affect a gateway or a storage node:
-settings, data folder, disk, database, secrets, certificates, ports, mail,
-Campay, previews, clock and limits. Each line is ok, note or wrong, with what
-to do.
+        description=tr("""Check this machine for problems that affect a gateway or storage node. The
+checks cover settings, data folder, disk, database, secrets, certificates,
+ports, email, Campay, previews, clock and limits. Each result is marked ok, note
+or wrong, and tells you what to do.
 
-The checks change nothing and can run beside a running gateway. They sign in to
-the mail server and to Campay, but send no mail and buy nothing.
+The checks don't change anything, so you can run them while a gateway is
+running. They sign in to the mail server and Campay, but don't send any email or
+buy anything.
 
---trial instead leads you through half an hour with your phone: the certificate,
-a mail, an SMS, the smallest payment, the SMS forwarder, and a photo by the page
-and by the app. Its report has no secrets or personal data, so you can share it.
+Use --trial for a guided half-hour test with your phone instead. It covers the
+certificate, an email, an SMS, the smallest payment, the SMS forwarder, and a
+photo upload from both the web app and the phone app. The report contains no
+secrets or personal data, so it's safe to share.
 """),
         epilog=tr("exit codes: 0 no problems   1 problems found"),
         formatter_class=argparse.RawDescriptionHelpFormatter,
     )
     doctor.add_argument(
-        "--production", action="store_true", help=tr("add the checklist for production; run it beside a gateway")
+        "--production",
+        action="store_true",
+        help=tr("include the production checklist; run this on a gateway's machine"),
     )
     doctor.add_argument(
-        "--webhook", metavar="URL", help=tr("with --production: URL of Campay's webhook, if not on the page's host")
+        "--webhook",
+        metavar="URL",
+        help=tr("with --production: the Campay webhook URL, if it isn't on the web app's host"),
     )
     doctor.add_argument(
         "--try-restore",
         metavar="FILE",
         type=Path,
-        help=tr("restore a backup into a temporary database, and note the day"),
+        help=tr("restore a backup into a temporary database as a test, and record the date"),
     )
     doctor.add_argument("--send-sms", metavar="NUMBER", help=tr("send a test SMS to a number such as +237670000001"))
     doctor.add_argument(
-        "--trial", action="store_true", help=tr("try it all for real; asks before anything costs money")
+        "--trial", action="store_true", help=tr("run a guided live test; asks before doing anything that costs money")
     )
     doctor.add_argument("--json", action="store_true", help=tr("print as JSON"))
     language.add_flag(doctor)

@@ -38,13 +38,13 @@ VALID_DAYS = 90
 
 
 def look(config: Config) -> Iterator[Finding]:
-    advice = tr("Fetch a backup from where you keep it, and run: cloudgrpc doctor --try-restore FILE")
+    advice = tr("Get a backup from wherever you store them, then run: cloudgrpc doctor --try-restore FILE")
     record = config.data_folder / RECORD
     if not record.exists():
-        yield wrong(CHECK, tr("never tried on this machine"), advice)
+        yield wrong(CHECK, tr("never tested on this machine"), advice)
         return
     tried_s = record.stat().st_mtime
-    words = tr("last worked on {day}", day=day(int(tried_s * 1_000_000)))
+    words = tr("last tested successfully on {day}", day=day(int(tried_s * 1_000_000)))
     yield wrong(CHECK, words, advice) if time.time() - tried_s > VALID_DAYS * DAY_S else ok(CHECK, words)
 
 
@@ -61,8 +61,8 @@ def attempt(config: Config, path: Path) -> Finding:
         if damaged_keys:
             return judge_damaged_keys(KEYS_CHECK, damaged_keys)
         words = trn(
-            "{path} of {time} can be restored with the keys of this machine: {n} row",
-            "{path} of {time} can be restored with the keys of this machine: {n} rows",
+            "{path} (created {time}) can be restored with this machine's keys: {n} row",
+            "{path} (created {time}) can be restored with this machine's keys: {n} rows",
             sum(rows.values()),
             path=path,
             time=made_at,
@@ -72,9 +72,11 @@ def attempt(config: Config, path: Path) -> Finding:
         return failed(CHECK, error)
     except OSError as error:
         words = tr(
-            "could not be tried in {data_folder}: {reason}", data_folder=config.data_folder, reason=system_reason(error)
+            "couldn't run the test in {data_folder}: {reason}",
+            data_folder=config.data_folder,
+            reason=system_reason(error),
         )
-        return wrong(CHECK, words, tr("Run doctor as the gateway's user, with its data folder."))
+        return wrong(CHECK, words, tr("Run doctor as the same user as the gateway, and with the same data folder."))
     return ok(CHECK, words)
 
 

@@ -82,7 +82,7 @@ def run(load: Callable[[list[str]], Config], args: argparse.Namespace) -> int:
 def _run_checks(load: Callable[[list[str]], Config], args: argparse.Namespace) -> int:
     """Run all checks, and print their results. `--production` adds its checklist, and what is left to do."""
     if args.webhook and not args.production:
-        raise UsageWrong(reason=tr("--webhook needs --production"))
+        raise UsageWrong(reason=tr("--webhook requires --production"))
     config, found = _settings(load, args)
     if args.try_restore:
         from cloudgrpc.doctor import restore_trial
@@ -104,7 +104,7 @@ def _run_checks(load: Callable[[list[str]], Config], args: argparse.Namespace) -
         if not args.json:
             _show(findings)
     if checks and not any(each.check == "clock" for each in found):
-        unknown = [note("clock", tr("there is nothing here to compare it with"), tr("Check it with: date -u"))]
+        unknown = [note("clock", tr("no other clock to compare with"), tr("Check the time with: date -u"))]
         found += unknown
         if not args.json:
             _show(unknown)
@@ -122,7 +122,7 @@ def _run_trial(load: Callable[[list[str]], Config], args: argparse.Namespace) ->
     from cloudgrpc.doctor.trial import steps
 
     if args.production or args.json or args.try_restore or args.webhook or args.send_sms is not None:
-        raise UsageWrong(reason=tr("--trial cannot be combined with another check or --json"))
+        raise UsageWrong(reason=tr("--trial can't be combined with another check or with --json"))
     config, found = _settings(load, args)
     _show(found)
     if any(each.status is CheckStatus.WRONG for each in found):
@@ -189,8 +189,8 @@ class RunningCheck:
             result.append(
                 wrong(
                     self._name,
-                    tr("no answer within {seconds} s", seconds=f"{PATIENCE_S:.0f}"),
-                    tr("Check why it does not answer, then try again."),
+                    tr("no response after {seconds} s", seconds=f"{PATIENCE_S:.0f}"),
+                    tr("Find out why it isn't responding, then try again."),
                 )
             )
         return result
@@ -210,10 +210,10 @@ class RunningCheck:
             self._give_up(reason, tr("Run doctor as the same user as the gateway or node."))
         except Exception as error:  # noqa: BLE001 - a bug in one check must not hide the results of the others
             reason = f"{type(error).__name__}: {error}"
-            self._give_up(reason, tr("Please report this with the output of doctor."))
+            self._give_up(reason, tr("Please report this problem and include the output from doctor."))
 
     def _give_up(self, reason: str, advice: str) -> None:
-        self._findings.append(wrong(self._name, tr("could not be checked: {reason}", reason=reason), advice))
+        self._findings.append(wrong(self._name, tr("couldn't be checked: {reason}", reason=reason), advice))
 
 
 def _settings(load: Callable[[list[str]], Config], args: argparse.Namespace) -> tuple[Config, list[Finding]]:
@@ -229,14 +229,14 @@ def _settings(load: Callable[[list[str]], Config], args: argparse.Namespace) -> 
 
         config = Config()
         faults.append(f"{type(error).__name__}: {error}")
-    advice = tr("Correct the settings, or nothing starts. See what every setting means with: cloudgrpc config")
+    advice = tr("Nothing will start until you fix the settings. To see what each setting means, run: cloudgrpc config")
     found = [wrong("settings", say(fault), advice if fault == faults[-1] else "") for fault in faults]
     if not faults:
         path = args.config or Path(os.environ.get("CLOUDGRPC_CONFIG", "config.toml"))
         if path.exists():
-            words = tr("read from {path}", path=path)
+            words = tr("loaded from {path}", path=path)
         else:
-            words = tr("no {path}; using defaults and the environment", path=path)
+            words = tr("{path} not found; using defaults and environment variables", path=path)
         found.append(ok("settings", words))
     return config, found
 
@@ -276,7 +276,7 @@ def _sum_up(found: list[Finding], *, is_json: bool, to_do: list[Finding] | None)
         counts.append(trn("{n} note", "{n} notes", notes))
     print(f"\n{', '.join(counts)}.")
     if to_do is not None:
-        print(tr("\nLeft to do:") if to_do else tr("Nothing is left to do."))
+        print(tr("\nStill to do:") if to_do else tr("Nothing left to do."))
         for each in to_do:
             # Translators: This says how urgent a task is, in at most 6 letters.
             urgency = tr("must") if each.status is CheckStatus.WRONG else tr("should")

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 CHECK = "sms"
 
 # The accents show whether the service passes French on unchanged.
-TEXT = "Your drive can send SMS. Votre service a réussi à envoyer un SMS."
+TEXT = "Your server can send SMS. Votre service a réussi à envoyer un SMS."
 
 # E.164 allows a number at most 15 digits, with its country code.
 INTERNATIONAL_NUMBER = re.compile(r"\+([1-9][0-9]{6,14})")
@@ -30,11 +30,17 @@ def attempt(config: Config, typed_number: str, on_answer: Callable[[Answer], obj
     """Send one SMS, which does not count against [sms] per_day. Raises: UsageWrong."""
     number = INTERNATIONAL_NUMBER.fullmatch(re.sub(r"[\s.-]", "", typed_number))
     if number is None:
-        raise UsageWrong(reason=tr("--send-sms needs a number with + and its country code, such as +237670000001"))
+        raise UsageWrong(
+            reason=tr("--send-sms requires a number that starts with + and the country code, such as +237670000001")
+        )
     if not config.sms.url:
-        return wrong(CHECK, tr("not configured"), tr("Describe the request of your SMS service in [sms]."))
+        return wrong(CHECK, tr("not configured"), tr("Configure the request for your SMS provider in [sms]."))
     try:
         asyncio.run(SmsSender(config.sms, on_answer).send(number[1], TEXT))
     except AlertNotSent as error:
-        return wrong(CHECK, say(error), tr("Check [sms], and your credit and sender name at the service."))
-    return ok(CHECK, tr("the service has accepted an SMS to {number}; check that it arrives", number=number[0]))
+        return wrong(
+            CHECK,
+            say(error),
+            tr("Check the [sms] settings, and check your credit and sender name with your SMS provider."),
+        )
+    return ok(CHECK, tr("the provider accepted an SMS to {number}; check that it arrives", number=number[0]))

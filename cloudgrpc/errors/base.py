@@ -95,10 +95,10 @@ class BadInput(CloudError):
 
 class Missing(CloudError):
     code = "not_found"
-    words = "{what} does not exist."
+    words = "{what} doesn't exist."
     status = Status.NOT_FOUND
     exit_code = Exit.NOT_FOUND
-    hint = "List your files with: cloudgrpc shell ls"
+    hint = "To list your files, run: cloudgrpc shell ls"
     page_words = ("This file or folder no longer exists.",)
     # Most subclasses have other facts than this one.
     what: str = ""
@@ -113,8 +113,8 @@ class Limit(CloudError):
     status = Status.RESOURCE_EXHAUSTED
     exit_code = Exit.LIMIT
     more: ClassVar[tuple[str, ...]] = (
-        "[ What is shared with you uses the storage of its owner, {owner}, not yours.]",
-        "[{has_no_shop:if} The operator can raise the quota.]",
+        "[ Items shared with you use storage that belongs to their owner ({owner}), not to you.]",
+        "[{has_no_shop:if} The admin can increase the storage limit.]",
         "[ Contact: {contact}.]",
     )
     # A larger quota lifts this limit.
@@ -137,7 +137,7 @@ class Limit(CloudError):
     @property
     def fitting_hint(self) -> str:
         if self.owner:
-            return "Ask the owner to free[{has_no_shop:unless} or buy] storage."
+            return "Ask the owner to free up[{has_no_shop:unless} or buy] some storage."
         return self.hint
 
 
@@ -151,7 +151,7 @@ class TooManyItems(Limit):
 class TooMany(Limit):
     """A rate limit was exceeded. `seconds`: when to retry, which is also sent in the trailing metadata."""
 
-    hint = "Wait, then try again."
+    hint = "Try again later."
     seconds: float
 
 

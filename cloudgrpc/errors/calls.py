@@ -15,8 +15,8 @@ _FULL_DISK_BYTES = 64 << 20
 class InvalidField(BadInput):
     code = "invalid_field"
     words = "{field}: {reason}."
-    hint = "Correct it and try again."
-    page_words = ("The server refuses this value ({field})[{reason_coded:if}: {reason}].",)
+    hint = "Correct the value and try again."
+    page_words = ("The server rejected this value ({field})[{reason_coded:if}: {reason}].",)
     field: str
     # The reason is an entry of `core.faults`, or plain words for a mistake that only programs make.
     reason: Entry | str
@@ -24,21 +24,21 @@ class InvalidField(BadInput):
 
 class RequestIdReused(BadInput):
     code = "request_id_reused"
-    words = "request_id was already used for a different request."
-    hint = "Use a new request_id for every new request."
+    words = "This request_id has already been used for a different request."
+    hint = "Use a unique request_id for each new request."
 
 
 class BodyTooLarge(BadInput):
     code = "body_too_large"
-    words = "The request has more than the {most} that are allowed here."
-    hint = "Send less at once."
+    words = "The request exceeds the size limit of {most}."
+    hint = "Send less data in each request."
     most: Entry | str
 
 
 class ListTooLong(Limit):
     code = "list_too_long"
-    words = "The list does not fit in one reply of 4 MiB."
-    hint = "Request it in pages with page_size."
+    words = "The list exceeds the 4 MiB limit for a single response."
+    hint = "Use page_size to request it one page at a time."
 
 
 class TooManyTries(TooMany):
@@ -53,8 +53,8 @@ class TooManyCalls(TooMany):
 
 class TooManyFollowers(Limit):
     code = "too_many_followers"
-    words = "{most} clients already follow the events of this gateway, which is the limit."
-    hint = "Stop one of them, or list the events once with: cloudgrpc admin --events"
+    words = "This gateway has reached the limit of {most} clients following its events."
+    hint = "Stop one of those clients, or list events without following them: cloudgrpc admin --events"
     shown_in = Shown.CONSOLE
     most: int
 
@@ -63,15 +63,15 @@ class CrossSite(NotAllowed):
     """Another site may have made a browser send the request, with the cookie of the person who uses it."""
 
     code = "cross_site"
-    words = "The request did not come from a page of this drive."
-    hint = "Open the drive's own address. Behind a proxy, set [web] public_url to that address."
+    words = "The request didn't come from a page on this site."
+    hint = "Open the site at its own address. If the server is behind a proxy, set [web] public_url to that address."
 
 
 class CallTooSlow(TooSlow):
     code = "call_too_slow"
-    words = "{peer} did not answer in time."
+    words = "{peer} took too long to respond."
     hint = "Try again in a moment."
-    page_words = ("The server did not answer in time.",)
+    page_words = ("The server took too long to respond.",)
     shown_in = Shown.PAGE | Shown.TERMINAL
     peer: str
 
@@ -81,20 +81,20 @@ class Overloaded(Unavailable):
 
     code = "overloaded"
     words = "The server is too busy. Try again in {seconds} s."
-    hint = "If this happens often, tell the operator."
+    hint = "If this keeps happening, contact the admin."
     seconds: float
 
 
 class GatewayStopping(Unavailable):
     code = "gateway_stopping"
     words = "This gateway is shutting down."
-    hint = "Use another gateway, or this one when it is back."
+    hint = "Use another gateway, or try again when this one is back online."
 
 
 class GatewayUnreachable(Unavailable):
     code = "gateway_unreachable"
-    words = "No gateway answers at {address}."
-    hint = "Start one with: cloudgrpc demo-cluster   or name yours with --gateway HOST:PORT"
+    words = "Can't reach a gateway at {address}."
+    hint = "Specify your gateway with --gateway HOST:PORT, or start one by running: cloudgrpc demo-cluster"
     shown_in = Shown.TERMINAL
     address: str
 
@@ -108,17 +108,17 @@ class GatewayUnreachable(Unavailable):
             disk = os.statvfs(home)
             if disk.f_bavail * disk.f_frsize < _FULL_DISK_BYTES:
                 return Phrase(
-                    "The disk of {home} is full. Free space on it, and then run: sudo cloudgrpc setup", home=home
+                    "The disk containing {home} is full. Free up some space, then run: sudo cloudgrpc setup", home=home
                 )
-        return Phrase("Find out why with: sudo cloudgrpc doctor")
+        return Phrase("To find out why, run: sudo cloudgrpc doctor")
 
 
 class NotOffered(CloudError):
     code = "not_offered"
-    words = "This gateway does not support {method}."
+    words = "This gateway doesn't support {method}."
     status = Status.UNIMPLEMENTED
     exit_code = Exit.FAILED
-    hint = "Ask the operator to upgrade the gateway."
+    hint = "Ask the admin to upgrade the gateway."
     method: str
 
 
@@ -127,5 +127,5 @@ class Internal(CloudError):
     words = "An internal error occurred on the server (reference {reference})."
     status = Status.INTERNAL
     exit_code = Exit.FAILED
-    hint = "Send the operator the reference; the log has the details."
+    hint = "Send this reference to the admin, who can find the details in the log."
     reference: str

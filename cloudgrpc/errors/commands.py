@@ -9,8 +9,8 @@ from cloudgrpc.languages import Phrase
 
 class GatewayUnknown(Missing):
     code = "gateway_unknown"
-    words = "This computer remembers no gateway {address}."
-    hint = "List the gateways with: cloudgrpc shell gateways"
+    words = "The gateway {address} isn't saved on this computer."
+    hint = "To list saved gateways, run: cloudgrpc shell gateways"
     shown_in = Shown.IN_ENGLISH
     address: str
 
@@ -20,15 +20,17 @@ class UsageWrong(CloudError):
     words = "{reason}."
     status = Status.INVALID_ARGUMENT
     exit_code = Exit.USAGE
-    hint = "See the usage with --help."
+    hint = "Use --help for usage information."
     shown_in = Shown.TERMINAL
     reason: Cause
 
 
 class SystemUnsupported(UsageWrong):
     code = "system_unsupported"
-    words = "cloudgrpc {role} needs Linux, macOS or WSL."
-    hint = "On Windows, use shell and admin with a gateway that runs there."
+    words = "cloudgrpc {role} requires Linux, macOS or WSL."
+    hint = (
+        "On Windows, you can use the shell and admin commands to connect to a gateway running on one of those systems."
+    )
     shown_in = Shown.IN_ENGLISH
     reason: Cause = ""
     role: str
@@ -36,8 +38,11 @@ class SystemUnsupported(UsageWrong):
 
 class OperatorUnsupported(UsageWrong):
     code = "operator_unsupported"
-    words = "This shell does not support {operator}, so the line was not run."
-    hint = "Type one command per line, and use your system's shell for pipes. If it is part of a name, add quotes."
+    words = "This shell doesn't support {operator}, so the command wasn't run."
+    hint = (
+        "Enter one command per line, and use your system shell for pipes. If the symbol is part of a name, put the "
+        "name in quotes."
+    )
     shown_in = Shown.IN_ENGLISH
     reason: Cause = ""
     operator: str
@@ -45,7 +50,7 @@ class OperatorUnsupported(UsageWrong):
 
 class LocalCommandFailed(CloudError):
     code = "local_command_failed"
-    words = "The local command ended with exit code {returncode}."
+    words = "The local command failed with exit code {returncode}."
     status = Status.ABORTED
     exit_code = Exit.FAILED
     hint = "Correct the command after the ! and try again."
@@ -55,20 +60,20 @@ class LocalCommandFailed(CloudError):
 
 class OutputFailed(CloudError):
     code = "output_failed"
-    words = "The output could not be written: {reason}."
+    words = "Couldn't write the output: {reason}."
     status = Status.FAILED_PRECONDITION
     exit_code = Exit.FAILED
-    hint = "Send the output somewhere else. Changes that the command has made remain."
+    hint = "Send the output somewhere else. Any changes the command made are still in effect."
     shown_in = Shown.IN_ENGLISH
     reason: Cause
 
 
 class CommandUnknown(CloudError):
     code = "command_unknown"
-    words = "There is no command {command}{guess}"
+    words = "Unknown command {command}{guess}"
     status = Status.INVALID_ARGUMENT
     exit_code = Exit.USAGE
-    hint = "See all commands with: cloudgrpc shell help"
+    hint = "To list all commands, run: cloudgrpc shell help"
     shown_in = Shown.IN_ENGLISH
     command: str
     guess: str
@@ -81,7 +86,7 @@ class Unexpected(CloudError):
     words = "An unexpected error occurred: {fault}."
     status = Status.INTERNAL
     exit_code = Exit.FAILED
-    hint = "Run it again with --log-level debug, and report the output."
+    hint = "Run the command again with --log-level debug, and include the output in a bug report."
     shown_in = Shown.TERMINAL
     fault: str
 
@@ -102,7 +107,8 @@ class LocalFile(CloudError):
         user = environ.get("SWITCHED_TO")
         if isinstance(self.__cause__, PermissionError) and user:
             return Phrase(
-                "This command runs as the user {user}, also when root starts it. Use its own file in ~{user}.",
+                "This command runs as the user {user}, even when started by root. Use a file in ~{user} that belongs "
+                "to that user.",
                 user=user,
             )
         return super().advice
@@ -110,15 +116,15 @@ class LocalFile(CloudError):
 
 class NameUnfit(LocalFile):
     code = "name_unfit"
-    words = "{path} was skipped, because {reason}."
-    hint = "Rename it in the drive, or download it to another path."
+    words = "{path} was skipped because {reason}."
+    hint = "Rename it in your drive, or download it to a different path."
     shown_in = Shown.IN_ENGLISH
 
 
 class FileInUse(LocalFile):
     code = "file_in_use"
-    words = "{path} is open in another program and was skipped."
-    hint = "Close the file in that program, and try again."
+    words = "{path} was skipped because it's open in another program."
+    hint = "Close the file in that program and try again."
     shown_in = Shown.IN_ENGLISH
     reason: Cause = ""
 
@@ -128,6 +134,6 @@ class FileChanged(CloudError):
     words = "{path} changed while it was being read. Nothing was uploaded."
     status = Status.FAILED_PRECONDITION
     exit_code = Exit.NOT_NOW
-    hint = "Upload it again when no program writes to it."
+    hint = "Upload it again when no other program is writing to it."
     shown_in = Shown.IN_ENGLISH
     path: Place

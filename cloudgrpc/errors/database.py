@@ -6,18 +6,18 @@ from cloudgrpc.errors.base import Cause, CloudError, Exit, Missing, NotNow, Stat
 
 class NoBackupFound(Missing):
     code = "no_backup_found"
-    words = "The nodes that are online have no such backup."
-    hint = "Start the nodes, then list their backups with: cloudgrpc admin backups"
+    words = "That backup wasn't found on any online node."
+    hint = "Start the nodes, then list their backups: cloudgrpc admin backups"
     shown_in = Shown.IN_ENGLISH
 
 
 class GatewayNotEmpty(NotNow):
     code = "gateway_not_empty"
-    words = "This gateway already has {what}. A backup can be restored only on an empty gateway."
-    page_words = ("A backup can be restored only on an empty gateway.",)
+    words = "This gateway already has {what}. You can only restore a backup to an empty gateway."
+    page_words = ("You can only restore a backup to an empty gateway.",)
     hint = (
-        "Use a gateway with an empty folder or database. If this one was just restored, continue with: cloudgrpc admin"
-        " reconcile"
+        "Use a gateway with an empty folder or database. If you've just restored this one, continue by running: "
+        "cloudgrpc admin reconcile"
     )
     shown_in = Shown.CONSOLE
     what: str
@@ -25,55 +25,59 @@ class GatewayNotEmpty(NotNow):
 
 class BackupUnreadable(NotNow):
     code = "backup_unreadable"
-    words = "The backup cannot be used: {reason}. Nothing was changed."
-    hint = "Copy the file again, or use another backup."
+    words = "This backup can't be used: {reason}. Nothing was changed."
+    hint = "Copy the file again, or use a different backup."
     shown_in = Shown.CONSOLE
     reason: Cause
 
 
 class BackupAwaited(NotNow):
     code = "backup_awaited"
-    words = "The database is empty, but the nodes hold the files of a drive."
+    words = "The database is empty, but the nodes contain files from an existing cluster."
     hint = (
-        "Check [database] and the data folder. If the database is lost, run: cloudgrpc admin backups --restore newest."
-        " Keep the nodes' folders. A new drive needs another database and other folders."
+        "Check [database] and the data folder. If the database was lost, run: cloudgrpc admin backups --restore "
+        "newest. Don't delete the nodes' folders. To set up a new cluster, use a different database and different "
+        "folders."
     )
     shown_in = Shown.CONSOLE
 
 
 class DriveReplaced(NotNow):
     code = "drive_replaced"
-    words = "Another server has taken this drive over, so this one stays read-only."
-    hint = "Shut this one down. Only if the other is given up, with all its changes: cloudgrpc move --cancel --force"
+    words = "Another server has taken over from this one, so this server will stay read-only."
+    hint = (
+        "Shut down this server. Don't run the following command unless you want to discard the other server and all "
+        "changes made on it: cloudgrpc move --cancel --force"
+    )
     shown_in = Shown.CONSOLE
 
 
 class MoveOutdated(NotNow):
     code = "move_outdated"
-    words = "{name} is not the last backup of a move that is under way."
-    hint = "Get its name on the old server with: cloudgrpc move"
+    words = "{name} isn't the final backup of a move in progress."
+    hint = "To get the name of the final backup, run this on the old server: cloudgrpc move"
     shown_in = Shown.IN_ENGLISH
     name: str
 
 
 class NotRestored(NotNow):
     code = "not_restored"
-    words = "This gateway was not restored from a backup, so there is nothing to reconcile."
-    hint = "Compare the metadata with the nodes with: cloudgrpc admin check"
+    words = "This gateway wasn't restored from a backup, so there's nothing to reconcile."
+    hint = "To check the metadata against the nodes, run: cloudgrpc admin check"
     shown_in = Shown.CONSOLE
 
 
 class NoNewerState(NotNow):
     code = "no_newer_state"
-    words = "The nodes that are online have no newer state that this server is waiting to restore."
-    hint = "List the restore points with: cloudgrpc admin backups"
+    words = "This server isn't waiting to restore newer data from any online node."
+    hint = "To list restore points, run: cloudgrpc admin backups"
     shown_in = Shown.CONSOLE
 
 
 class NotReconciled(NotNow):
     code = "not_reconciled"
-    words = "The gateway stays read-only: {waiting}."
-    hint = "Wait until this is done, or open the gateway anyway with: cloudgrpc admin reconcile --open --force"
+    words = "The gateway is still read-only: {waiting}."
+    hint = "Wait for this to finish, or allow changes anyway by running: cloudgrpc admin reconcile --open --force"
     shown_in = Shown.CONSOLE
     waiting: str
 
@@ -81,7 +85,7 @@ class NotReconciled(NotNow):
 class DatabaseInUse(NotNow):
     code = "database_in_use"
     words = "{database} is in use by {user}. Nothing was changed."
-    hint = "Stop every gateway that uses it, then try again."
+    hint = "Stop all gateways that use this database, then try again."
     shown_in = Shown.TERMINAL
     database: str
     user: str
@@ -89,8 +93,8 @@ class DatabaseInUse(NotNow):
 
 class DatabaseNotEmpty(NotNow):
     code = "database_not_empty"
-    words = "{database} is not empty: it contains {what}. Nothing was changed."
-    hint = "Create an empty database, and name that one."
+    words = "{database} isn't empty: it contains {what}. Nothing was changed."
+    hint = "Create an empty database and specify it instead."
     shown_in = Shown.IN_ENGLISH
     database: str
     what: str
@@ -98,8 +102,8 @@ class DatabaseNotEmpty(NotNow):
 
 class DatabaseUnfit(NotNow):
     code = "database_unfit"
-    words = "{database} cannot be used: {reason}. Nothing was changed."
-    hint = "Fix this, or use another database."
+    words = "{database} can't be used: {reason}. Nothing was changed."
+    hint = "Fix the problem, or use a different database."
     shown_in = Shown.IN_ENGLISH
     database: str
     reason: Cause
@@ -107,8 +111,8 @@ class DatabaseUnfit(NotNow):
 
 class DatabasePrecious(NotNow):
     code = "database_precious"
-    words = "{database} seems to be in production use: {reason}. Nothing was changed."
-    hint = "To delete all of its data anyway, add --force. To undo an upgrade, use: cloudgrpc upgrade --back"
+    words = "{database} appears to be a production database: {reason}. Nothing was changed."
+    hint = "To delete all of its data anyway, add --force. To undo an upgrade, run: cloudgrpc upgrade --back"
     shown_in = Shown.IN_ENGLISH
     database: str
     reason: Cause
@@ -116,15 +120,15 @@ class DatabasePrecious(NotNow):
 
 class CopyUnfinished(NotNow):
     code = "copy_unfinished"
-    words = "This database is an unfinished copy: cloudgrpc admin migrate-database is still running or was interrupted."
-    hint = "Wait for it, or run the same command again to resume it."
+    words = "This database is an incomplete copy: cloudgrpc admin migrate-database is still running or was interrupted."
+    hint = "Wait for the migration to finish, or run the same command again to resume it."
     shown_in = Shown.IN_ENGLISH
 
 
 class RowNotCopied(NotNow):
     code = "row_not_copied"
-    words = "Row {key} of table {table} cannot be copied: {reason}."
-    hint = "Correct the row in SQLite, then run the same command again. The gateway can keep using SQLite until then."
+    words = "Can't copy row {key} in table {table}: {reason}."
+    hint = "Fix the row in SQLite, then run the same command again. The gateway can keep using SQLite in the meantime."
     shown_in = Shown.IN_ENGLISH
     key: str
     table: str
@@ -133,7 +137,7 @@ class RowNotCopied(NotNow):
 
 class SchemaNewer(NotNow):
     code = "schema_newer"
-    words = "The database belongs to a newer version of CloudGrpc (unknown schema steps: {steps})."
+    words = "This database is from a newer version of CloudGrpc (unknown schema migrations: {steps})."
     hint = "Start the newer version of CloudGrpc."
     shown_in = Shown.TERMINAL
     steps: str
@@ -141,8 +145,8 @@ class SchemaNewer(NotNow):
 
 class SqliteTooOld(NotNow):
     code = "sqlite_too_old"
-    words = "This Python comes with SQLite {version}; CloudGrpc needs {oldest} or newer."
-    hint = "Use a Python with a newer SQLite, or PostgreSQL ([database] host)."
+    words = "This Python installation includes SQLite {version}, but CloudGrpc requires {oldest} or later."
+    hint = "Use a Python installation with a newer version of SQLite, or switch to PostgreSQL ([database] host)."
     shown_in = Shown.TERMINAL
     version: str
     oldest: str
@@ -150,21 +154,23 @@ class SqliteTooOld(NotNow):
 
 class DriveRestored(Unavailable):
     code = "drive_restored"
-    words = "The drive was restored from a backup and is read-only until an operator has checked it."
-    hint = "You can read files now; try again later to change them. Operators: cloudgrpc admin reconcile"
+    words = "The server was restored from a backup and will be read-only until an admin has checked it."
+    hint = (
+        "You can still view files. Try again later to make changes. If you're an admin, run: cloudgrpc admin reconcile"
+    )
 
 
 class DriveMoving(Unavailable):
     code = "drive_moving"
-    words = "The drive is moving to another server, and is read-only here."
-    hint = "You can read files now; try again later to change them."
+    words = "This server is read-only because it's being moved to another machine."
+    hint = "You can still view files. Try again later to make changes."
 
 
 class DatabaseUnavailable(Unavailable):
     code = "database_unavailable"
     words = "The database is unavailable: {reason}."
-    hint = "Try again in a moment. The gateway's log has the details."
-    page_words = ("The server's database does not answer.",)
+    hint = "Try again in a moment. See the gateway log for details."
+    page_words = ("The server's database isn't responding.",)
     shown_in = Shown.PAGE | Shown.TERMINAL
     reason: Cause
 
@@ -183,8 +189,11 @@ class RowDiffers(CloudError):
     code = "row_differs"
     status = Status.DATA_LOSS
     exit_code = Exit.DATA_LOSS
-    words = "Row {key} of table {table} {reason}. The copy is incomplete, and no gateway starts on it."
-    hint = "SQLite is unchanged. Copy again with: cloudgrpc admin migrate-database --restart --to URL"
+    words = "Row {key} in table {table} {reason}. The copy is incomplete, so gateways won't start with it."
+    hint = (
+        "The SQLite database wasn't changed. To start the copy again, run: cloudgrpc admin migrate-database --restart "
+        "--to URL"
+    )
     shown_in = Shown.IN_ENGLISH
     key: str
     table: str
@@ -195,6 +204,9 @@ class CopyLeft(CloudError):
     code = "copy_left"
     status = Status.ABORTED
     exit_code = Exit.INTERRUPTED
-    words = "Interrupted. SQLite is unchanged, and no gateway starts on the copy until it is complete."
-    hint = "Run the same command again to resume it."
+    words = (
+        "Migration interrupted. The SQLite database wasn't changed, and gateways won't start with the copy until it's "
+        "complete."
+    )
+    hint = "Run the same command again to resume."
     shown_in = Shown.IN_ENGLISH

@@ -6,14 +6,14 @@ from cloudgrpc.errors.base import Cause, NotAllowed, NotNow
 
 class ExportFailed(NotNow):
     code = "export_failed"
-    words = "The export cannot continue: {reason}."
-    hint = "Then run the command again. It keeps what it has written."
+    words = "The export can't continue: {reason}."
+    hint = "Fix the problem, then run the command again. Anything already exported will be kept."
     shown_in = Shown.TERMINAL
     reason: Cause
 
 
 class ExportNeedsSecrets(NotAllowed):
     code = "export_needs_secrets"
-    words = "An export needs the secrets of the gateway's machine. An admin key is not enough."
-    hint = "Run it there with sudo or --data-dir, or read the nodes' disks with --from."
+    words = "Exporting requires the secrets stored on the gateway's machine. An admin key isn't enough."
+    hint = "Run the export on that machine with sudo or --data-dir, or use --from to read from the nodes' disks."
     shown_in = Shown.TERMINAL

@@ -19,8 +19,8 @@ from cloudgrpc.errors.base import (
 
 class TooDeep(BadInput):
     code = "too_deep"
-    words = "{name} would be {depth} folders deep; the limit is {most}."
-    hint = "Choose a folder closer to the root folder."
+    words = "{name} would be nested {depth} folders deep. The limit is {most}."
+    hint = "Choose a folder closer to the top level."
     name: str
     depth: int
     most: int
@@ -28,8 +28,8 @@ class TooDeep(BadInput):
 
 class PathTooLong(BadInput):
     code = "path_too_long"
-    words = "The path of {name} would be {length} bytes long; the limit is {most}."
-    hint = "Use shorter names, or a folder closer to the root folder."
+    words = "The path to {name} would be {length} bytes long. The limit is {most}."
+    hint = "Use shorter names, or choose a folder closer to the top level."
     name: str
     length: int
     most: int
@@ -37,16 +37,16 @@ class PathTooLong(BadInput):
 
 class NotInTrash(Missing):
     code = "not_in_trash"
-    words = "{name} is not in the trash."
-    hint = "List the trash with: cloudgrpc shell trash"
+    words = "{name} isn't in the trash."
+    hint = "To see what's in the trash, run: cloudgrpc shell trash"
     name: str
 
 
 class FolderUnknown(Missing):
     code = "folder_unknown"
     words = "{path} is {reason}."
-    page_words = ("The folder {path} does not exist.",)
-    hint = "Create the folder with: cloudgrpc shell mkdir -p {folder}"
+    page_words = ("The folder {path} doesn't exist.",)
+    hint = "To create the folder, run: cloudgrpc shell mkdir -p {folder}"
     path: Place
     reason: Cause
     folder: Place
@@ -54,7 +54,7 @@ class FolderUnknown(Missing):
 
 class ParentMissing(Missing):
     code = "parent_missing"
-    words = "The folder for {path} does not exist."
+    words = "The parent folder of {path} doesn't exist."
     hint = "Create the folder first."
     shown_in = Shown.IN_ENGLISH
     path: Place
@@ -62,8 +62,8 @@ class ParentMissing(Missing):
 
 class VersionUnknown(Missing):
     code = "version_unknown"
-    words = "Version {version} of {name} does not exist."
-    hint = "List its versions with: cloudgrpc shell versions PATH"
+    words = "Version {version} of {name} doesn't exist."
+    hint = "To list the file's versions, run: cloudgrpc shell versions PATH"
     version: int
     name: str
 
@@ -71,14 +71,14 @@ class VersionUnknown(Missing):
 class NameTaken(Exists):
     code = "name_taken"
     words = "{name} already exists."
-    hint = "Choose another name."
+    hint = "Choose a different name."
     name: str
 
 
 class CopyTooLarge(Limit):
     code = "copy_too_large"
-    words = "{name} contains more than {most} files and folders, the limit for one copy."
-    hint = "Copy it in parts."
+    words = "{name} is too large to copy. You can copy up to {most} files and folders at a time."
+    hint = "Copy its contents in smaller batches."
     name: str
     most: int
 
@@ -92,34 +92,37 @@ class CopyInterrupted(Conflict):
 
 class FolderCycle(NotNow):
     code = "folder_cycle"
-    words = "{name} cannot be moved or copied into itself."
-    hint = "Choose a folder outside it."
+    words = "You can't move or copy {name} into itself."
+    hint = "Choose a destination outside this folder."
     name: str
 
 
 class FolderNotEmpty(NotNow):
     code = "folder_not_empty"
-    words = "Folder {name} is not empty."
-    hint = "Delete it and everything in it with: cloudgrpc shell rm -r PATH"
+    words = "The folder {name} isn't empty."
+    hint = "To delete it and everything in it, run: cloudgrpc shell rm -r PATH"
     name: str
 
 
 class PlaceGone(NotNow):
     code = "place_gone"
-    words = "The folder that {name} was in no longer exists."
-    hint = "Restore it elsewhere with --to FOLDER, or to the root folder with --anyway."
+    words = "The folder that contained {name} no longer exists."
+    hint = "Use --to FOLDER to restore it somewhere else, or --anyway to restore it to the root folder."
     name: str
 
 
 class PlacePublished(PlaceGone):
     code = "place_published"
-    words = "The folder that {name} was in has got a link or share since, whose people have never seen it."
-    hint = "Restore it there all the same with --to FOLDER, or to the root folder with --anyway."
+    words = (
+        "The folder that contained {name} has since been shared, directly or by link, with people who have never seen "
+        "this item."
+    )
+    hint = "Use --to FOLDER if you still want to restore it there, or --anyway to restore it to the root folder."
 
 
 class VersionNewest(NotNow):
     code = "version_newest"
-    words = "Version {version} of {name} is the newest. Only older versions can be deleted separately."
+    words = "Version {version} of {name} is the current version. Only previous versions can be deleted individually."
     hint = "Delete the file, or restore another version first."
     version: int
     name: str
@@ -128,7 +131,7 @@ class VersionNewest(NotNow):
 class VersionMoved(Conflict):
     code = "version_moved"
     words = "{name} is now at version {version}, not {expected}. Nothing was changed."
-    hint = "Look at the newer content first: cloudgrpc shell versions PATH"
+    hint = "Review the newer version first: cloudgrpc shell versions PATH"
     name: str
     version: int
     expected: int
@@ -143,52 +146,52 @@ class PreconditionFailed(Conflict):
 
 class LastCopy(Conflict):
     code = "last_copy"
-    words = "{name} was kept, because its other copy was deleted or changed, or cannot be read."
-    hint = "List the duplicates again."
+    words = "{name} was kept because its duplicate has been deleted, has changed or can't be read."
+    hint = "Refresh the list of duplicates."
     name: str
 
 
 class RewindSuperseded(Conflict):
     code = "rewind_superseded"
-    words = "This rewind has stopped, because another one has begun or the server was restored."
-    hint = "Look at your files before you rewind them again."
+    words = "Rewind stopped because another rewind was started or the server was restored."
+    hint = "Check your files before using Rewind again."
 
 
 class TooManyHiddenDays(Limit):
     code = "too_many_hidden_days"
-    words = "At most {most} days can be hidden."
-    hint = "Show some days again, or switch On this day off."
+    words = "You can hide up to {most} days."
+    hint = "Unhide some days, or turn off “On this day”."
     most: int
 
 
 class FolderBusy(Conflict):
     code = "folder_busy"
-    words = "{name} kept changing while it was listed."
+    words = "{name} kept changing while its contents were being listed."
     hint = "Try again when the other program has finished."
     name: str
 
 
 class PreviewPending(Unavailable):
     code = "preview_pending"
-    words = "The preview of {name} is not ready yet."
+    words = "The preview of {name} isn't ready yet."
     hint = "Try again in a moment."
     name: str
 
 
 class DecoderUnavailable(Unavailable):
     code = "decoder_unavailable"
-    words = "Previews cannot be made now: {reason}."
-    page_words = ("Previews cannot be made now.",)
-    hint = "Try again later. Operators: cloudgrpc doctor"
+    words = "Previews can't be generated right now: {reason}."
+    page_words = ("Previews can't be generated right now.",)
+    hint = "Try again later. If you're an admin, run: cloudgrpc doctor"
     reason: Cause
 
 
 class SeveralInTrash(CloudError):
     code = "several_in_trash"
-    words = "{count} items in the trash are called {name}, the newest first: {which}."
+    words = "There are {count} items named {name} in the trash (newest first): {which}."
     status = Status.INVALID_ARGUMENT
     exit_code = Exit.USAGE
-    hint = "Use the ID of the one you mean."
+    hint = "Specify the item by its ID."
     shown_in = Shown.IN_ENGLISH
     count: int
     name: str

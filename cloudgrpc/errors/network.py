@@ -8,8 +8,8 @@ class PlaintextRefused(NotNow):
     code = "plaintext_refused"
     words = "Listening on {host} without TLS would expose files and codes to the network."
     hint = (
-        "Create certificates with cloudgrpc certs init, or, on a network that you trust, set allow_plaintext = true"
-        " under [cluster]."
+        "Run cloudgrpc certs init to create certificates. Or, if you trust the network, set allow_plaintext = true "
+        "under [cluster]."
     )
     shown_in = Shown.TERMINAL
     host: str
@@ -17,10 +17,12 @@ class PlaintextRefused(NotNow):
 
 class PlaintextCall(NotNow):
     code = "plaintext_call"
-    words = "{address} is another machine. Without TLS, codes, files and keys would cross the network in plaintext."
+    words = (
+        "{address} is a remote machine. Without TLS, codes, files and keys would be sent over the network in plaintext."
+    )
     hint = (
-        "Name the authority's certificate with --ca FILE (from the operator: cloudgrpc certs ca show), or use --tls for"
-        " a public one. On a network that you trust, set allow_plaintext = true under [cluster]."
+        "Specify the CA certificate with --ca FILE (the admin can get it with cloudgrpc certs ca show), or use --tls "
+        "for a public CA. If you trust the network, you can set allow_plaintext = true under [cluster] instead."
     )
     shown_in = Shown.IN_ENGLISH
     address: str
@@ -28,10 +30,10 @@ class PlaintextCall(NotNow):
 
 class HttpInPlaintext(NotNow):
     code = "http_in_plaintext"
-    words = "HTTP on {host} would cross the network in plaintext; TLS covers only gRPC."
+    words = "HTTP traffic on {host} would be sent over the network in plaintext, because TLS only covers gRPC."
     hint = (
-        "Listen on 127.0.0.1 behind a proxy that speaks TLS, or, on a network that you trust, set allow_plaintext ="
-        " true under [cluster]."
+        "Listen on 127.0.0.1 behind a TLS proxy. Or, if you trust the network, set allow_plaintext = true under "
+        "[cluster]."
     )
     shown_in = Shown.TERMINAL
     host: str
@@ -45,28 +47,31 @@ class Disagreed(NotNow):
 
 class TlsExpected(Disagreed):
     code = "tls_expected"
-    words = "{address} accepts only TLS, but was called in plaintext."
+    words = "{address} requires TLS, but the connection was made in plaintext."
     hint = (
-        "Name the authority's certificate with --ca FILE (from the operator: cloudgrpc certs ca show), or use --tls for"
-        " a public one. A node must join first: cloudgrpc node ID PORT CAPACITY_GB --join -"
+        "Specify the CA certificate with --ca FILE (the admin can get it with cloudgrpc certs ca show), or use --tls "
+        "for a public CA. A node must join the cluster first: cloudgrpc node ID PORT CAPACITY_GB --join -"
     )
     shown_in = Shown.IN_ENGLISH
 
 
 class PlaintextExpected(Disagreed):
     code = "plaintext_expected"
-    words = "{address} does not speak TLS. Nothing was sent to it."
-    hint = "Turn on TLS there (cloudgrpc certs init), or, if plaintext is intended, {way_out}"
+    words = "{address} isn't using TLS. Nothing was sent to it."
+    hint = "Turn on TLS on that machine (cloudgrpc certs init). Or, if you meant to use plaintext, {way_out}"
     shown_in = Shown.IN_ENGLISH
     way_out: str
 
 
 class CertificateUntrusted(Disagreed):
     code = "certificate_untrusted"
-    words = "The certificate of {address} is not signed by a trusted authority ({reason}). Nothing was sent to it."
+    words = (
+        "The certificate for {address} isn't signed by a trusted certificate authority ({reason}). Nothing was sent to "
+        "that address."
+    )
     hint = (
-        "Check that it is the right machine, then name its authority's certificate with --ca FILE (from the operator:"
-        " cloudgrpc certs ca show). A node joins again with --join."
+        "Check that it's the right machine, then specify its CA certificate with --ca FILE (the admin can get it with "
+        "cloudgrpc certs ca show). For a node, rejoin the cluster with --join."
     )
     shown_in = Shown.TERMINAL
     reason: Cause
@@ -74,8 +79,8 @@ class CertificateUntrusted(Disagreed):
 
 class CertificateExpired(Disagreed):
     code = "certificate_expired"
-    words = "The certificate of {address} is not valid at this time ({reason}). Nothing was sent to it."
-    hint = "Check the clocks of both machines, then restart that process; it renews its certificate."
+    words = "The certificate for {address} has expired or isn't valid yet ({reason}). Nothing was sent to that address."
+    hint = "Check the clocks on both machines, then restart the process at that address to renew its certificate."
     shown_in = Shown.TERMINAL
     reason: Cause
 
@@ -83,7 +88,10 @@ class CertificateExpired(Disagreed):
 class CertificateElsewhere(Disagreed):
     code = "certificate_elsewhere"
     words = "{address} presented a certificate for {names}, not for {wanted}. Nothing was sent to it."
-    hint = "Use a name from the certificate, or have the operator add yours: cloudgrpc certs init --name HOST"
+    hint = (
+        "Use a hostname listed in the certificate, or ask the admin to add the one you're using: cloudgrpc certs init "
+        "--name HOST"
+    )
     shown_in = Shown.TERMINAL
     names: str
     wanted: str
@@ -91,16 +99,19 @@ class CertificateElsewhere(Disagreed):
 
 class CertificateRefused(Disagreed):
     code = "certificate_refused"
-    words = "{address} did not accept this machine's certificate: {reason}."
-    hint = "See the log of that machine. A node gets a new certificate with cloudgrpc certs invite ID, then --join."
+    words = "{address} rejected this machine's certificate: {reason}."
+    hint = (
+        "Check the log on that machine. To get a new certificate for a node, run cloudgrpc certs invite ID, then use "
+        "--join."
+    )
     shown_in = Shown.TERMINAL
     reason: Cause
 
 
 class AddressUnusable(NotNow):
     code = "address_unusable"
-    words = "Cannot listen on {host} port {port}: {reason}."
-    hint = "Choose an address of this machine and a port above 1023."
+    words = "Can't listen on {host} port {port}: {reason}."
+    hint = "Choose one of this machine's addresses and a port above 1023."
     shown_in = Shown.TERMINAL
     host: str
     port: int
@@ -110,7 +121,7 @@ class AddressUnusable(NotNow):
 class PortInUse(NotNow):
     code = "port_in_use"
     words = "Port {port} on {host} is in use by another program."
-    hint = "Choose another port with {flag}."
+    hint = "Use {flag} to choose a different port."
     shown_in = Shown.TERMINAL
     port: int
     host: str
@@ -120,7 +131,7 @@ class PortInUse(NotNow):
 class HandshakeRefused(NotSignedIn):
     code = "handshake_refused"
     words = "TLS handshake from {peer} to {place} failed: {reason}."
-    hint = "If it was one of your machines, see the error message there."
+    hint = "If the connection came from one of your machines, check the error message on that machine."
     shown_in = Shown.IN_ENGLISH
     peer: str
     place: Place

@@ -6,14 +6,14 @@ from cloudgrpc.errors.base import BadInput, Cause, CloudError, Exists, Exit, Lim
 
 class ChunkRefused(BadInput):
     code = "chunk_refused"
-    words = "Chunk {chunk_id} does not match its checksum and was not stored."
+    words = "Chunk {chunk_id} wasn't stored because it doesn't match its checksum."
     hint = "Send the chunk again."
     chunk_id: str
 
 
 class ChunkMissing(Missing):
     code = "chunk_missing"
-    words = "Chunk {chunk_id} is not stored here."
+    words = "Chunk {chunk_id} isn't stored on this node."
     hint = "The gateway restores missing copies automatically."
     shown_in = Shown.IN_ENGLISH
     chunk_id: str
@@ -21,7 +21,7 @@ class ChunkMissing(Missing):
 
 class NodeUnknown(Missing):
     code = "node_unknown"
-    words = "Node {node_id} is not registered."
+    words = "Node {node_id} isn't registered."
     hint = "List the registered nodes with: cloudgrpc admin --nodes"
     shown_in = Shown.CONSOLE
     node_id: str
@@ -30,7 +30,7 @@ class NodeUnknown(Missing):
 class NodeIdTaken(Exists):
     code = "node_id_taken"
     words = "Node ID {node_id} is already in use by an online node with a different data folder."
-    hint = "Choose another ID, or stop the other node first."
+    hint = "Choose a different ID, or stop the other node first."
     shown_in = Shown.IN_ENGLISH
     node_id: str
 
@@ -45,7 +45,9 @@ class DiskFull(Limit):
 class NodeForeign(NotNow):
     code = "node_foreign"
     words = "Node {node_id} belongs to cluster {theirs}, but this is cluster {ours}."
-    hint = "Keep its folder. Point the node at its own gateway, or restore that cluster on an empty gateway."
+    hint = (
+        "Don't delete the node's folder. Point the node at its own gateway, or restore its cluster on an empty gateway."
+    )
     shown_in = Shown.IN_ENGLISH
     node_id: str
     theirs: str
@@ -54,10 +56,10 @@ class NodeForeign(NotNow):
 
 class NodeRemoved(NotNow):
     code = "node_removed"
-    words = "An operator removed node {node_id} and this data folder from the cluster."
+    words = "An admin removed node {node_id} and this data folder from the cluster."
     hint = (
-        "To add it as a new, empty node, move its folder away and start it again. With certificates, it also needs a"
-        " new join code: cloudgrpc certs invite ID"
+        "To add it back as a new, empty node, move its folder elsewhere and start it again. If you use certificates, "
+        "it also needs a new join code: cloudgrpc certs invite ID"
     )
     shown_in = Shown.IN_ENGLISH
     node_id: str
@@ -65,10 +67,10 @@ class NodeRemoved(NotNow):
 
 class NodeNotEmpty(NotNow):
     code = "node_not_empty"
-    words = "Node {node_id} still holds {copies} copies of chunks."
+    words = "Node {node_id} still stores {copies} chunk copies."
     hint = (
-        "Drain it first with: cloudgrpc admin node drain {node_id}   or, if it is lost: cloudgrpc admin node remove"
-        " --lost {node_id}"
+        "Drain it first with: cloudgrpc admin node drain {node_id}   or, if it's lost, run: cloudgrpc admin node "
+        "remove --lost {node_id}"
     )
     shown_in = Shown.CONSOLE
     node_id: str
@@ -77,7 +79,7 @@ class NodeNotEmpty(NotNow):
 
 class LastNode(NotNow):
     code = "last_node"
-    words = "Node {node_id} cannot be drained: no other node can take its chunks."
+    words = "Node {node_id} can't be drained because no other node can store its chunks."
     hint = "Start another node first: cloudgrpc node ID PORT CAPACITY_GB"
     shown_in = Shown.CONSOLE
     node_id: str
@@ -85,7 +87,7 @@ class LastNode(NotNow):
 
 class NodeNotOffline(NotNow):
     code = "node_not_offline"
-    words = "Node {node_id} is online, so it cannot be removed as lost."
+    words = "Node {node_id} is online, so it can't be removed as a lost node."
     hint = "Drain it with: cloudgrpc admin node drain {node_id}   or stop it first."
     shown_in = Shown.CONSOLE
     node_id: str
@@ -94,7 +96,7 @@ class NodeNotOffline(NotNow):
 class StoreForeign(NotNow):
     code = "store_foreign"
     words = "{url} belongs to {owner}."
-    hint = "Give each node a prefix of its own, and run each node only once."
+    hint = "Give each node its own prefix, and run only one instance of each node."
     shown_in = Shown.IN_ENGLISH
     url: str
     owner: str
@@ -103,7 +105,7 @@ class StoreForeign(NotNow):
 class StoreMismatch(NotNow):
     code = "store_mismatch"
     words = "Node {node_id} would start without its chunks: {reason}."
-    hint = "Start it as before. For another store, use a new node ID."
+    hint = "Start the node with its previous settings. To use a different store, choose a new node ID."
     shown_in = Shown.IN_ENGLISH
     node_id: str
     reason: Cause
@@ -111,8 +113,8 @@ class StoreMismatch(NotNow):
 
 class StoreUnusable(NotNow):
     code = "store_unusable"
-    words = "The object store {url} cannot be used: {reason}."
-    hint = "Check the bucket, and the settings in [store]."
+    words = "Can't use the object store {url}: {reason}."
+    hint = "Check the bucket and the settings in [store]."
     shown_in = Shown.IN_ENGLISH
     url: str
     reason: Cause
@@ -120,17 +122,17 @@ class StoreUnusable(NotNow):
 
 class NodeUnavailable(Unavailable):
     code = "node_unavailable"
-    words = "Node {node_id} cannot be reached: {reason}."
-    page_words = ("A disk of the server does not answer.",)
-    hint = "The gateway tries it again automatically."
+    words = "Can't reach node {node_id}: {reason}."
+    page_words = ("One of the server's disks isn't responding.",)
+    hint = "The gateway will retry automatically."
     node_id: str
     reason: Cause
 
 
 class DiskFailed(Unavailable):
     code = "disk_failed"
-    words = "The disk of node {node_id} failed: {reason}."
-    hint = "See the node's log, and replace the disk if it fails again."
+    words = "The disk on node {node_id} failed: {reason}."
+    hint = "Check the node's log, and replace the disk if it fails again."
     shown_in = Shown.IN_ENGLISH
     node_id: str
     reason: Cause
@@ -138,19 +140,19 @@ class DiskFailed(Unavailable):
 
 class ChunkCorrupt(CloudError):
     code = "chunk_corrupt"
-    words = "The copy of chunk {chunk_id} here is damaged."
+    words = "This node's copy of chunk {chunk_id} is damaged."
     status = Status.DATA_LOSS
     exit_code = Exit.DATA_LOSS
-    hint = "The gateway replaces it from another copy automatically."
+    hint = "The gateway will automatically restore it from another copy."
     shown_in = Shown.IN_ENGLISH
     chunk_id: str
 
 
 class CareLeft(CloudError):
     code = "care_left"
-    words = "Interrupted; {what} continues."
+    words = "Interrupted, but {what} will continue."
     status = Status.ABORTED
     exit_code = Exit.INTERRUPTED
-    hint = "See its progress with: cloudgrpc admin --nodes"
+    hint = "Check its progress with: cloudgrpc admin --nodes"
     shown_in = Shown.IN_ENGLISH
     what: str

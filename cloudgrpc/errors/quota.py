@@ -11,10 +11,10 @@ _OR_BUY = "[{has_no_shop:unless}, or buy more storage with: cloudgrpc pay buy][{
 
 class QuotaExceeded(Limit):
     code = "quota_exceeded"
-    words = "{name} needs {needed}, but only {left} of the {quota} quota is left."
+    words = "{name} needs {needed}, but only {left} of {quota} is available."
     hint = (
-        "Free some with trash empty, versions rm / --older, uploads drop or rm --permanent (cloudgrpc shell storage"
-        " shows what uses it)" + _OR_BUY
+        "Free up space with trash empty, versions rm / --older, uploads drop or rm --permanent (run cloudgrpc shell "
+        "storage to see what's using it)" + _OR_BUY
     )
     is_of_quota = True
     name: str
@@ -24,13 +24,16 @@ class QuotaExceeded(Limit):
     formats: ClassVar = {"date": str}
     more = (
         *Limit.more,
-        "[ Your paid storage ran out on {ended:date}.][{ended:if}{has_no_shop:unless} Renew it to add files again.]",
+        "[ Your paid storage expired on {ended:date}.][{ended:if}{has_no_shop:unless} Renew it to add files again.]",
         (
-            "[{is_held:if} Replaced and deleted files do not make room now. They are protected, because a device has"
-            " changed many files or the drive was rewound.]"
+            "[{is_held:if} Replacing or deleting files won't free up space right now. Those files are protected "
+            "because a device changed a large number of files or your drive was rewound.]"
         ),
-        "[ The trash holds {trash}, and older versions hold {versions}.][ Unfinished uploads hold {uploads}.]",
-        "[ With {enough} more, everything fits, and so do the next photos.]",
+        (
+            "[ The trash is using {trash} and previous versions are using {versions}.][ Unfinished uploads are using "
+            "{uploads}.]"
+        ),
+        "[ Another {enough} would be enough for everything, including your next photos.]",
     )
     # Only the drive's owner gets this fact and the next five.
     ended: str | None = None
@@ -43,44 +46,44 @@ class QuotaExceeded(Limit):
 
 class TooManyEntries(TooManyItems):
     code = "too_many_entries"
-    words = "The drive's quota allows {most} files and folders, including the trash."
-    hint = "Empty the trash, or pack small files into an archive" + _OR_BUY
+    words = "This drive is limited to {most} files and folders, including those in the trash."
+    hint = "Empty the trash or combine small files into an archive" + _OR_BUY
 
 
 class TooManyVersions(TooManyItems):
     code = "too_many_versions"
-    words = "The drive's quota allows {most} older versions."
-    hint = "Delete them with versions rm / --older" + _OR_BUY
+    words = "This drive is limited to {most} previous versions."
+    hint = "Delete previous versions with versions rm / --older" + _OR_BUY
 
 
 class TooManyUploads(TooManyItems):
     code = "too_many_uploads"
-    words = "The drive's quota allows {most} unfinished uploads."
-    hint = "Finish or drop some. They are listed by: cloudgrpc shell uploads"
+    words = "This drive is limited to {most} unfinished uploads."
+    hint = "Finish or discard some uploads. List them with: cloudgrpc shell uploads"
 
 
 class TooManyParts(TooManyItems):
     code = "too_many_parts"
-    words = "The drive's quota allows {most} parts of unfinished uploads."
-    hint = "Send larger parts, or drop unfinished uploads. They are listed by: cloudgrpc shell uploads"
+    words = "This drive is limited to {most} parts across all unfinished uploads."
+    hint = "Use larger parts, or discard unfinished uploads. List them with: cloudgrpc shell uploads"
 
 
 class TooManyShares(TooManyItems):
     code = "too_many_shares"
-    words = "The drive's quota allows {most} shares, and twice as many within a year."
-    hint = "Share a folder instead of its files" + _OR_BUY
+    words = "This drive is limited to {most} shares at a time, and twice that many in a year."
+    hint = "Share a folder instead of individual files" + _OR_BUY
 
 
 class PropertiesFull(TooManyItems):
     code = "properties_full"
-    words = "The drive's quota allows {most} of WebDAV properties, including the trash."
+    words = "This drive is limited to {most} of WebDAV properties, including those in the trash."
     hint = "Empty the trash" + _OR_BUY
 
 
 class PoolPromised(Limit):
     code = "pool_promised"
-    words = "The storage pool cannot allocate another {needed}: {promised} of {limit} are already allocated."
-    hint = "Ask the operator to add a storage node."
+    words = "The server can't allocate another {needed}: {promised} of {limit} is already allocated."
+    hint = "Ask the admin to add a storage node."
     needed: Entry
     promised: Entry
     limit: Entry
@@ -88,10 +91,10 @@ class PoolPromised(Limit):
 
 class PoolFull(Limit):
     code = "pool_full"
-    words = "The storage nodes are full: only {candidates} of the {quorum} required nodes can take another chunk."
+    words = "The storage nodes are full: only {candidates} of the {quorum} required nodes can store another chunk."
     hint = (
-        "Ask the operator to free space or add a storage node. Permanently deleted files keep their space for days if"
-        " a recent backup contains them."
+        "Ask the admin to free up space or add a storage node. Permanently deleted files can take up space for days if "
+        "they're in a recent backup."
     )
     candidates: int
     quorum: int
@@ -99,13 +102,13 @@ class PoolFull(Limit):
 
 class TooMuchDeleted(Limit):
     code = "too_much_deleted"
-    words = "This drive has deleted or discarded more data than the storage nodes could free so far."
+    words = "The storage nodes are still freeing up space from data that was deleted or discarded from this drive."
     hint = "Try again in a few minutes."
 
 
 class QuotaMoved(Conflict):
     code = "quota_moved"
-    words = "The quota of {user} is now {now}, not {expected}. Nothing was changed."
+    words = "The quota for {user} is now {now} instead of {expected}. Nothing was changed."
     hint = "Check the new quota, then run the command again."
     shown_in = Shown.CONSOLE
     user: str

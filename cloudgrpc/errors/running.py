@@ -6,24 +6,26 @@ from cloudgrpc.errors.base import Cause, CloudError, Exit, NotNow, Place, Status
 
 class SetupFailed(NotNow):
     code = "setup_failed"
-    words = "The set-up cannot go on: {reason}."
-    hint = "Run it again afterwards. It keeps what is done."
+    words = "Setup can't continue: {reason}."
+    hint = "Fix the problem, then run the command again. Your progress so far has been saved."
     shown_in = Shown.TERMINAL
     reason: Cause
 
 
 class UpgradeUndone(NotNow):
     code = "upgrade_undone"
-    words = "The upgrade failed, so this machine runs {release} again. No data was lost."
-    hint = "The lines above say why."
+    words = "The upgrade failed, so this machine was rolled back to {release}. No data was lost."
+    hint = "See the output above for details."
     shown_in = Shown.TERMINAL
     release: str
 
 
 class ClockDiffers(NotNow):
     code = "clock_differs"
-    words = "The time was not confirmed: the cluster's clock shows {cluster}, not {other}."
-    hint = "Correct the clock that is wrong. If the cluster's is right: cloudgrpc admin clock --confirm --force"
+    words = "The time wasn't confirmed because the cluster's clock shows {cluster}, not {other}."
+    hint = (
+        "Fix whichever clock is wrong. If the cluster's clock is correct, run: cloudgrpc admin clock --confirm --force"
+    )
     shown_in = Shown.CONSOLE
     cluster: str
     other: str
@@ -32,7 +34,7 @@ class ClockDiffers(NotNow):
 class FolderForeign(NotNow):
     code = "folder_foreign"
     words = "{folder} belongs to {owner}."
-    hint = "Use another --data-dir, or the node ID that the folder belongs to."
+    hint = "Use a different --data-dir, or use the ID of the node that owns this folder."
     shown_in = Shown.IN_ENGLISH
     folder: Place
     owner: str
@@ -41,15 +43,15 @@ class FolderForeign(NotNow):
 class FolderInUse(NotNow):
     code = "folder_in_use"
     words = "{folder} is in use by another process."
-    hint = "Stop that process first, or use another folder."
+    hint = "Stop that process first, or use a different folder."
     shown_in = Shown.TERMINAL
     folder: Place
 
 
 class AlertNotSent(Unavailable):
     code = "alert_not_sent"
-    words = "The call to {setting} failed: {reason}."
-    hint = "Check that address."
+    words = "The request to {setting} failed: {reason}."
+    hint = "Check the URL in that setting."
     shown_in = Shown.TERMINAL
     setting: str
     reason: Cause
@@ -60,7 +62,7 @@ class SettingsWrong(CloudError):
     words = "{faults}"
     status = Status.FAILED_PRECONDITION
     exit_code = Exit.USAGE
-    hint = "See what every setting means with: cloudgrpc config"
+    hint = "For a description of each setting, run: cloudgrpc config"
     shown_in = Shown.TERMINAL
     # Each line names one fault.
     faults: str
@@ -71,7 +73,7 @@ class ChildFailed(CloudError):
     words = "{obituary}"
     status = Status.UNAVAILABLE
     exit_code = Exit.FAILED
-    hint = "The cluster did not start; fix what the log reports."
+    hint = "The cluster didn't start. Fix the problem reported in the log."
     shown_in = Shown.IN_ENGLISH
     obituary: str
 
@@ -81,6 +83,6 @@ class SelfTestFailed(CloudError):
     words = "The self-test failed: {reason}."
     status = Status.INTERNAL
     exit_code = Exit.FAILED
-    hint = "The logs are in the data folder printed above."
+    hint = "Check the logs in the data folder shown above."
     shown_in = Shown.IN_ENGLISH
     reason: Cause

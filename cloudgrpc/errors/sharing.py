@@ -5,35 +5,35 @@ from cloudgrpc.errors.base import Missing, NotAllowed
 
 class ShareUnknown(Missing):
     code = "share_unknown"
-    words = "{what} does not exist."
-    hint = "List shares with: cloudgrpc shell shares (yours) or cloudgrpc shell shared (from others)"
+    words = "{what} doesn't exist."
+    hint = "List shares with: cloudgrpc shell shares (shared by you) or cloudgrpc shell shared (shared with you)"
     page_words = ("This share no longer exists.",)
     what: str
 
 
 class ReadOnlyShare(NotAllowed):
     code = "read_only_share"
-    words = "{name} is shared with you read-only."
-    hint = "Ask the owner to share it with --write, or change a copy: cloudgrpc shell cp PATH /"
+    words = "You can view {name}, but you can't edit it."
+    hint = "Ask the owner to share it with --write, or make a copy to edit: cloudgrpc shell cp PATH /"
     name: str
 
 
 class OwnerOnly(NotAllowed):
     code = "owner_only"
     words = "Only the owner of {name} can do this."
-    hint = "Ask the owner."
+    hint = "Ask the owner to do it for you."
     name: str
 
 
 class ShareEnded(NotAllowed):
     code = "share_ended"
-    words = "{name} is no longer shared with you. Copy out what you want to keep."
-    hint = "Then remove it in the page, under Shared."
+    words = "{name} is no longer shared with you. Copy anything you want to keep to another folder."
+    hint = "Then remove it from Shared in the web app."
     name: str
 
 
 class OtherDrive(NotAllowed):
     code = "other_drive"
-    words = "{name} cannot be moved from one person's drive to another; it can only be copied."
+    words = "{name} can't be moved from one person's drive to another. Copy it instead."
     hint = "Copy it with: cloudgrpc shell cp"
     name: str

@@ -17,59 +17,62 @@ from cloudgrpc.errors.base import (
 
 class UploadSizeWrong(BadInput):
     code = "upload_size_wrong"
-    words = "file_size is {announced} bytes, but {received} bytes arrived. Nothing was stored."
-    hint = "Upload the file again, and do not change it during the upload."
+    words = "file_size is {announced} bytes, but {received} bytes were received. Nothing was saved."
+    hint = "Upload the file again, and don't change it while it's uploading."
     announced: int
     received: int
 
 
 class ChecksumWrong(BadInput):
     code = "checksum_wrong"
-    words = "{name} does not match its {algorithm} checksum. Nothing was stored."
-    hint = "Upload the file again, and do not change it during the upload."
+    words = "{name} doesn't match its {algorithm} checksum. Nothing was saved."
+    hint = "Upload the file again, and don't change it while it's uploading."
     name: str
     algorithm: str
 
 
 class PartSizeWrong(BadInput):
     code = "part_size_wrong"
-    words = "The announced chunks have {announced} bytes, but {received} bytes arrived."
-    hint = "Resume the upload; complete chunks were kept."
+    words = "Expected {announced} bytes for these chunks, but received {received} bytes."
+    hint = "Resume the upload. Chunks that finished uploading have been saved."
     announced: int
     received: int
 
 
 class PartsMissing(BadInput):
     code = "parts_missing"
-    words = "The parts that arrived do not add up to {name}."
-    hint = "Send the missing parts, then finish the upload."
+    words = "The uploaded parts don't add up to the complete file {name}."
+    hint = "Upload the missing parts, then finish the upload."
     name: str
 
 
 class UploadUnknown(Missing):
     code = "upload_unknown"
-    words = "Upload {upload_id} does not exist."
+    words = "Upload {upload_id} doesn't exist."
     hint = "List your unfinished uploads with: cloudgrpc shell uploads"
     upload_id: str
 
 
 class ArchiveTooLarge(Limit):
     code = "archive_too_large"
-    words = "The selection contains more than {most} files and folders, the limit for one archive."
-    hint = "Download it in parts."
+    words = "You've selected more than {most} files and folders, which is the limit for one archive."
+    hint = "Download fewer items at a time."
     most: int
 
 
 class TooManySlow(Limit):
     code = "too_many_slow"
-    words = "Too many slow uploads are running."
-    hint = "Upload fewer files at once, or try again later."
+    words = "Too many slow uploads are in progress."
+    hint = "Upload fewer files at a time, or try again later."
 
 
 class SyncClash(NotNow):
     code = "sync_clash"
-    words = "The sync is incomplete: {count} skipped, because something else is in the same place."
-    hint = "Move that away and sync again. --delete replaces files and folders, but no link that leads out."
+    words = "Sync incomplete: {count} skipped because something else already exists at the same path."
+    hint = (
+        "Move the conflicting items and sync again. --delete replaces files and folders, but not symbolic links that "
+        "point outside the folder."
+    )
     shown_in = Shown.IN_ENGLISH
     count: str
 
@@ -77,7 +80,7 @@ class SyncClash(NotNow):
 class UploadUnfinished(NotNow):
     code = "upload_unfinished"
     words = "{name} is incomplete: {missing} of its {total} chunks are missing."
-    hint = "Send the missing chunks, then finish the upload."
+    hint = "Upload the missing chunks, then finish the upload."
     name: str
     missing: int
     total: int
@@ -85,41 +88,41 @@ class UploadUnfinished(NotNow):
 
 class UploadEnded(Conflict):
     code = "upload_ended"
-    words = "This upload has ended: it expired, was discarded, or a newer attempt replaced it."
+    words = "This upload is no longer active. It expired, was discarded, or was replaced by a newer attempt."
     hint = "Upload the file again."
 
 
 class UploadBusy(Conflict):
     code = "upload_busy"
-    words = "This upload was finished while it was still being sent."
-    hint = "Finish it again when everything has been sent."
+    words = "A request to finish this upload arrived while data was still being sent."
+    hint = "Wait until all the data has been sent, then finish the upload again."
 
 
 class UploadMoved(Conflict):
     code = "upload_moved"
-    words = "This upload continues at byte {offset}, not at {sent}."
-    hint = "Continue there."
+    words = "This upload must resume at byte {offset}, not {sent}."
+    hint = "Resume the upload from the correct offset."
     offset: int
     sent: int
 
 
 class UploadInUse(Conflict):
     code = "upload_in_use"
-    words = "Another connection is sending this file at the moment."
-    hint = "Wait until it has finished, or stop it."
+    words = "This file is already being uploaded over another connection."
+    hint = "Wait for that upload to finish, or stop it."
 
 
 class PeerSilent(TooSlow):
     code = "peer_silent"
-    words = "The transfer was ended because no data moved for {seconds:g} seconds."
-    hint = "Check the connection and start the transfer again."
+    words = "The transfer timed out after {seconds:g} seconds of inactivity."
+    hint = "Check your connection and start the transfer again."
     seconds: float
 
 
 class NodesTooFew(Unavailable):
     code = "nodes_too_few"
-    words = "Only {online} of the {quorum} required storage nodes are online. Nothing was stored."
-    hint = "Try again when the nodes are back, or ask the operator."
+    words = "Only {online} of the {quorum} required storage nodes are online. Nothing was saved."
+    hint = "Try again when the nodes are back online, or contact the admin."
     online: int
     quorum: int
 
@@ -127,24 +130,24 @@ class NodesTooFew(Unavailable):
 class NodesDistrusted(NodesTooFew):
     code = "nodes_distrusted"
     words = (
-        "Only {online} of the {quorum} required storage nodes take files, because another one has lost data and is"
-        " distrusted. Nothing was stored."
+        "Only {online} of the {quorum} required storage nodes can accept files, because another node lost data and is "
+        "no longer trusted. Nothing was saved."
     )
-    hint = "Ask the operator to replace its disk, or to trust it again."
+    hint = "Ask the admin to replace that node's disk or mark the node as trusted again."
 
 
 class NodesUnwritable(NodesTooFew):
     code = "nodes_unwritable"
     words = (
-        "Only {online} of the {quorum} required storage nodes take files, because the disk of another one refuses"
-        " writes. Nothing was stored."
+        "Only {online} of the {quorum} required storage nodes can accept files, because another node can't write to "
+        "its disk. Nothing was saved."
     )
-    hint = "Ask the operator to check that disk."
+    hint = "Ask the admin to check that disk."
 
 
 class QuorumMissed(Unavailable):
     code = "quorum_missed"
-    words = "Only {stored} of the {quorum} required copies could be written, so nothing was stored."
+    words = "Only {stored} of the {quorum} required copies could be written, so nothing was saved."
     hint = "Try again in a moment."
     stored: int
     quorum: int
@@ -152,33 +155,36 @@ class QuorumMissed(Unavailable):
 
 class CopiesUnreachable(Unavailable):
     code = "copies_unreachable"
-    words = "{name} cannot be read now: the nodes that store it are offline."
-    hint = "Try again when the nodes are back. No data is lost."
+    words = "{name} can't be read right now because the nodes that store it are offline."
+    hint = "Try again when the nodes are back online. No data has been lost."
     name: str
 
 
 class DataLost(CloudError):
     code = "data_lost"
-    words = "{name} cannot be read: one of its chunks has no intact copy."
+    words = "{name} can't be read because one of its chunks has no intact copy."
     status = Status.DATA_LOSS
     exit_code = Exit.DATA_LOSS
-    hint = "Ask the operator; a copy in a node's quarantine folder may be recoverable."
+    hint = "Contact the admin. They may be able to recover a copy from a node's quarantine folder."
     name: str
 
 
 class KeyDamaged(CloudError):
     code = "key_damaged"
-    words = "The key of {what} cannot be decrypted: the metadata is damaged or was changed."
-    page_words = ("The key of this file cannot be read. Tell the operator.",)
+    words = "The key for {what} can't be decrypted because the metadata is damaged or has been modified."
+    page_words = ("This file's encryption key can't be read. Contact the admin.",)
     status = Status.DATA_LOSS
     exit_code = Exit.DATA_LOSS
-    hint = "Ask the operator: cloudgrpc admin check lists what is damaged, and a backup has the keys."
+    hint = (
+        "Contact the admin. They can run cloudgrpc admin check to see what's damaged, and recover the keys from a "
+        "backup."
+    )
     what: str
 
 
 class ContentDiffers(CloudError):
     code = "content_differs"
-    words = "The checksum of {name} does not match. The downloaded data was discarded."
+    words = "{name} doesn't match its checksum. The downloaded data was discarded."
     status = Status.DATA_LOSS
     exit_code = Exit.DATA_LOSS
     hint = "Download it again."
@@ -187,10 +193,10 @@ class ContentDiffers(CloudError):
 
 class UploadDiffers(CloudError):
     code = "upload_differs"
-    words = "The checksum of {name} changed on its way to the gateway."
+    words = "{name} was damaged on its way to the gateway: its checksum doesn't match."
     status = Status.DATA_LOSS
     exit_code = Exit.DATA_LOSS
-    hint = "Upload it again; this replaces the damaged content."
+    hint = "Upload it again to replace the damaged file."
     name: str
 
 

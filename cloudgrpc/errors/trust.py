@@ -6,7 +6,7 @@ from cloudgrpc.errors.base import BadInput, Cause, Missing, NotNow, NotSignedIn,
 
 class JoinCodeUnreadable(BadInput):
     code = "join_code_unreadable"
-    words = "The join code cannot be read: {reason}."
+    words = "Can't read the join code: {reason}."
     hint = "Copy the whole line printed by: cloudgrpc certs invite NODE_ID"
     shown_in = Shown.TERMINAL
     reason: Cause
@@ -14,7 +14,7 @@ class JoinCodeUnreadable(BadInput):
 
 class SecretUnknown(Missing):
     code = "secret_unknown"
-    words = "Secret {fingerprint} does not exist. Existing secrets: {known}."
+    words = "Secret {fingerprint} doesn't exist. Available secrets: {known}."
     hint = "List all secrets with: cloudgrpc secrets list"
     shown_in = Shown.IN_ENGLISH
     fingerprint: str
@@ -23,31 +23,31 @@ class SecretUnknown(Missing):
 
 class AuthorityUnknown(Missing):
     code = "authority_unknown"
-    words = "Certificate authority {authority_id} does not exist here."
-    hint = "List the authorities with: cloudgrpc certs ca list"
+    words = "Certificate authority {authority_id} wasn't found here."
+    hint = "List certificate authorities with: cloudgrpc certs ca list"
     shown_in = Shown.IN_ENGLISH
     authority_id: str
 
 
 class CertificateUnknown(Missing):
     code = "certificate_unknown"
-    words = "Node {node_id} has no valid certificate and no pending join code."
-    hint = "List the certificates with: cloudgrpc certs list"
+    words = "Node {node_id} doesn't have a valid certificate or a pending join code."
+    hint = "List certificates with: cloudgrpc certs list"
     shown_in = Shown.CONSOLE
     node_id: str
 
 
 class TooManyCertificates(TooMany):
     code = "too_many_certificates"
-    words = "{node_id} requested too many certificates. It can get the next one in {seconds} s."
-    hint = "If the requests do not come from your machine: cloudgrpc certs revoke NODE_ID"
+    words = "{node_id} has requested too many certificates. It can request another in {seconds} s."
+    hint = "If these requests aren't coming from your machine, run: cloudgrpc certs revoke NODE_ID"
     shown_in = Shown.IN_ENGLISH
     node_id: str
 
 
 class SecretInUse(NotNow):
     code = "secret_in_use"
-    words = "Secret {fingerprint} cannot be removed: {reason}."
+    words = "Can't remove secret {fingerprint}: {reason}."
     hint = "List all secrets with: cloudgrpc secrets list"
     shown_in = Shown.IN_ENGLISH
     fingerprint: str
@@ -56,8 +56,8 @@ class SecretInUse(NotNow):
 
 class SecretsConfigured(NotNow):
     code = "secrets_configured"
-    words = "The {name} secret is set in {section} {key}, so there is no file to change."
-    hint = "Change {section} {key}, list the secrets that are still accepted in old_{key}s, and restart."
+    words = "The {name} secret is set in {section} {key}, so there's no file to update."
+    hint = "Update {section} {key}, list any secrets that should still be accepted in old_{key}s, then restart."
     shown_in = Shown.IN_ENGLISH
     name: str
     section: str
@@ -67,7 +67,7 @@ class SecretsConfigured(NotNow):
 class SecretsThere(NotNow):
     code = "secrets_there"
     words = "{folder} already contains secrets: {names}. Nothing was restored."
-    hint = "If they are no longer needed, move the folder away first."
+    hint = "If you no longer need them, move the folder elsewhere first."
     shown_in = Shown.IN_ENGLISH
     folder: Place
     names: str
@@ -75,8 +75,8 @@ class SecretsThere(NotNow):
 
 class SecretsBackupWrong(NotNow):
     code = "secrets_backup_wrong"
-    words = "{path} is not a complete backup of secrets: {reason}."
-    hint = "Use a file that was written by: cloudgrpc secrets backup FILE"
+    words = "{path} isn't a complete secrets backup: {reason}."
+    hint = "Use a file created with: cloudgrpc secrets backup FILE"
     shown_in = Shown.IN_ENGLISH
     path: Place
     reason: Cause
@@ -84,16 +84,19 @@ class SecretsBackupWrong(NotNow):
 
 class SealedKitMissing(NotNow):
     code = "sealed_kit_missing"
-    words = "No intact sealed kit was found in {places}."
-    hint = "Mount the drive's disks, or name a kit file, or a copy of recovery.sealed from a node's folder."
+    words = "No intact encrypted recovery kit was found in {places}."
+    hint = (
+        "Mount the server's disks, or specify either a recovery kit file or a copy of recovery.sealed from a node's "
+        "folder."
+    )
     shown_in = Shown.TERMINAL
     places: str
 
 
 class RecoveryCodeIncomplete(BadInput):
     code = "recovery_code_incomplete"
-    words = "A recovery code has {expected} letters and digits, but this has {typed}."
-    hint = "Type all groups on one line. A script passes that line on standard input."
+    words = "A recovery code has {expected} letters and digits, but you entered {typed}."
+    hint = "Enter all the groups on one line. In a script, pass that line on standard input."
     shown_in = Shown.TERMINAL
     typed: int
     expected: int
@@ -101,38 +104,38 @@ class RecoveryCodeIncomplete(BadInput):
 
 class RecoveryCodeMistyped(BadInput):
     code = "recovery_code_mistyped"
-    words = "Group {group} of the recovery code has a typo."
-    hint = "Compare that group with your sheet."
+    words = "There's a typo in group {group} of the recovery code."
+    hint = "Check that group against your recovery sheet."
     shown_in = Shown.TERMINAL
     group: int
 
 
 class RecoveryCodeWrong(BadInput):
     code = "recovery_code_wrong"
-    words = "This recovery code does not fit: it was replaced, belongs to another drive, or is mistyped."
-    hint = "Use the newest sheet of this drive."
+    words = "This recovery code isn't valid. It was replaced, belongs to another server, or contains a typo."
+    hint = "Use the latest recovery sheet for this server."
     shown_in = Shown.TERMINAL
 
 
 class AuthorityInUse(NotNow):
     code = "authority_in_use"
-    words = "Authority {authority_id} signs the certificates, so it must stay trusted."
-    hint = "Let another authority sign first: cloudgrpc certs ca add, then: cloudgrpc certs ca use ID"
+    words = "Certificate authority {authority_id} is being used to sign certificates, so it must remain trusted."
+    hint = "Switch to another certificate authority first. Run: cloudgrpc certs ca add, then: cloudgrpc certs ca use ID"
     shown_in = Shown.IN_ENGLISH
     authority_id: str
 
 
 class AuthorityMissing(NotNow):
     code = "authority_missing"
-    words = "This gateway has no certificate authority that could sign certificates."
+    words = "This gateway doesn't have a certificate authority that can sign certificates."
     hint = "Run cloudgrpc certs init on the gateway's machine, then restart the gateway."
     shown_in = Shown.CONSOLE
 
 
 class PapersRefused(NotNow):
     code = "papers_refused"
-    words = "The certificate received for {name} cannot be used: {reason}."
-    hint = "Try again. If it fails again, see the gateway's log."
+    words = "Can't use the certificate received for {name}: {reason}."
+    hint = "Try again. If it still fails, check the gateway's log."
     shown_in = Shown.IN_ENGLISH
     name: str
     reason: Cause
@@ -140,8 +143,8 @@ class PapersRefused(NotNow):
 
 class JoinCodeElsewhere(NotNow):
     code = "join_code_elsewhere"
-    words = "{address} is not the gateway that issued the join code: {reason}. The code was not sent."
-    hint = "Ask its operator for a new code: cloudgrpc certs invite NODE_ID --address HOST:PORT"
+    words = "{address} isn't the gateway that issued this join code: {reason}. The code wasn't sent."
+    hint = "Ask the gateway's admin for a new code: cloudgrpc certs invite NODE_ID --address HOST:PORT"
     shown_in = Shown.IN_ENGLISH
     address: str
     reason: Cause
@@ -149,8 +152,8 @@ class JoinCodeElsewhere(NotNow):
 
 class PapersExpired(NotNow):
     code = "papers_expired"
-    words = "The certificate of {node_id} expired on {when}, so the gateway would refuse it."
-    hint = "Ask an operator for a join code (cloudgrpc certs invite NODE_ID), then start the node with --join -"
+    words = "The certificate for {node_id} expired on {when}, so the gateway won't accept it."
+    hint = "Ask an admin for a join code (cloudgrpc certs invite NODE_ID), then start the node with --join -"
     shown_in = Shown.IN_ENGLISH
     node_id: str
     when: str
@@ -158,17 +161,20 @@ class PapersExpired(NotNow):
 
 class MasterKeyMissing(NotNow):
     code = "master_key_missing"
-    words = "Master key {key_id} is missing. Without it, stored files cannot be read."
+    words = "Master key {key_id} is missing. Stored files can't be read without it."
     hint = (
-        "Add it with cloudgrpc secrets add master --from FILE, or restore a backup of the secrets with: cloudgrpc"
-        " secrets restore FILE"
+        "Add it with cloudgrpc secrets add master --from FILE, or restore a secrets backup with: cloudgrpc secrets "
+        "restore FILE"
     )
     key_id: str
 
 
 class MasterKeyElsewhere(NotNow):
     code = "master_key_elsewhere"
-    words = "The gateways of this database encrypt files with master key {key_id}, which is missing here."
+    words = (
+        "The gateways that use this database encrypt files with master key {key_id}, but this gateway doesn't have "
+        "that key."
+    )
     hint = (
         "Copy the secrets from a running gateway: run cloudgrpc secrets backup FILE there, and cloudgrpc secrets"
         " restore FILE here."
@@ -179,14 +185,14 @@ class MasterKeyElsewhere(NotNow):
 
 class ClusterSecretWrong(NotSignedIn):
     code = "cluster_secret_wrong"
-    words = "The caller does not have this cluster's secret."
-    hint = "Give the gateway and all nodes the same secret, with [cluster] secret_file or one data folder."
+    words = "The caller doesn't have this cluster's secret."
+    hint = "Give the gateway and all nodes the same secret by setting [cluster] secret_file or sharing one data folder."
     shown_in = Shown.IN_ENGLISH
 
 
 class IdentityWrong(NotSignedIn):
     code = "identity_wrong"
-    words = "{method} needs the certificate of {needed}, but {shown} was presented."
+    words = "{method} requires the certificate for {needed}, but {shown} was presented."
     hint = "Start each node with its own ID and its own data folder."
     shown_in = Shown.IN_ENGLISH
     method: str
@@ -196,8 +202,8 @@ class IdentityWrong(NotSignedIn):
 
 class CertificateRevoked(NotSignedIn):
     code = "certificate_revoked"
-    words = "The certificate of {name} (serial {serial}) was revoked."
-    hint = "To let it in again, run cloudgrpc certs invite ID at the gateway, then start it with --join."
+    words = "The certificate for {name} (serial {serial}) has been revoked."
+    hint = "To let it rejoin, run cloudgrpc certs invite ID on the gateway, then start the node with --join."
     shown_in = Shown.IN_ENGLISH
     name: str
     serial: str
@@ -205,8 +211,8 @@ class CertificateRevoked(NotSignedIn):
 
 class CertificateOver(NotSignedIn):
     code = "certificate_over"
-    words = "The certificate of {name} (serial {serial}) has expired."
-    hint = "Check the clocks of both machines, then restart that process; it renews its certificate."
+    words = "The certificate for {name} (serial {serial}) has expired."
+    hint = "Check the clocks on both machines, then restart the affected process to renew its certificate."
     shown_in = Shown.IN_ENGLISH
     name: str
     serial: str
@@ -214,25 +220,25 @@ class CertificateOver(NotSignedIn):
 
 class JoinCodeUnknown(NotSignedIn):
     code = "join_code_unknown"
-    words = "This cluster does not know the join code: it was revoked, or belongs to another cluster."
-    hint = "Ask an operator for a new code: cloudgrpc certs invite NODE_ID"
+    words = "This join code isn't recognised. It was revoked or belongs to another cluster."
+    hint = "Ask an admin for a new code: cloudgrpc certs invite NODE_ID"
     shown_in = Shown.IN_ENGLISH
 
 
 class JoinCodeExpired(NotSignedIn):
     code = "join_code_expired"
-    words = "The join code for {node_id} has expired. A code is valid for 15 minutes."
-    hint = "Ask an operator for a new code: cloudgrpc certs invite NODE_ID"
+    words = "The join code for {node_id} has expired. Join codes are valid for 15 minutes."
+    hint = "Ask an admin for a new code: cloudgrpc certs invite NODE_ID"
     shown_in = Shown.IN_ENGLISH
     node_id: str
 
 
 class JoinCodeUsed(NotSignedIn):
     code = "join_code_used"
-    words = "The join code for {node_id} was already used, by another machine or with another key."
+    words = "The join code for {node_id} has already been used by another machine or with a different key."
     hint = (
-        "If that was not you, shut that machine out with cloudgrpc certs revoke NODE_ID, then get a new code: cloudgrpc"
-        " certs invite NODE_ID"
+        "If that wasn't you, revoke that machine's access with cloudgrpc certs revoke NODE_ID, then get a new code: "
+        "cloudgrpc certs invite NODE_ID"
     )
     shown_in = Shown.IN_ENGLISH
     node_id: str
@@ -240,7 +246,7 @@ class JoinCodeUsed(NotSignedIn):
 
 class JoinCodeForOther(NotSignedIn):
     code = "join_code_for_other"
-    words = "The join code is for a different node, not for {node_id}."
-    hint = "Start the node with the ID that it was invited as, or ask for a new code: cloudgrpc certs invite NODE_ID"
+    words = "This join code is for a different node, not {node_id}."
+    hint = "Start the node with the ID the code was issued for, or ask for a new code: cloudgrpc certs invite NODE_ID"
     shown_in = Shown.IN_ENGLISH
     node_id: str

@@ -6,7 +6,7 @@ from cloudgrpc.errors.base import Cause, Conflict, Limit, Missing, NotAllowed, P
 
 class LockUnknown(Missing):
     code = "lock_unknown"
-    words = "{path} has no lock with this token."
+    words = "{path} doesn't have a lock with this token."
     hint = "The lock has probably expired. Lock the file again if you still need it."
     shown_in = Shown.IN_ENGLISH
     path: Place
@@ -14,24 +14,24 @@ class LockUnknown(Missing):
 
 class PropertiesTooLarge(Limit):
     code = "properties_too_large"
-    words = "The WebDAV properties of one file or folder may have {most} at most."
-    hint = "Remove some of them."
+    words = "WebDAV properties are limited to {most} per file or folder."
+    hint = "Remove some properties."
     shown_in = Shown.IN_ENGLISH
     most: str
 
 
 class TooManyLocks(Limit):
     code = "too_many_locks"
-    words = "There are {most} WebDAV locks here, which is the limit."
-    hint = "Close some files, or wait until their locks expire."
+    words = "The limit of {most} WebDAV locks has been reached."
+    hint = "Close some files, or wait for their locks to expire."
     shown_in = Shown.IN_ENGLISH
     most: int
 
 
 class DavRefused(NotAllowed):
     code = "dav_refused"
-    words = "{path} cannot be changed: {reason}."
-    hint = "Choose another path."
+    words = "Can't change {path}: {reason}."
+    hint = "Choose a different path."
     shown_in = Shown.IN_ENGLISH
     path: Place
     reason: Cause
@@ -39,7 +39,7 @@ class DavRefused(NotAllowed):
 
 class DepthInfinite(NotAllowed):
     code = "depth_infinite"
-    words = "A folder cannot be listed together with all folders below it."
+    words = "Folders can't be listed recursively."
     hint = "Send PROPFIND with Depth: 1 for each folder."
     shown_in = Shown.IN_ENGLISH
 
@@ -47,14 +47,14 @@ class DepthInfinite(NotAllowed):
 class PathLocked(Conflict):
     code = "path_locked"
     words = "{path} is locked by another WebDAV client."
-    hint = "Close the file there, or wait: a forgotten lock expires within an hour."
+    hint = "Close the file in that client, or wait. Abandoned locks expire within an hour."
     shown_in = Shown.IN_ENGLISH
     path: Place
 
 
 class ConditionFailed(Conflict):
     code = "condition_failed"
-    words = "{path} is not as the request expects it. Nothing was changed."
-    hint = "Look at its present state, and try again."
+    words = "{path} doesn't meet the request's preconditions. Nothing was changed."
+    hint = "Check its current state and try again."
     shown_in = Shown.IN_ENGLISH
     path: Place

@@ -153,9 +153,10 @@ class MetadataLoader:
 def no_backup_words(*, has_unreadable: bool) -> str:
     if has_unreadable:
         return tr(
-            "no backup on these disks opens with these keys; use this drive's newest code or kit, or add another disk"
+            "none of the backups on these disks can be opened with these keys; use this server's latest recovery code "
+            "or recovery kit, or add another disk"
         )
-    return tr("these disks have no backup of the metadata; add the drive's other disks with --from")
+    return tr("there's no metadata backup on these disks; add the server's other disks with --from")
 
 
 def _ways(found: Found) -> Iterator[StoredBackup]:

@@ -14,10 +14,10 @@ def add_export(roles: argparse._SubParsersAction[argparse.ArgumentParser], commo
     export = roles.add_parser(
         "export",
         parents=[common],
-        help=tr("copy everybody's files into an ordinary folder"),
+        help=tr("copy everyone's files to a regular folder"),
         description=tr("""Copy each account's current files to FOLDER/ADDRESS/, verified and unencrypted.
-Run it on the gateway's machine, or anywhere with --from and the nodes' disks.
-A later run writes only what has changed, and moves replaced and deleted files
+Run this on the gateway's machine, or anywhere with --from and the nodes' disks.
+Later runs only write what has changed, and move replaced and deleted files
 to FOLDER/earlier/.
 """),
         epilog=tr("examples:")
@@ -27,8 +27,8 @@ to FOLDER/earlier/.
 """,
         formatter_class=argparse.RawDescriptionHelpFormatter,
     )
-    export.add_argument("folder", metavar="FOLDER", type=Path, help=tr("where the copy goes"))
-    export.add_argument("--user", metavar="ADDRESS", help=tr("only this account"))
+    export.add_argument("folder", metavar="FOLDER", type=Path, help=tr("destination folder"))
+    export.add_argument("--user", metavar="ADDRESS", help=tr("export only this account"))
     export.add_argument(
         "--from",
         dest="sources",
@@ -36,15 +36,15 @@ to FOLDER/earlier/.
         default=[],
         metavar="DIR",
         type=Path,
-        help=tr("read the nodes' folders in or below DIR, without a gateway; may be repeated"),
+        help=tr("read from node folders in or under DIR, without a gateway; can be repeated"),
     )
     export.add_argument(
         "--kit",
         metavar="FILE",
         type=Path,
-        help=tr("with --from: the recovery kit (default: ask for the recovery code)"),
+        help=tr("recovery kit to use with --from (default: prompt for the recovery code)"),
     )
     add_ask_nothing(export)
-    export.add_argument("--dry-run", action="store_true", help=tr("only say what would be written"))
+    export.add_argument("--dry-run", action="store_true", help=tr("show what would be written without writing it"))
     export.add_argument("--json", action="store_true", help=tr("print the result as JSON"))
     language.add_flag(export)

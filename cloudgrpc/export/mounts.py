@@ -28,10 +28,12 @@ def check_mounted(folder: Path) -> None:
     expected = disks.missing_mount(folder) if disks.MOUNTS.exists() else None
     if point := next(iter(absent), expected):
         raise ExportFailed(
-            reason=tr("no disk is mounted at {mount_point}; mount it, or choose a folder elsewhere", mount_point=point)
+            reason=tr("no disk is mounted at {mount_point}; mount it, or choose a different folder", mount_point=point)
         )
     if not folder.parent.is_dir():
-        raise ExportFailed(reason=tr("{folder} does not exist; mount its disk, or create it", folder=folder.parent))
+        raise ExportFailed(
+            reason=tr("{folder} doesn't exist; mount its disk, or create the folder", folder=folder.parent)
+        )
 
 
 def remember(folder: Path) -> None:
@@ -51,7 +53,9 @@ def describe_disk(folder: Path) -> list[str]:
     if is_on_system_disk(folder):
         return [tr("Warning: {folder} is on the system disk. To use another disk, mount it first.", folder=folder)]
     mount = disks.mount_of(folder)
-    return [tr("The copy goes to the disk {device}, mounted at {folder}.", device=mount.source, folder=mount.point)]
+    return [
+        tr("The export will be saved to disk {device}, mounted at {folder}.", device=mount.source, folder=mount.point)
+    ]
 
 
 def is_on_system_disk(folder: Path) -> bool:

@@ -45,7 +45,7 @@ def find_folders(places: Sequence[Path], warn: Callable[[str], None]) -> list[Pa
         for folder in closed_nodes:
             warn(
                 tr(
-                    "Warning: {folder} is left out, because only its owner may read it. Put sudo before the command.",
+                    "Warning: {folder} was skipped because only its owner can read it. Run the command with sudo.",
                     folder=folder,
                 )
             )
@@ -104,8 +104,8 @@ class NodeDisks:
         if metadata.repaired_keys:
             self.warnings.append(
                 trn(
-                    "{n} encryption key was damaged, so its copy from an earlier restore point is used.",
-                    "{n} encryption keys were damaged, so their copies from an earlier restore point are used.",
+                    "{n} encryption key was damaged, so a copy from an earlier restore point will be used.",
+                    "{n} encryption keys were damaged, so copies from an earlier restore point will be used.",
                     metadata.repaired_keys,
                 )
             )
@@ -141,8 +141,8 @@ class NodeDisks:
         if self.nodes_missing:
             self.warnings.append(
                 tr(
-                    "Warning: the server also had other disks, which may have later changes: {nodes}."
-                    " If you still have them, add them with --from.",
+                    "Warning: the server had other disks that may contain more recent changes: {nodes}. If you still "
+                    "have them, add them with --from.",
                     nodes=listed(self.nodes_missing),
                 )
             )
@@ -155,12 +155,17 @@ def _node_id_of(reader: FolderReader) -> str:
 
 def _no_folder_words(place: Path, closed: Sequence[Path]) -> str:
     if closed:
-        return tr("only its owner may read {folder}; put sudo before the command", folder=closed[0])
-    return tr("{place} has no folder {prefix}…; mount the disk, or name another folder", place=place, prefix=PREFIX)
+        return tr("only the owner of {folder} can read it; run the command with sudo", folder=closed[0])
+    return tr(
+        "no {prefix}… folder was found in {place}; mount the disk, or specify a different folder",
+        place=place,
+        prefix=PREFIX,
+    )
 
 
 def _outdated_words() -> str:
     return tr(
-        "Warning: a part of the metadata on these disks is missing, damaged or has another key, so later changes may"
-        " be missing. Add the other disks with --from, and use the newest code or kit."
+        "Warning: some of the metadata on these disks is missing, damaged or encrypted with a different key, so "
+        "recent changes may be missing. Add the other disks with --from, and use the latest recovery code or recovery "
+        "kit."
     )

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
 def plan_lines(plan: Plan, folder: Path, moment: int) -> Iterator[str]:
     when = reader().minute(moment)
-    yield tr("The drive as it was on {time}:", time=when)
+    yield tr("Server contents as of {time}:", time=when)
     accounts = reader().number(len(plan.folders))
     yield tr("  Accounts: {accounts}", accounts=accounts)
     stored = _amount(plan.files, plan.size_bytes)
@@ -35,20 +35,24 @@ def plan_lines(plan: Plan, folder: Path, moment: int) -> Iterator[str]:
         yield tr("  Moved or deleted since the last export: {count}", count=count)
     if plan.renamed:
         count = reader().number(plan.renamed)
-        yield tr("  Names changed to suit this disk: {count}", count=count)
+        yield tr("  Renamed for compatibility with this disk: {count}", count=count)
     for name in plan.former_accounts:
-        yield tr("The drive no longer has {name}. That account's copy stays until you delete it.", name=name)
+        yield tr(
+            "The account {name} is no longer on the server. Its exported files will be kept until you delete them.",
+            name=name,
+        )
     if plan.fits:
         free = size_words(plan.free_bytes)
-        yield tr("Everything fits: {folder} has {free} free.", folder=folder, free=free)
-    yield tr("The copy is not encrypted. Anybody who has its disk can read every file.")
+        yield tr("There's enough space: {folder} has {free} free.", folder=folder, free=free)
+    yield tr("The export isn't encrypted. Anyone who has the disk can read every file.")
 
 
 def shortage(plan: Plan, folder: Path) -> str:
     needed = size_words(plan.needed_bytes)
     free = size_words(plan.free_bytes)
     return tr(
-        "it needs {needed}, but {folder} has only {free} free; free some space, or take one account with --user",
+        "it needs {needed}, but {folder} has only {free} free; free up some space, or export a single account with "
+        "--user",
         needed=needed,
         folder=folder,
         free=free,
@@ -59,20 +63,23 @@ def disk_fault(error: OSError | LocalFile, folder: Path) -> str:
     """Word a failure of the target's disk. The error's own path would only name a descriptor."""
     cause = error if isinstance(error, OSError) else error.__cause__
     if isinstance(cause, OSError) and cause.errno in {errno.ENOSPC, errno.EDQUOT}:
-        return tr("the disk of {folder} is full; free some space", folder=folder)
+        return tr("the disk containing {folder} is full; free up some space", folder=folder)
     reason = system_reason(error) if isinstance(error, OSError) else error.reason
-    return tr("writing to {folder} failed: {reason}; check its disk", folder=folder, reason=reason)
+    return tr("couldn't write to {folder}: {reason}; check the disk", folder=folder, reason=reason)
 
 
 def no_gateway(address: str) -> str:
-    return tr("no gateway answers at {address}; start it, or read the nodes' disks with --from", address=address)
+    return tr(
+        "the gateway at {address} isn't responding; start it, or read from the nodes' disks with --from",
+        address=address,
+    )
 
 
 def newer_copy(folder: Path, moment: int) -> str:
     when = reader().minute(moment)
     return tr(
-        "Warning: {folder} holds a newer copy, of {time}. Its newer files will move to earlier/."
-        " To leave them in place, choose another folder.",
+        "Warning: {folder} contains a newer export, from {time}. The newer files will be moved to earlier/. To leave "
+        "them in place, choose a different folder.",
         folder=folder,
         time=when,
     )
@@ -82,12 +89,12 @@ def gap_line(gap: Gap) -> str:
     start = reader().minute(gap.since_at) if gap.since_at else ""
     end = reader().minute(gap.until_at) if gap.until_at else ""
     if not start:
-        return tr("Files and folders that were last changed before {end} may be missing.", end=end)
+        return tr("Files and folders last changed before {end} may be missing.", end=end)
     if not end:
-        return tr("Files that were added or changed after {start} may be missing.", start=start)
+        return tr("Files added or changed after {start} may be missing.", start=start)
     return tr(
-        "Some changes made between {start} and {end} are missing. Files from that time may be absent or out of date,"
-        " and deleted ones may be back.",
+        "Some changes made between {start} and {end} are missing. Files from that period may be missing or out of "
+        "date, and deleted files may have reappeared.",
         start=start,
         end=end,
     )
@@ -101,24 +108,29 @@ def outcome_lines(outcome: Outcome, folder: Path, moment: int, nodes_missing: li
         yield tr("Replaced and deleted files are in {earlier}.", earlier=earlier)
     if outcome.is_complete and nodes_missing:
         yield tr(
-            "The copy in {folder} has every file as of {time}. Any later changes are only on the other disks: {nodes}.",
+            "The export in {folder} contains every file as of {time}. Any later changes are only on the other disks: "
+            "{nodes}.",
             folder=folder,
             time=reader().minute(moment),
             nodes=listed(nodes_missing),
         )
     elif outcome.is_complete:
-        yield tr("The copy in {folder} is complete.", folder=folder)
+        yield tr("The export in {folder} is complete.", folder=folder)
     if outcome.is_outdated:
-        yield tr("The copy may lack some changes. Repeat the export with all disks, and the newest code or kit.")
+        yield tr(
+            "The export may be missing some changes. Run it again with all the disks and the latest recovery code or "
+            "recovery kit."
+        )
     if not outcome.failures:
         return
     for failure in outcome.failures:
         yield f"  {failure.path} ({_reason(failure)})"
         if failure.salvaged:
-            yield tr("    Its readable parts: {path}", path=failure.salvaged)
+            yield tr("    Readable parts saved to: {path}", path=failure.salvaged)
     count = reader().number(len(outcome.failures))
     yield tr(
-        "Files that could not be exported: {count}. If a disk or box was missing, repeat the export with it.",
+        "Files that couldn't be exported: {count}. If a disk or remote node was missing, connect it and run the "
+        "export again.",
         count=count,
     )
 
@@ -155,11 +167,11 @@ def _amount(count: int, size_bytes: int) -> str:
 
 def _reason(failure: Failure) -> str:
     reasons = {
-        ChunkMissing.code: tr("a part is on none of the disks"),
-        ChunkCorrupt.code: tr("every copy of a part is damaged"),
-        BackupUnreadable.code: tr("its details are in a damaged part of the backup"),
+        ChunkMissing.code: tr("part of the file wasn't found on any disk"),
+        ChunkCorrupt.code: tr("part of the file is damaged in every copy"),
+        BackupUnreadable.code: tr("its metadata is in a damaged part of the backup"),
         MasterKeyMissing.code: tr("its master key is missing"),
-        KeyDamaged.code: tr("its key is damaged"),
+        KeyDamaged.code: tr("its encryption key is damaged"),
         LocalFile.code: say(failure.detail),
     }
-    return reasons.get(failure.code, tr("its nodes do not answer"))
+    return reasons.get(failure.code, tr("the nodes that store it aren't responding"))

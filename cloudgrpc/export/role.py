@@ -42,12 +42,12 @@ def run(load: Callable[[], Config], args: argparse.Namespace) -> int:
     # The command line has paused garbage collection for the imports, and an export can run for days.
     gc.enable()
     if args.kit and not args.sources:
-        raise UsageWrong(reason=tr("--kit needs --from"))
+        raise UsageWrong(reason=tr("--kit requires --from"))
     if not args.dry_run:
         terminal.check_can_ask(args)
     folder = args.folder.resolve()
     if any(map(node_disks.is_node_folder, (folder, *folder.parents))):
-        raise UsageWrong(reason=tr("{folder} is in the folder of a node", folder=folder))
+        raise UsageWrong(reason=tr("{folder} is inside a node's folder", folder=folder))
     try:
         mounts.check_mounted(folder)
         outcome = _from_disks(load, folder, args) if args.sources else _from_gateway(load, folder, args)
@@ -81,7 +81,7 @@ def _export(source: Source, folder: Path, args: argparse.Namespace) -> Outcome |
     with ExitStack() as stack:
         target = stack.enter_context(closing(Target(folder)))
         index = stack.enter_context(closing(Index(folder / INDEX)))
-        _say(args, [tr("Reading the list of files …")])
+        _say(args, [tr("Reading the file list…")])
         snapshot = _load_snapshot(source, stack)
         moment = snapshot.made_at
         owners = _selected(snapshot.owners(), args.user)
@@ -113,7 +113,7 @@ def _export(source: Source, folder: Path, args: argparse.Namespace) -> Outcome |
 
 
 def _confirm(folder: Path) -> bool:
-    question = tr("Write the copy to the system disk?") if mounts.is_on_system_disk(folder) else tr("Go on?")
+    question = tr("Export to the system disk?") if mounts.is_on_system_disk(folder) else tr("Continue?")
     return terminal.confirm_change(question)
 
 
@@ -138,7 +138,7 @@ def _selected(owners: list[Owner], user: str | None) -> list[Owner]:
     address = expand_user_name(user.strip()).lower()
     selected = [owner for owner in owners if owner.email == address]
     if not selected:
-        raise UsageWrong(reason=tr("the drive has no account {user}", user=user))
+        raise UsageWrong(reason=tr("the account {user} doesn't exist on this server", user=user))
     return selected
 
 

@@ -31,7 +31,7 @@ class CancellableSocket:
         It keeps a duplicate of each socket, which `cut` shuts down from another thread. The addresses are tried in turn
         within `timeout_s`, and the last failure is raised.
         """
-        fault = OSError("the name has no address")
+        fault = OSError("the hostname didn't resolve to an IP address")
         until = time.monotonic() + self.timeout_s
         addresses = socket.getaddrinfo(host, port, type=socket.SOCK_STREAM)
         for left, (family, kind, protocol, _, address) in zip(range(len(addresses), 0, -1), addresses, strict=True):

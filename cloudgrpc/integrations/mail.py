@@ -22,7 +22,7 @@ from cloudgrpc.config import DEFAULT_COUNTRY
 from cloudgrpc.core.accounts.locales import Locale
 from cloudgrpc.core.accounts.otp import VALID_US
 from cloudgrpc.errors import MailBusy, MailFailed, SettingsWrong
-from cloudgrpc.integrations.mail_connections import FIRST_PAUSE_S, Connections, SignInPaused
+from cloudgrpc.integrations.mail_connections import FIRST_PAUSE_S, TIMED_OUT, Connections, SignInPaused
 from cloudgrpc.languages import Message, tag_of
 from cloudgrpc.system import clock
 from cloudgrpc.text.letters import loggable
@@ -103,7 +103,7 @@ class Mailer:
         try:
             await self._send(delivery, email, write())
         except (OSError, ValueError, SMTPException, _NotSent, SignInPaused) as error:
-            words = f"no {what} was mailed to {email}: {delivery.step}: {_reason(error, self._settings.timeout_s)}"
+            words = f"couldn't email the {what} to {email}: {delivery.step}: {_reason(error, self._settings.timeout_s)}"
             log.warning("%s", words := loggable(words, [*_secrets(self._settings), link.rpartition(".")[2], code]))
             if not isinstance(error, SMTPRecipientsRefused | ValueError):
                 self._faults = [*self._faults, words.partition(": ")[2]][-FAILING:]
@@ -132,17 +132,17 @@ class Mailer:
         that the gateway is stopping.
         """
         if len(self._under_way) >= AT_ONCE:
-            raise _NotSent(f"{AT_ONCE} mails are under way already")
+            raise _NotSent(f"{AT_ONCE} emails are already being sent")
         try:
             async with delivery.deadline:
                 self._under_way.add(delivery)
                 async with self._turn(), self._slots, self._connections.signed_in(delivery.report) as client:
-                    delivery.report("handing over the mail")
+                    delivery.report("sending the email")
                     # Name the recipient here. Otherwise the library would parse it from the header.
                     await client.send_message(message, sender=_sender(self._settings), recipients=[email])
         except TimeoutError:
             if self._is_closed:
-                raise _NotSent("the gateway is stopping") from None
+                raise _NotSent("the gateway is shutting down") from None
             raise
         finally:
             self._under_way.discard(delivery)
@@ -160,7 +160,7 @@ class Mailer:
 def compose_test(mail: Mail, email: str, code: str, language: str = "") -> EmailMessage:
     """Build the mail with which an operator tries her settings."""
     locale = Locale(language)
-    text = locale.tr("Your drive can send mail. Alerts and a weekly report will come to this address.")
+    text = locale.tr("Your server can send email. Alerts and a weekly report will be sent to this address.")
     return _plain(mail, email, locale.tr("{code} is your test code", code=code), f"{text}\n")
 
 
@@ -186,7 +186,7 @@ async def _fault_of(settings: Mail, tls: ssl.SSLContext, test_email: str, write:
         with contextlib.closing(Connections(settings, tls, _domain(settings))) as connections:
             async with delivery.deadline, connections.signed_in(delivery.report) as client:
                 if test_email:
-                    delivery.report("handing over the mail")
+                    delivery.report("sending the email")
                     await client.send_message(write(), sender=_sender(settings), recipients=[test_email])
                 return ""
     except (OSError, ValueError, SMTPException, SignInPaused) as error:
@@ -197,7 +197,7 @@ class Delivery:
     """One exchange with the mail server. `step` says what it is doing."""
 
     def __init__(self, timeout_s: float) -> None:
-        self.step = "waiting for its turn"
+        self.step = "waiting in the queue"
         self.deadline = asyncio.timeout(timeout_s)
 
     def report(self, step: str) -> None:
@@ -236,7 +236,7 @@ def _plain(mail: Mail, email: str, subject: str, text: str) -> EmailMessage:
     """Build a mail of plain text with all its headers. Raises: ValueError for an address that is unsafe in a header."""
     if "=?" in email:
         # An address must not contain an encoded word. Python would decode it, even to a line end and a further header.
-        raise ValueError("the address holds an encoded word")
+        raise ValueError("the email address contains a MIME encoded word")
     name = mail.sender_name
     domain = _domain(mail)
     message = EmailMessage(policy=SMTP_POLICY)
@@ -275,10 +275,10 @@ SUBJECT = Message("{code} is your {name} code")
 
 WORDS = {
     "intro": Message("Your sign-in code for {name}:"),
-    "by_link": Message("Or sign in with this link. Do not pass it on."),
+    "by_link": Message("Or sign in with this link. Don't share it with anyone."),
     "button": Message("Sign in"),
-    "valid": Message("It is valid for {minutes} minutes. Tell it to nobody."),
-    "ignore": Message("If you did not ask for it, ignore this mail."),
+    "valid": Message("This code expires in {minutes} minutes. Don't share it with anyone."),
+    "ignore": Message("If you didn't request this code, you can ignore this email."),
 }
 TEXT = "{intro}\n\n    {code}\n\n"
 TEXT_LINK = "{by_link}\n\n{link}\n\n"
@@ -332,7 +332,7 @@ def _reason(error: BaseException, timeout_s: float) -> str:
     name = NAMES.get(type(error).__name__, type(error).__name__)
     match error:
         case TimeoutError():
-            return f"not done within {timeout_s:g} s"
+            return f"{TIMED_OUT} {timeout_s:g} s"
         case _NotSent() | SignInPaused():
             return str(error)
         case SMTPRecipientsRefused(recipients=[refusal]):
@@ -341,6 +341,6 @@ def _reason(error: BaseException, timeout_s: float) -> str:
             return f"{name}: {code} {words}"
         case UnicodeEncodeError():
             # This error's own message quotes a character, which may belong to the password.
-            return f"{name}: [mail] user or password is not plain ASCII"
+            return f"{name}: [mail] user or password contains non-ASCII characters"
         case _:
             return f"{name}: {error}"

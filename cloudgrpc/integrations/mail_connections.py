@@ -26,7 +26,11 @@ IDLE_S = 60.0
 
 FIRST_PAUSE_S = 60
 LONGEST_PAUSE_S = 900
-ASKS_TO_WAIT = "the server asks to wait"
+# `doctor` chooses its advice by looking for these phrases in a failure.
+ASKS_TO_WAIT = "the mail server asked the gateway to wait"
+CONNECTING = "connecting to"
+SIGNING_IN = "signing in as"
+TIMED_OUT = "timed out after"
 
 
 class SignInPaused(Exception):
@@ -108,7 +112,7 @@ class Connections:
         """
         mail = self._settings
         if self.wait_s:
-            raise SignInPaused(f"{ASKS_TO_WAIT}, for another {self.wait_s} s")
+            raise SignInPaused(f"{ASKS_TO_WAIT} ({self.wait_s} s left)")
         client = _Client(
             hostname=mail.host,
             use_tls=mail.security == "ssl",
@@ -122,7 +126,7 @@ class Connections:
             # 3.11 swallows a cancellation that arrives together with an answer.
             timeout=None,
         )
-        report(f"connecting to {mail.host}:{mail.port}")
+        report(f"{CONNECTING} {mail.host}:{mail.port}")
         connection = await _connect(mail.host, mail.port)
         try:
             await client.connect(sock=connection)
@@ -130,7 +134,7 @@ class Connections:
                 report("starting TLS")
                 await client.starttls()
             if mail.user:
-                report(f"signing in as {mail.user}")
+                report(f"{SIGNING_IN} {mail.user}")
                 await self._sign_in(client)
             client.is_signed_in = True
         except BaseException:

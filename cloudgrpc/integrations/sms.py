@@ -111,7 +111,7 @@ class SmsSender:
             granted = msgspec.json.decode(answer.text, type=_TokenAnswer, strict=False)
         except msgspec.DecodeError:
             # The answer is not quoted, because it may contain a token under another name.
-            raise AlertNotSent(setting=setting, reason="the answer has no access_token") from None
+            raise AlertNotSent(setting=setting, reason="the response has no access_token") from None
         self._token = granted.access_token
         self._renew_at_s = asked_at_s + granted.expires_in - TOKEN_MARGIN_S
 

@@ -33,17 +33,17 @@ def names_in(text: str) -> set[str]:
 def fault_of(translation: str, english: str) -> str:
     """Return why a translation cannot be used, or "" if it can."""
     if not translation.strip():
-        return "is not translated"
+        return "isn't translated"
 
     for character in CONTROL_CHARACTER.findall(translation):
         if character not in english:
-            return f"has the control character {character!r}"
+            return f"contains the control character {character!r}"
 
     for place in PLACE.finditer(translation):
         name, format_name = place.groups("")
         is_known = name in names_in(english) if is_condition(format_name) else place[0] in english
         if not is_known:
-            return f"has the unknown placeholder {place[0]}"
+            return f"contains the unknown placeholder {place[0]}"
 
     if _count_outside("{}", PLACE, translation) > _count_outside("{}", PLACE, english):
         return "has a brace outside a placeholder"
@@ -58,7 +58,7 @@ def _fault_of_optional_parts(translation: str, english: str) -> str:
             return f"has {place[0]} outside its square brackets"
 
     if _count_outside("[]", OPTIONAL_PART, translation) > _count_outside("[]", OPTIONAL_PART, english):
-        return "has square brackets without a placeholder in them"
+        return "has square brackets with no placeholder inside"
     return ""
 
 

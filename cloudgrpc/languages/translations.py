@@ -30,7 +30,9 @@ class Translations:
             try:
                 self._add(read(path))
             except (OSError, ValueError) as error:
-                log.warning("some messages stay English, because their file cannot be read: %s", error)
+                log.warning(
+                    "some messages will appear in English because their translation file can't be read: %s", error
+                )
 
     def forms(self, english: str, context: str = "") -> tuple[str, ...]:
         """Return a message's translation or plural forms, or nothing if it is missing, fuzzy or broken."""

@@ -282,9 +282,9 @@ class Drive:
     ) -> IO[Any]:
         """Open a file like the built-in `open`. A written file is stored when it is closed, unless its block failed."""
         if mode not in MODES:
-            raise InvalidField(field="mode", reason=f"must be r, w, x or a, with or without b, not {mode!r}")
+            raise InvalidField(field="mode", reason=f"must be r, w, x or a, optionally with b (got {mode!r})")
         if ("r" not in mode and version) or (mode[0] in "rx" and if_version is not None):
-            raise InvalidField(field="mode", reason="must be r with version, and w or a with if_version")
+            raise InvalidField(field="mode", reason="must be r when version is set, and w or a when if_version is set")
         codecs.lookup(encoding)
         if "r" in mode:
             reader = self._reader(path, version)

@@ -79,7 +79,7 @@ class FileWriter(io.BufferedWriter):
             self.commit()
         elif not self.closed:
             self.discard()
-            warnings.warn(f"{self.name} was never closed, so it was not stored", RuntimeWarning, stacklevel=1)
+            warnings.warn(f"{self.name} wasn't saved because it was never closed", RuntimeWarning, stacklevel=1)
 
 
 class TextWriter(io.TextIOWrapper):

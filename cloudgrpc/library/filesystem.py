@@ -144,7 +144,7 @@ class DriveFileSystem(AbstractFileSystem):  # type: ignore[misc]  # fsspec has n
             return [cls._strip_protocol(each) for each in path]
         text = path.as_posix() if isinstance(path, PurePath) else stringify_path(path)
         if WITH_HOST.match(text):
-            raise ValueError(f"{text}: a URL contains only the path; give HOST:PORT as the option gateway")
+            raise ValueError(f"{text}: the URL must contain only a path; pass HOST:PORT in the gateway option")
         return str(address_of(text.removeprefix(SCHEME)))
 
     @classmethod
@@ -291,7 +291,7 @@ class DriveFileSystem(AbstractFileSystem):  # type: ignore[misc]  # fsspec has n
     def mv(self, path1: Any, path2: Any, recursive: bool = False, maxdepth: int | None = None, **_: Any) -> None:  # noqa: ARG002 - a folder always moves as a whole
         """Move within the drive. fsspec would copy and delete, which needs storage and loses versions and shares."""
         if maxdepth is not None:
-            raise ValueError("mv moves folders as a whole, so it takes no maxdepth")
+            raise ValueError("mv doesn't support maxdepth because it always moves entire folders")
         if isinstance(path2, list):
             for source, target in list(zip(path1, path2, strict=True)):
                 self._move_or_replace(self._strip_protocol(source), self._strip_protocol(target))

@@ -35,7 +35,7 @@ def sync_folder(
 ) -> Synced:
     """Sync a local folder and one in the drive. Raises: the first failure, with the others as notes; SyncClash."""
     if is_up and not folder.is_dir():
-        raise LocalFile(path=folder, reason="is not a folder")
+        raise LocalFile(path=folder, reason="isn't a folder")
     session = paths.places.session
     transfers = operation.transfers
     excludes = Excludes([exclude] if isinstance(exclude, str) else exclude).within(folder)
@@ -50,7 +50,9 @@ def sync_folder(
     way = sync.Up(session, transfers, local, drive) if is_up else sync.Down(transfers, drive, local)
     # An empty source may be a disk that is not mounted, and must not wipe the target.
     if delete and sync.would_empty(way):
-        raise InvalidField(field="delete", reason=f"{way.source.path} is empty, so all of {way.target.path} would go")
+        raise InvalidField(
+            field="delete", reason=f"{way.source.path} is empty, so everything in {way.target.path} would be deleted"
+        )
     try:
         return _run(way, operation, delete)
     finally:

@@ -46,7 +46,7 @@ class Paths:
     def target(self, address: Address) -> Target:
         """Return the folder and the name for something new, after creating the folders that are missing."""
         if not address.names:
-            raise InvalidField(field="path", reason=f"{address} is not a name for something new")
+            raise InvalidField(field="path", reason=f"{address} doesn't include a name for the new file or folder")
         return Target(make_folders(self.places, str(address.parent)), address.name)
 
     def for_upload(self, address: Address, if_version: int | None) -> RemotePlace:

@@ -19,8 +19,8 @@ if TYPE_CHECKING:
 VERIFIED = "verify-full"
 PROTECTION = {
     "disable": "not encrypted",
-    "require": "encrypted, but the server is not verified",
-    "verify-ca": "encrypted, but the server's name is not verified",
+    "require": "encrypted, but the server isn't verified",
+    "verify-ca": "encrypted, but the server's hostname isn't verified",
     VERIFIED: "encrypted and verified",
 }
 # With these, the server ends the sessions of a vanished machine after 30 s instead of two hours. They are set by SQL,
@@ -40,8 +40,8 @@ SERVER_TEXT = re.compile(r"\S ?:  (.*)")
 PASSING = re.compile("too many connections|not currently accepting")
 
 UNREADABLE_REFUSAL = (
-    "the server refused the connection in an encoding that this Python cannot read;"
-    " check the user, the password and the database's name, or read the reason in PostgreSQL's log"
+    "the server rejected the connection with a message in an encoding that this Python installation can't read; check "
+    "the user, password and database name, or find the reason in the PostgreSQL log"
 )
 
 
@@ -112,7 +112,7 @@ def addresses(settings: config.Database) -> str:
 def protection(settings: config.Database) -> str:
     """Describe how the connection is protected."""
     if all(host.startswith("/") for host, _ in settings.servers):
-        return "by a Unix socket"
+        return "over a Unix socket"
     mode = _sslmode(settings)
     return f"sslmode {mode}: {PROTECTION.get(mode, 'not verified, and perhaps not encrypted')}"
 

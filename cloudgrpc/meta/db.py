@@ -471,8 +471,10 @@ def _mention_temp_folder(failure: BaseException | None) -> BaseException | None:
         return failure
     folder = os.environ.get("SQLITE_TMPDIR") or os.environ.get("TMPDIR") or "/var/tmp"  # noqa: S108 - SQLite's choice
     return DatabaseUnavailable(
-        reason=f"{_DISK_FULL}; check the free space in the data folder and in {folder},"
-        " or choose another temporary folder with SQLITE_TMPDIR"
+        reason=(
+            f"{_DISK_FULL}; check the free space in the data folder and in {folder}, or set SQLITE_TMPDIR to use a "
+            "different temporary folder"
+        )
     )
 
 

@@ -109,7 +109,7 @@ class Lane:
         with self._closing:
             # No thread would take the call from the queue, and its caller would wait forever.
             if self.is_closed:
-                call.future.set_exception(DatabaseUnavailable(reason="it is closed"))
+                call.future.set_exception(DatabaseUnavailable(reason="it has been closed"))
             else:
                 self._calls.put((call.due_s, next(self._numbers), call))
 

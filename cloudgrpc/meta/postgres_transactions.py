@@ -135,7 +135,7 @@ class Transactions:
                 # This gateway lives, so the server may have ended a large change that only computed for too long.
                 timeouts = replace(timeouts, idle_s=min(4 * timeouts.idle_s, timeouts.statement_s))
             time.sleep(0.02)
-        raise AssertionError("the last try returns or raises")
+        raise AssertionError("the last attempt always returns or raises")
 
     def _is_server_lost(self, error: Exception, *, is_read: bool) -> bool:
         if isinstance(error, psycopg2.errors.ReadOnlySqlTransaction):

@@ -239,7 +239,7 @@ class _Slot:
 
 class _Placeholder(peewee.Value):
     def __bool__(self) -> bool:
-        raise AssertionError("a prepared query cannot branch on an argument")
+        raise AssertionError("a prepared query can't branch on an argument")
 
 
 class _Held(threading.local):

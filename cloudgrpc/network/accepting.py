@@ -29,7 +29,7 @@ async def accept(listener: socket.socket) -> tuple[socket.socket, tuple[Any, ...
         except BlockingIOError:
             await _wait_for_client(listener)
         except OSError as error:
-            log.debug("a client was not accepted: %s", error)
+            log.debug("couldn't accept a client connection: %s", error)
             await asyncio.sleep(RETRY_S)
         else:
             accepted.setblocking(False)

@@ -43,7 +43,7 @@ def connect(host: str, port: int, context: ssl.SSLContext | None, name: str, tim
     try:
         connection = ChunkConnection(socket.create_connection((host.strip("[]"), port), timeout_s))
     except ValueError as error:
-        raise ConnectionError("the node's address is not valid") from error
+        raise ConnectionError("the node's address is invalid") from error
     try:
         tune(connection.socket, is_loopback=rpc.is_loopback(host))
         if context:
@@ -103,7 +103,7 @@ class ChunkConnection:
         first, *lines = head.decode("latin-1").split("\r\n")
         parts = first.split(" ", 2)
         if len(parts) != 3:
-            raise ConnectionError("this is not HTTP")
+            raise ConnectionError("the data received isn't valid HTTP")
         pairs = (line.partition(":") for line in lines)
         return parts, {name.lower(): value.strip() for name, _, value in pairs}
 
@@ -138,7 +138,7 @@ class ChunkConnection:
             else:
                 sent = self._send_without_copy(descriptor, offset, end - offset)
             if not sent:
-                raise ConnectionError("the file ends early")
+                raise ConnectionError("unexpected end of file")
             offset += sent
 
     def interrupt(self) -> None:
@@ -200,5 +200,5 @@ class ChunkConnection:
 
 def _unless_ended(count: int) -> int:
     if not count:
-        raise ConnectionError("the connection has ended")
+        raise ConnectionError("the connection was closed")
     return count

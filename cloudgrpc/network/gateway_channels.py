@@ -59,7 +59,7 @@ class GatewayChannels:
             else:
                 await self._note(channel, is_silent=False)
                 if errors:
-                    log.warning("changed to the gateway at %s: %s", channel.address, errors[0])
+                    log.warning("switched to the gateway at %s: %s", channel.address, errors[0])
                 return reply
         # An error from a gateway that answered is preferred, because it says more than silence does.
         raise min(errors, key=lambda error: isinstance(error, GatewayUnreachable))

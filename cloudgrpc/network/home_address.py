@@ -78,7 +78,10 @@ async def wait_for_change(configured: Config, running: Config) -> None:
     while followed(configured) == running or not _present_address():
         remember(configured)
         await asyncio.sleep(POLL_INTERVAL_S)
-    log.warning("this machine's address is now %s; the gateway restarts, so that its links name it", own_address())
+    log.warning(
+        "this machine's address changed to %s; restarting the gateway so that its links use the new address",
+        own_address(),
+    )
 
 
 def concerns(running: Config) -> list[Concern]:

@@ -374,7 +374,7 @@ def reported_error(code: str, status: str, message: str, peer: str, facts: str =
     for kind in CATALOGUE.values():
         if kind.status == status:
             return kind.told(message)
-    return Internal.told(f"{peer} answered {status}: {message}")
+    return Internal.told(f"{peer} returned {status}: {message}")
 
 
 def _facts_in(code: str, message: str) -> dict[str, object]:

@@ -28,7 +28,7 @@ def rules(proto: FileDescriptor = pb.DESCRIPTOR) -> dict[str, pb.Rule]:
         options: Any = method.GetOptions()
         rule = options.Extensions[pb.rule]
         if not (rule.callers and rule.effect):
-            raise ValueError(f"{name_of(method)} needs the option (rule) with callers and effect")
+            raise ValueError(f"{name_of(method)} must have a (rule) option that sets callers and effect")
         found[name_of(method)] = rule
     return found
 

@@ -46,7 +46,7 @@ PLAINTEXT = {"WRONG_VERSION_NUMBER", "HTTP_REQUEST", "RECORD_LAYER_FAILURE"}
 # These errors mean that the peer closed the connection, as a proxy does while its server is away. Which of them is
 # raised depends on the version of Python.
 HUNG_UP = (ssl.SSLEOFError, ssl.SSLZeroReturnError, ssl.SSLSyscallError, ConnectionError)
-WAY_OUT = "turn it off here, too."
+WAY_OUT = "turn off TLS on this machine too."
 
 
 def is_diagnosable(details: str) -> bool:
@@ -92,7 +92,9 @@ def _diagnose_tls(host: str, port: int, tls: Tls, wanted: str, way_out: str) -> 
     except ssl.SSLError as error:
         if error.reason in PLAINTEXT:
             return PlaintextExpected(address=address, way_out=way_out)
-        return CertificateRefused(address=address, reason=error.reason or "it ended the handshake")
+        return CertificateRefused(
+            address=address, reason=error.reason or "it closed the connection during the handshake"
+        )
     return None if answer else CertificateRefused(address=address, reason=_certificate_fault(tls))
 
 
@@ -166,11 +168,14 @@ def _certificate_fault(tls: Tls) -> str:
     from cryptography import x509
 
     if not tls.certificate:
-        return "none was presented, and this port is only for the cluster's own machines"
+        return "no certificate was presented, and this port only accepts machines in the cluster"
     presented = x509.load_pem_x509_certificate(tls.certificate)
     now = datetime.fromtimestamp(time.time(), UTC)
     if presented.not_valid_after_utc < now:
         return f"it expired on {presented.not_valid_after_utc:%Y-%m-%d %H:%M} UTC"
     if presented.not_valid_before_utc > now:
-        return f"it is not valid before {presented.not_valid_before_utc:%Y-%m-%d %H:%M} UTC; check the clocks"
-    return "its authority is not trusted there, or that machine's clock is wrong"
+        return (
+            f"it isn't valid until {presented.not_valid_before_utc:%Y-%m-%d %H:%M} UTC; check the clocks on both "
+            "machines"
+        )
+    return "the other machine doesn't trust the certificate authority, or its clock is wrong"

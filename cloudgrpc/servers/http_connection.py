@@ -147,9 +147,9 @@ class _Exchange:
         self._has_condition = b"if-match" in named
         is_chunked = b"transfer-encoding" in named
         if is_chunked and b"content-length" in named:
-            raise h11.RemoteProtocolError("a proxy may have seen another end of the body")
+            raise h11.RemoteProtocolError("ambiguous body length: both Content-Length and Transfer-Encoding are set")
         if b"#" in target or not request.http_version.startswith(b"1."):
-            raise h11.RemoteProtocolError("this is no request of HTTP/1")
+            raise h11.RemoteProtocolError("not a valid HTTP/1 request")
         self._step_bytes = int(named.get(b"content-length", LARGE_STEP_BYTES))
         self._has_length = not is_chunked
         self._coming_bytes = int(named.get(b"content-length", 0))

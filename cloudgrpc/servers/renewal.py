@@ -58,7 +58,7 @@ async def renew_if_due(
             if str(error) != logged:
                 until = time.strftime("%Y-%m-%d %H:%M", time.localtime(credentials.expires_at))
                 log.warning(
-                    "the certificate of %s, valid until %s, could not be renewed: %s",
+                    "couldn't renew the certificate for %s (valid until %s): %s",
                     credentials.identity.name,
                     until,
                     error if isinstance(error, CloudError) else f"{type(error).__name__}: {error}",
@@ -68,7 +68,7 @@ async def renew_if_due(
             await asyncio.sleep(_pause_s(wait_s, credentials.expires_at - clock()))
             wait_s = min(wait_s * 2, LONGEST_WAIT_S)
         else:
-            log.info("the certificate of %s was renewed: %s", credentials.identity.name, credentials.serial)
+            log.info("renewed the certificate for %s: %s", credentials.identity.name, credentials.serial)
             return
 
 

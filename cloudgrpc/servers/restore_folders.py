@@ -42,7 +42,7 @@ def remove_leftovers(data_folder: Path) -> None:
             # A trial is running, or another process has removed the folder.
             continue
         except OSError as error:
-            log.warning("an interrupted trial of a restore left %s; please delete it: %s", folder, error)
+            log.warning("an interrupted test restore left %s behind; delete it manually: %s", folder, error)
 
 
 @contextmanager

@@ -49,17 +49,17 @@ CONTINUED = re.compile(rb"=== Source Location Trace|src/core/| shutdown=|\r?\n\Z
 OURS = {b"handshaker.cc", b"channel_trace.h", b"trace.cc", b"ssl_transport_security.cc"}
 # Parts of BoringSSL's error texts, and the reason to report for each. The first match counts.
 REASONS = (
-    ("PEER_DID_NOT_RETURN_A_CERTIFICATE", "the client presented no certificate"),
+    ("PEER_DID_NOT_RETURN_A_CERTIFICATE", "the client didn't present a certificate"),
     ("certificate has expired", "the client's certificate has expired"),
-    ("certificate is not yet valid", "the client's certificate is not valid yet; check the clocks"),
-    ("CERTIFICATE_VERIFY_FAILED", "the client's certificate is not signed by this cluster's authority"),
+    ("certificate is not yet valid", "the client's certificate isn't valid yet; check the clocks on both machines"),
+    ("CERTIFICATE_VERIFY_FAILED", "the client's certificate isn't signed by this cluster's certificate authority"),
     ("WRONG_VERSION_NUMBER", "the client used plaintext, but this port accepts only TLS"),
     ("HTTP_REQUEST", "the client used plaintext, but this port accepts only TLS"),
-    ("UNSUPPORTED_PROTOCOL", "the client supports only an older TLS version"),
-    ("ALERT_CERTIFICATE_EXPIRED", "the client reports that our certificate has expired"),
-    ("ALERT", "the client does not accept our certificate"),
+    ("UNSUPPORTED_PROTOCOL", "the client only supports an older TLS version"),
+    ("ALERT_CERTIFICATE_EXPIRED", "the client reported that this machine's certificate has expired"),
+    ("ALERT", "the client rejected this machine's certificate"),
     # The refusal arrives as this error from a client with OpenSSL and TLS 1.3.
-    ("BAD_PACKET_LENGTH", "the client does not accept our certificate"),
+    ("BAD_PACKET_LENGTH", "the client rejected this machine's certificate"),
 )
 CODE = re.compile(r"OPENSSL_internal:(\w+)")
 
@@ -145,7 +145,7 @@ class TlsFailureLog:
                 try:
                     self._read_line(line)
                 except Exception:
-                    log.exception("could not parse the output of gRPC")
+                    log.exception("couldn't parse gRPC's output")
 
     def _read_line(self, line: bytes) -> None:
         """Pass a line on to the real standard error, or collect it if it belongs to gRPC's trace of handshakes.

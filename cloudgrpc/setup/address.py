@@ -102,7 +102,9 @@ def home_url(typed: str) -> str:
         return f"http://{host}" if int(port or 80) == 80 else f"http://{host}:{int(port)}"
     if scheme:
         raise SetupFailed(
-            reason=tr("{host} is not on a home network, and plain HTTP would show the files to the internet", host=host)
+            reason=tr(
+                "{host} isn't on a home network, and plain HTTP would expose your files to the internet", host=host
+            )
         )
     return ""
 
@@ -124,9 +126,11 @@ class AddressQuestions:
         meant = self._proposal() if typed == HOME else typed
         url = "" if self._means_https(typed, sells=sells) else home_url(meant)
         if url and sells:
-            raise SetupFailed(reason=tr("a drive that sells needs a public name; for the home network, add --sells no"))
+            raise SetupFailed(
+                reason=tr("selling storage requires a public domain; to use your home network instead, add --sells no")
+            )
         if url and self._flag("tunnel", "no") == "yes":
-            raise SetupFailed(reason=tr("--tunnel needs --domain with the HTTPS name of the tunnel or VPN"))
+            raise SetupFailed(reason=tr("--tunnel requires --domain, set to the HTTPS hostname of your tunnel or VPN"))
         if url:
             self._save_plain(url)
         elif self._is_tunnel(typed, sells=sells):
@@ -146,12 +150,17 @@ class AddressQuestions:
             earlier = host_of(self._before)
         is_at_home = reach_of(self._before) is Reach.HOME
         if sells:
-            question = tr("Host name of the drive, such as drive.example.org")
+            question = tr("Server domain, such as drive.example.org")
             return self._answer("domain", question, "" if is_at_home and self._may_follow else earlier)
         if is_at_home and is_lost(host_of(self._before)):
-            print(tr("Warning: this machine no longer has the address of {earlier}.", earlier=earlier))
+            print(
+                tr(
+                    "Warning: this machine's IP address has changed, so {earlier} no longer points to it.",
+                    earlier=earlier,
+                )
+            )
             earlier = "" if self._may_follow else earlier
-        question = tr("Address of the drive: on your home network, or a public name, or that of your tunnel or VPN")
+        question = tr("Server address (a home network address, a public domain, or your tunnel or VPN hostname)")
         return self._answer("domain", question, earlier or self._proposal())
 
     def _proposal(self) -> str:
@@ -171,7 +180,7 @@ class AddressQuestions:
         is_likely = was_tunnel or ".ts.net" in typed
         if sells or not is_new:
             return self._flag("tunnel", "yes" if was_tunnel else "no") == "yes"
-        question = tr("Does a tunnel or VPN of yours serve this name by HTTPS? (yes, no)")
+        question = tr("Is this hostname served over HTTPS by your own tunnel or VPN? (yes, no)")
         return is_yes(self._answer("tunnel", question, yes_no.word(is_yes=is_likely)), "--tunnel")
 
     def _save_plain(self, url: str) -> None:
@@ -195,7 +204,7 @@ class AddressQuestions:
         if plain_port(config) in own_ports:
             raise SetupFailed(
                 reason=tr(
-                    "the gateway needs port {port} itself; choose another, such as {spare_port}",
+                    "port {port} is reserved for the gateway; choose another port, such as {spare_port}",
                     port=plain_port(config),
                     spare_port=SPARE_PORT,
                 )
@@ -210,7 +219,7 @@ class AddressQuestions:
         host = self._flag("address_for_boxes", earlier if is_chosen else default).lower() or default
         parts = ADDRESS.fullmatch(host)
         if not parts or parts[2] != host:
-            raise SetupFailed(reason=tr("--address-for-boxes must be a host name or an IPv4 address, without a port"))
+            raise SetupFailed(reason=tr("--address-for-boxes must be a hostname or an IPv4 address, without a port"))
         return host
 
     def _save_public(self, domain: str) -> None:
@@ -218,22 +227,26 @@ class AddressQuestions:
         if not HOST_NAME.fullmatch(domain):
             raise _not_a_name()
         if self._flag("address_for_boxes", ""):
-            raise SetupFailed(reason=tr("--address-for-boxes is only for a drive without a public name"))
+            raise SetupFailed(reason=tr("--address-for-boxes can only be used on a server without a public domain"))
         if not takeover.has_nginx():
             _check_ports(80, 443)
         try:
             addresses = sorted({str(found[4][0]) for found in socket.getaddrinfo(domain, 443)})
         except OSError:
             raise SetupFailed(
-                reason=tr("{domain} has no address yet; point it to this server at your registrar", domain=domain)
+                reason=tr(
+                    "{domain} doesn't resolve to an IP address yet; point it to this server at your domain registrar",
+                    domain=domain,
+                )
             ) from None
         if any(map(is_own_address, addresses)):
             print(tr("{domain} points to this server.", domain=domain))
         else:
             print(
                 tr(
-                    "Warning: {domain} points to another machine, {addresses}.\n"
-                    "Unless that one passes its ports on to this server, change the name's address at your registrar.",
+                    "Warning: {domain} points to another machine ({addresses}).\n"
+                    "Unless that machine forwards its ports to this server, update the DNS record at your domain "
+                    "registrar.",
                     domain=domain,
                     addresses=", ".join(addresses),
                 )
@@ -259,7 +272,7 @@ def _authority(typed: str) -> str:
 
 def _not_a_name() -> SetupFailed:
     return SetupFailed(
-        reason=tr("--domain must be a host name in ASCII, such as drive.example.org, or an address on a home network")
+        reason=tr("--domain must be an ASCII hostname, such as drive.example.org, or a home network address")
     )
 
 
@@ -274,7 +287,8 @@ def _check_ports(*ports: int) -> None:
         if program := _rival(port):
             raise SetupFailed(
                 reason=tr(
-                    "{program} uses port {port}; stop it, or follow the manual's Deployment by hand",
+                    "{program} is already using port {port}; stop it, or set up the server by hand (see Deployment in "
+                    "the manual)",
                     program=program,
                     port=port,
                 )

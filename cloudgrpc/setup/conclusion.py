@@ -48,14 +48,14 @@ def show(config: Config, outcome: SetupOutcome) -> None:
     for line in outcome.results:
         print(render.printable(line))
     if config.campay.mode and (outcome.is_first_run or _has_changed(config, outcome, "campay", "web")):
-        print(tr("Give Campay this webhook:  {url}/webhooks/campay", url=config.web.public_url))
+        print(tr("Add this webhook URL in Campay:  {url}/webhooks/campay", url=config.web.public_url))
     if outcome.is_recovery and not config.mail.is_on:
-        print(tr("To sign in again, get a link with:  {command}", command=_sign_in_command(config)))
+        print(tr("To get a new sign-in link, run:  {command}", command=_sign_in_command(config)))
     if not statuses:
-        print(tr("The drive cannot store files yet, because it has no node."))
+        print(tr("The server can't store files yet because it has no storage nodes."))
     has_one_copy = bool(config.cluster.accepted_copies) and _count_working(statuses) == 1
     if has_one_copy:
-        print(tr("Each file has only ONE copy, so it's lost if that disk fails."))
+        print(tr("There's only ONE copy of each file. If the disk it's on fails, the file will be lost."))
     sheet.remind(config)
     nightly_export.remind()
 
@@ -86,20 +86,25 @@ def _show_address(config: Config, outcome: SetupOutcome) -> None:
     local_urls = [other for other in config.web.other_urls if home_address.is_local_url(other)]
     print(tr("CloudGrpc is running at {address}", address=listed([url, *local_urls])))
     if reach is Reach.HOME and is_new and not outcome.is_recovery:
-        print(tr("It opens only at home, without HTTPS. Reserve the address in your router."))
+        print(
+            tr(
+                "It's only available on your home network, without HTTPS. Reserve its IP address in your router's "
+                "settings."
+            )
+        )
     elif reach is Reach.TUNNEL:
         _show_tunnel(config, is_new=is_new)
     elif reach is Reach.PUBLIC:
         _show_public(config, is_new=is_new)
     if config.site.sells and (is_new or not outcome.before.site.sells):
         key_file = HOME / config.data.folder / "secrets/admin.key"
-        print(tr("Your console:  {url}/admin   with the key in {path}", url=url, path=key_file))
+        print(tr("Admin console:  {url}/admin   (sign in with the key in {path})", url=url, path=key_file))
 
 
 def _show_public(config: Config, *, is_new: bool) -> None:
     # `cluster_place` is the host and port for nodes. Each further gateway process takes the next port.
     ports = ", ".join(str(config.cluster_place[1] + offset) for offset in range(config.gateway.processes))
-    print(tr("Open these TCP ports in the firewall:  80, 443, and {ports} for nodes", ports=ports))
+    print(tr("Open these TCP ports in your firewall:  80, 443, and {ports} for nodes", ports=ports))
     # This many gateway processes suit the machine's cores and memory.
     count = gateways.fitting()
     if config.database.host and config.gateway.processes < count:
@@ -114,12 +119,12 @@ def _show_former_hosts(former: str) -> None:
     print(
         tr(
             """
-The drive also answers at {former_address}. Keep that pointing here, because these are tied to it:
-  - links, apps and shells from before the change, and the webhook until you change it at Campay
-  - nodes that are offline, and older ones, which this names:  sudo cloudgrpc admin --status
-  - kit files from before the change; your recovery code stays valid
-Passkeys from before the change no longer work. People sign in by a mailed code, and add new ones.
-When the name has lapsed:  sudo cloudgrpc setup --set 'web.former_hosts=[]'""",
+The server is also still available at {former_address}. Keep that address pointing here, because these depend on it:
+  - links, apps and shells set up before the change, and the webhook until you update it in Campay
+  - offline nodes and older nodes; to list them, run:  sudo cloudgrpc admin --status
+  - recovery kits created before the change (your recovery code is still valid)
+Passkeys created before the change no longer work. Users can sign in with an emailed code and add new ones.
+Once the old domain has expired, run:  sudo cloudgrpc setup --set 'web.former_hosts=[]'""",
             former_address=former,
         )
     )
@@ -129,9 +134,9 @@ def _show_tunnel(config: Config, *, is_new: bool) -> None:
     fault = fault_of_page(config)
     if is_new or fault:
         target = f"http://localhost:{address.plain_port(config)}"
-        print(tr("Let your tunnel or VPN deliver to:  {target}", target=target))
+        print(tr("Point your tunnel or VPN to:  {target}", target=target))
     if fault:
-        print(tr("It does not do that yet: {reason}", reason=fault))
+        print(tr("Your tunnel or VPN isn't reaching the server yet: {reason}", reason=fault))
 
 
 def _next_step(config: Config, outcome: SetupOutcome, *, has_one_copy: bool) -> str:
@@ -143,7 +148,7 @@ def _next_step(config: Config, outcome: SetupOutcome, *, has_one_copy: bool) -> 
         )
     destination = nightly_export.installed()
     if destination and outcome.has_new_export and not outcome.is_recovery:
-        return tr("Next: make the first copy now with:  {command}", command=nightly_export.command(destination))
+        return tr("Next: to make the first export now, run:  {command}", command=nightly_export.command(destination))
     if config.cluster.gateway_host not in {"", outcome.before.cluster.gateway_host, address.host_of(config)}:
         return "\n".join([_way_for_boxes(config), tr("Next: invite a remote node:  sudo cloudgrpc certs invite NAME")])
     if has_one_copy:
@@ -155,7 +160,9 @@ def _next_step(config: Config, outcome: SetupOutcome, *, has_one_copy: bool) -> 
 
 def _way_for_boxes(config: Config) -> str:
     ports = f"{config.program_port}, {config.gateway.port}, {config.cluster_place[1]}"
-    return tr("A box must reach the TCP ports {ports} of {host}.", ports=ports, host=config.cluster.gateway_host)
+    return tr(
+        "Remote nodes must be able to reach {host} on TCP ports {ports}.", ports=ports, host=config.cluster.gateway_host
+    )
 
 
 def _show_next_node(config: Config, taken: set[str]) -> None:
@@ -164,15 +171,15 @@ def _show_next_node(config: Config, taken: set[str]) -> None:
     line = machine.own("certs", "invite", node_id, "--line").strip()
     print(
         tr(
-            "\nFiles are kept on nodes: {copies} for their copies, and one more for the day that one fails.",
+            "\nFiles are stored on nodes. You need {copies} to store the copies, plus a spare in case a node fails.",
             copies=config.cluster.replication_factor,
         )
     )
-    print(tr("Within 15 minutes, run this on a machine with a disk:"))
+    print(tr("Run this command within 15 minutes on a machine that has a disk:"))
     print(f"  {line}")
     if config.cluster.gateway_host:
         print(_way_for_boxes(config))
-    print(tr("For each further node, get such a line with:  sudo cloudgrpc certs invite NAME"))
+    print(tr("To get a command for each additional node, run:  sudo cloudgrpc certs invite NAME"))
 
 
 def _sign_in_command(config: Config) -> str:
@@ -185,12 +192,12 @@ def _show_first_account(config: Config) -> None:
     command = _sign_in_command(config)
     link = json.loads(machine.ask_own("admin", "sign-in-link", email, "--json") or "{}")
     if "url" not in link:
-        print(tr("\nOnce the drive has a node, get your own account with:  {command}", command=command))
+        print(tr("\nOnce the server has a node, create your own account by running:  {command}", command=command))
         return
     ACCOUNT_DUE.unlink()
     if not sys.stdout.isatty():
-        print(tr("\nYour account is {email}. To sign in, get a link with:  {command}", email=email, command=command))
+        print(tr("\nYour account is {email}. To get a sign-in link, run:  {command}", email=email, command=command))
         return
-    print(tr("Next: scan this with your phone to sign in, or open the link. It works once."))
+    print(tr("Next: to sign in, scan this QR code with your phone or open the link. It can only be used once."))
     print(qr_code.for_terminal(link["url"], has_colors=True))
     print(link["url"])

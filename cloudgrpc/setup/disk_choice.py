@@ -38,9 +38,9 @@ def choose_own_folders(folders: Sequence[Path], secrets: DriveSecrets, note: Cal
         if is_own:
             own_folders.append(folder)
         elif own_id:
-            note(tr("Ignoring {folder}, because it belongs to another installation.", folder=folder))
+            note(tr("Skipping {folder} because it belongs to another installation.", folder=folder))
         else:
-            note(tr("Ignoring {folder}, because this recovery code or kit doesn't open its backups.", folder=folder))
+            note(tr("Skipping {folder} because this recovery code or kit can't unlock its backups.", folder=folder))
     return own_folders
 
 

@@ -30,7 +30,7 @@ def add_steps(plan: machine.Plan, new_nodes: Sequence[local_nodes.NewNode]) -> N
         release = machine.RELEASES.folder_for(machine.own_release())
         copy = folder / heirs_note.PROGRAM_FOLDER
         if not node.missing_mount(folder) and _is_outdated(copy, release):
-            words = tr("keep this program in {path}, for heirs", path=copy)
+            words = tr("save a copy of CloudGrpc in {path} for your heirs", path=copy)
             plan.add(words, partial(_copy, release, copy))
 
 
@@ -62,4 +62,4 @@ def _copy(release: Path, copy: Path) -> None:
         machine.write(copy / RELEASE_FILE, release.name.encode())
     except (OSError, LocalFile):
         shutil.rmtree(staging, ignore_errors=True)
-        print(tr("Warning: {path} could not be written. Check that disk, and run setup again.", path=copy))
+        print(tr("Warning: couldn't write to {path}. Check the disk, then run setup again.", path=copy))

@@ -66,9 +66,9 @@ def set_up(args: argparse.Namespace) -> None:
     page then does not open, an nginx that Caddy has replaced is started again. Raises: SetupFailed, UsageWrong.
     """
     if args.moved and not args.recover:
-        raise UsageWrong(reason=tr("--moved needs --recover"))
+        raise UsageWrong(reason=tr("--moved requires --recover"))
     if args.lost and not args.recover:
-        raise UsageWrong(reason=tr("--lost needs --recover"))
+        raise UsageWrong(reason=tr("--lost requires --recover"))
     kit = sheet.open_kit(args.recover) if args.recover else {}
     # Caddy's site is the last file that the first run writes.
     is_first_run = not (SITE.exists() or REMOVED_SITE.exists())
@@ -91,10 +91,11 @@ def set_up(args: argparse.Namespace) -> None:
     # Caddy's package may still bring a Caddyfile of its own.
     if _caddyfile(config) != machine.read(CADDYFILE):
         proxy.add(
-            tr("add its import and options to {caddyfile}", caddyfile=CADDYFILE), partial(_write_caddyfile, config)
+            tr("add CloudGrpc's import line and options to {caddyfile}", caddyfile=CADDYFILE),
+            partial(_write_caddyfile, config),
         )
-    first = [] if gateways.has_run() else [tr("create what is missing of secrets and authority")]
-    restore = [tr("restore the newest backup from the nodes")] if args.recover else []
+    first = [] if gateways.has_run() else [tr("create any missing secrets, and a certificate authority if needed")]
+    restore = [tr("restore the latest backup from the nodes")] if args.recover else []
     plan.summary += [*restore, *proxy.summary]
     if not plan.confirm(args, [*first, *restore, *(words for words, _ in proxy.steps)], is_brief=True):
         return
@@ -121,7 +122,7 @@ def set_up(args: argparse.Namespace) -> None:
     proxy.apply()
     machine.start("caddy.service", SITE, CADDYFILE, RESTART_FILE, again="reload-or-restart")
     if local_nodes.check_drive(config, is_recovery=outcome.is_recovery):
-        outcome.results.append(tr("A test file was stored and read back."))
+        outcome.results.append(tr("A test file was stored and read back successfully."))
     outcome.results += plan.results
     sheet.offer(config, is_asking=not args.yes)
     if address.reach_of(config) is Reach.PUBLIC:
@@ -142,13 +143,13 @@ def _plan(
     plan.program()
     if config.database.host == interview.LOCAL_SOCKET and not (RECORDS / "postgresql").exists():
         plan.packages({"pg_ctlcluster": "postgresql"})
-        plan.add(tr("create the role and the database {user} in PostgreSQL", user=USER), _create_database)
-        plan.announce(tr("create a database in PostgreSQL"))
+        plan.add(tr("create the PostgreSQL role and database {user}", user=USER), _create_database)
+        plan.announce(tr("create a PostgreSQL database"))
     if is_first_run:
-        plan.announce(tr("serve it at {address}", address=config.web.public_url))
+        plan.announce(tr("make the server available at {address}", address=config.web.public_url))
     elif changes := settings.change_summary():
         plan.summary += changes
-        plan.results.append(tr("The new settings are in use."))
+        plan.results.append(tr("The new settings have been applied."))
     plan.file(settings_file.PATH, settings.text, is_private=True, details=settings.changes())
     plan.file(DOTENV, settings.dotenv, is_private=True)
     local_name.add_step(plan, settings)
@@ -164,7 +165,7 @@ def _plan(
 
 
 def _finish_public(config: Config, outcome: conclusion.SetupOutcome, *, had_nginx: bool) -> None:
-    is_open = machine.wait_for(tr("Waiting for the certificate …"), lambda: not fault_of_page(config), CERTIFICATE_S)
+    is_open = machine.wait_for(tr("Waiting for the certificate…"), lambda: not fault_of_page(config), CERTIFICATE_S)
     if is_open:
         machine.note_finished("setup")
     conclusion.show(config, outcome)
@@ -172,7 +173,8 @@ def _finish_public(config: Config, outcome: conclusion.SetupOutcome, *, had_ngin
         if had_nginx:
             takeover.return_to_nginx()
         advice = tr(
-            "check that the name points here and that ports 80 and 443 are open, and read: sudo journalctl -u caddy"
+            "check that the domain points to this server and that ports 80 and 443 are open; for details, run: sudo "
+            "journalctl -u caddy"
         )
         raise SetupFailed(reason=f"{fault_of_page(config)}; {advice}")
 
@@ -180,8 +182,8 @@ def _finish_public(config: Config, outcome: conclusion.SetupOutcome, *, had_ngin
 def _finish_plain(config: Config, outcome: conclusion.SetupOutcome) -> None:
     """Check the page on this machine, because the operator may arrange her tunnel or her names only afterwards."""
     url = f"http://127.0.0.1:{address.plain_port(config)}"
-    if not machine.wait_for(tr("Waiting for the page …"), lambda: not fault_of_page(config, url), START_S):
-        advice = tr("read why with: sudo journalctl -u caddy")
+    if not machine.wait_for(tr("Waiting for the web app…"), lambda: not fault_of_page(config, url), START_S):
+        advice = tr("for details, run: sudo journalctl -u caddy")
         raise SetupFailed(reason=f"{fault_of_page(config, url)}; {advice}")
     machine.note_finished("setup")
     conclusion.show(config, outcome)
@@ -233,7 +235,7 @@ def _site(config: Config, acme_url: str | None) -> str:
     earlier = re.search(r"(?m)^\s*ca (\S+)$", machine.read(SITE) or machine.read(REMOVED_SITE))
     acme_url = acme_url or (earlier[1] if earlier else LETS_ENCRYPT)
     if not re.fullmatch(r"(?a)https://[\w.:/-]+", acme_url):
-        raise SetupFailed(reason=tr("--acme-url must be an address that begins with https://"))
+        raise SetupFailed(reason=tr("--acme-url must be a URL that starts with https://"))
     return site_text(config, acme_url)
 
 
@@ -285,7 +287,7 @@ def _create_database() -> None:
     machine.run("systemctl", "start", "postgresql.service")
     as_postgres: dict[str, Any] = {"user": "postgres", "group": "postgres", "cwd": "/"}
     machine.wait_for(
-        tr("Waiting for {program} …", program="PostgreSQL"),
+        tr("Waiting for {program}…", program="PostgreSQL"),
         lambda: not machine.attempt("pg_isready", **as_postgres).returncode,
         START_S,
     )

@@ -56,7 +56,7 @@ def plan_repair(plan: machine.Plan) -> None:
     """Plan to repair the lines of release 0.6.0 that stop the boot."""
     text = machine.read(FSTAB)
     if repaired(text) != text:
-        words = tr("repair a line in {fstab} that would stop this machine from booting", fstab=FSTAB)
+        words = tr("repair a line in {fstab} that would prevent this machine from booting", fstab=FSTAB)
         new_lines = [line for line in repaired(text).splitlines() if line not in text.splitlines()]
         plan.add("\n    ".join([words, *new_lines]), partial(_edit, repaired))
         plan.announce(words, tr("A line in {fstab} was repaired.", fstab=FSTAB))
@@ -67,7 +67,7 @@ def plan_owner(plan: machine.Plan, point: Path, owner: tuple[int, int]) -> None:
     text = repaired(machine.read(FSTAB))
     change = partial(with_owner, point=point, owner=owner)
     if change(text) != text:
-        plan.add(tr("name the owner of {folder} in {fstab}", folder=point, fstab=FSTAB), partial(_edit, change))
+        plan.add(tr("set the owner of {folder} in {fstab}", folder=point, fstab=FSTAB), partial(_edit, change))
 
 
 def line_for(mount: Mount, uuid: str, owner: tuple[int, int] | None = None) -> str:

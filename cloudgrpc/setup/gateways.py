@@ -68,8 +68,10 @@ def start_in_turn(config: Config, *inputs: Path) -> None:
     a warning is printed.
     """
     machine.start(FIRST, *inputs, machine.UNITS / FIRST)
-    if not machine.wait_for(tr("Waiting for the gateway …"), recovery.status, START_S):
-        raise SetupFailed(reason=tr("the gateway does not answer; read why with: sudo journalctl -u cloudgrpc-gateway"))
+    if not machine.wait_for(tr("Waiting for the gateway…"), recovery.status, START_S):
+        raise SetupFailed(
+            reason=tr("the gateway isn't responding; for details, run: sudo journalctl -u cloudgrpc-gateway")
+        )
     if further(config):
         _wait_in_service(config, 1)
     for number, service in enumerate(further(config), start=2):
@@ -91,9 +93,14 @@ def stop_all() -> None:
 def _wait_in_service(config: Config, number: int) -> None:
     """Wait until the proxy sends requests to a gateway. Only warn if it does not, because the others serve."""
     if not machine.wait_for(
-        tr("Waiting for gateway {number} …", number=number), lambda: number not in idle_gateways(config), NODES_S
+        tr("Waiting for gateway {number}…", number=number), lambda: number not in idle_gateways(config), NODES_S
     ):
-        print(tr("Gateway {number} gets no requests yet. See why with: sudo cloudgrpc doctor", number=number))
+        print(
+            tr(
+                "Gateway {number} isn't receiving requests yet. To find out why, run: sudo cloudgrpc doctor",
+                number=number,
+            )
+        )
 
 
 def further(config: Config) -> list[str]:

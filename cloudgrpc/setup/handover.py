@@ -39,11 +39,11 @@ def before_setup(args: argparse.Namespace) -> bool:
     if not is_due(revives_gateway=revives_gateway):
         return True
     if args.dry_run:
-        print(tr("This would first do as: cloudgrpc upgrade"))
+        print(tr("Setup would first run: cloudgrpc upgrade"))
         return True
     exit_code = hand_over(machine.own_release(), args, revives_gateway=revives_gateway)
     if exit_code:
-        raise SetupFailed(reason=tr("the services cannot be brought to this release; the lines above say why"))
+        raise SetupFailed(reason=tr("couldn't upgrade the services to this release; see the output above for details"))
     # The upgrade is still due if the operator has declined it.
     return not is_due(revives_gateway=revives_gateway)
 

@@ -176,7 +176,7 @@ class Interview:
     def _name(self) -> None:
         """Ask for the drive's name. The sender name of mails follows it, unless the operator has chosen another."""
         config = self._current()
-        if name := self._answer("name", tr("Name of the drive on its pages"), config.site.name or "CloudGrpc"):
+        if name := self._answer("name", tr("Site name, shown in the web app"), config.site.name or "CloudGrpc"):
             self._settings.put("site", name=name)
             if config.mail.sender_name == (config.site.name or "CloudGrpc"):
                 self._settings.put("mail", sender_name=name)
@@ -186,9 +186,9 @@ class Interview:
         """Ask for the operator's e-mail address, which becomes the first one for alerts."""
         config = self._current()
         first, *others = config.alerts.emails or [""]
-        question = tr("Your e-mail address, for alerts")
+        question = tr("Your email address, for alerts")
         if self._is_new and not config.site.sells:
-            question = tr("Your e-mail address, which names your account")
+            question = tr("Email address for your account")
         self._settings.put("alerts", emails=[self._answer("email", question, first), *others])
         self._check("[alerts]")
 
@@ -216,7 +216,9 @@ class Interview:
         if (host, port) != (mail.host, mail.port):
             self._settings.put("mail", host=host, port=port, security=mail_ports.security_of(host, port))
         user = self._answer(
-            "mail_user", tr("User on {host} ({dash} for a relay without one)", host=host, dash=NONE), mail.user
+            "mail_user",
+            tr("Username for {host} ({dash} for a relay that doesn't need one)", host=host, dash=NONE),
+            mail.user,
         )
         self._settings.put("mail", user=user)
         if user:
@@ -224,13 +226,13 @@ class Interview:
                 "mail", "password", tr("Password (for Gmail, an app password, which needs 2-Step Verification)")
             )
         default = mail.sender or (user if "@" in user and not checks_integrations.is_login(user) else "")
-        sender = self._answer("mail_sender", tr("Sender address, which your mail service must have verified"), default)
+        sender = self._answer("mail_sender", tr("Sender address (must be verified with your email provider)"), default)
         if sender != user or mail.sender:
             self._settings.put("mail", sender=sender)
         config = self._check("[mail]")
         if not config.mail.is_on:
             raise SetupFailed(
-                reason=tr("people sign in by mail, so it needs --mail-user, or a relay and --mail-sender")
+                reason=tr("users sign in by email, so you must set --mail-user, or use a relay and set --mail-sender")
             )
         with self._only_warning("[mail]"):
             self._try_mail(config)
@@ -263,49 +265,58 @@ class Interview:
         code = f"{secrets.randbelow(10**6):06}"
         if email and checks_integrations.is_login(config.mail.sender or config.mail.user):
             raise SetupFailed(
-                reason=tr("mails from the relay's login never arrive; --mail-sender must be your address")
+                reason=tr(
+                    "emails sent from the relay's login address won't be delivered; set --mail-sender to your own "
+                    "email address"
+                )
             )
         if fault := fault_of(config.mail, email, code, partial(compose_test, language=reader().language)):
             advice = checks_integrations.mail_advice(fault).rstrip(".")
-            raise SetupFailed(reason=tr("no mail could be sent: {reason}. {advice}", reason=fault, advice=advice))
+            raise SetupFailed(reason=tr("couldn't send email: {reason}. {advice}", reason=fault, advice=advice))
         if email:
             print(
                 tr(
-                    "A test mail went to {email}. Look for it, also in the spam folder: the codes take the same way.",
+                    "A test email was sent to {email}. Check your inbox and spam folder. Sign-in codes will be sent "
+                    "the same way.",
                     email=email,
                 )
             )
         while self._answers.is_asking:
-            typed = ask(tr("The code in its subject ({dash} if it does not come): ", dash=NONE)).strip()
+            typed = ask(tr("Code from the email's subject line ({dash} if it doesn't arrive): ", dash=NONE)).strip()
             if typed == code:
                 break
             if typed == NONE:
-                raise SetupFailed(reason=tr("the mail was accepted but lost; verify the sender at your mail service"))
-            print(tr("That is not the code of the last test mail."))
+                raise SetupFailed(
+                    reason=tr(
+                        "the email was accepted but not delivered; verify the sender address with your email provider"
+                    )
+                )
+            print(tr("That code doesn't match the one in the latest test email."))
 
     def _mail_limit(self) -> None:
         earlier = self._current().limits.codes_per_day
-        question = tr("Mails a day, a little below your mail service's limit (Gmail 500, Brevo for free 300)")
+        question = tr("Maximum emails per day, slightly below your provider's limit (Gmail: 500, Brevo free plan: 300)")
         answer = self._answer("mails_per_day", question, str(earlier))
         if not re.fullmatch(r"[1-9][0-9]{0,8}|1000000000", answer):
-            raise SetupFailed(reason=tr("--mails-per-day must be a whole number above 0"))
+            raise SetupFailed(reason=tr("--mails-per-day must be a whole number greater than 0"))
         if int(answer) != earlier:
             self._settings.put("limits", codes_per_day=int(answer))
 
     def _webhook(self) -> None:
         question = tr(
-            "Webhook that gets the alerts also when mail fails, such as https://ntfy.sh/TOPIC ({dash} for none)",
+            "Webhook URL for getting alerts even if email fails, such as https://ntfy.sh/TOPIC ({dash} for none)",
             dash=NONE,
         )
         if url := self._address("webhook_url", question):
             if not any(one.startswith("alerts.webhook_format=") for one in self._flags["set"]):
                 self._settings.put("alerts", webhook_format=WEBHOOK_FORMATS.get(url.split("/")[2], "ntfy"))
-            alert_hooks.post(self._current().alerts, "Test", tr("The alerts of your drive will come here."))
-            print(tr("A test message went to the webhook."))
+            alert_hooks.post(self._current().alerts, "Test", tr("Alerts from your server will appear here."))
+            print(tr("A test message was sent to the webhook."))
 
     def _ping(self) -> None:
         question = tr(
-            "Address of a watcher, such as healthchecks.io, that tells you of a dead server ({dash} for none)",
+            "URL of a monitoring service, such as healthchecks.io, that alerts you if the server goes down ({dash} "
+            "for none)",
             dash=NONE,
         )
         if self._address("ping_url", question):
@@ -331,24 +342,24 @@ class Interview:
             if self._flags["campay_user"] or self._flags["photo_prices"] == "yes":
                 # Without this, a person would be shown the error again and again.
                 self._flags |= {"campay_user": None, "photo_prices": None}
-                raise SetupFailed(reason=tr("--campay-user and --photo-prices are only for Cameroon and XAF"))
+                raise SetupFailed(reason=tr("--campay-user and --photo-prices are only available for Cameroon and XAF"))
             return
         earlier = self._current().campay.username
         user = self._answer(
-            "campay_user", tr("User name of your Campay app ({dash} to sell without Campay)", dash=NONE), earlier
+            "campay_user", tr("Campay app username ({dash} to sell without Campay)", dash=NONE), earlier
         )
         if user or earlier:
             self._settings.put("campay", username=user)
         if user:
             self._settings.put_missing("campay", base_url=LIVE_CAMPAY)
-            self._secret("campay", "password", tr("Its password"))
-            self._secret("campay", "webhook_key", tr("Its webhook key"))
+            self._secret("campay", "password", tr("Campay app password"))
+            self._secret("campay", "webhook_key", tr("Campay webhook key"))
             config = self._check("[campay]")
             with self._only_warning("[campay]"):
                 _judge(checks_integrations.look_at_campay(config))
         if not self._settings.has("payments", "tiers") and (self._flags["photo_prices"] or (user and not earlier)):
             question = tr(
-                "Also sell 10, 50 and 200 GB by month and year, at example prices that you can change (yes, no)"
+                "Also sell monthly and yearly 10, 50 and 200 GB plans, at example prices you can change? (yes, no)"
             )
             if yes_no.read(self._answer("photo_prices", question, yes_no.word(is_yes=False))):
                 tiers = [*self._current().payments.tiers, *EXAMPLE_TIERS]
@@ -369,7 +380,7 @@ class Interview:
         if self._flags["postgres"] is None and (has_data or self._before.database.host):
             return
         question = tr(
-            "PostgreSQL: {local}, or its URL ({dash} for the built-in database, enough for one server)",
+            "PostgreSQL: {local} or a database URL ({dash} for the built-in database, which is enough for one server)",
             local=LOCAL,
             dash=NONE,
         )
@@ -390,7 +401,9 @@ class Interview:
             and (now.host, now.name) != (before.host, before.name)
         ):
             raise SetupFailed(
-                reason=tr("this drive has a database; move it with: sudo cloudgrpc admin migrate-database")
+                reason=tr(
+                    "this server already has a database; to migrate it, run: sudo cloudgrpc admin migrate-database"
+                )
             )
         if answer not in {"", LOCAL}:
             _judge(checks_database.look(self._check("[database]")))
@@ -410,7 +423,8 @@ class Interview:
             print(
                 render.printable(
                     tr(
-                        "Warning: {reason}. Going on; mend {section} later with: sudo cloudgrpc setup",
+                        "Warning: {reason}. Continuing anyway. To fix the {section} settings later, run: sudo "
+                        "cloudgrpc setup",
                         reason=error.reason,
                         section=section,
                     )
@@ -443,7 +457,7 @@ def _refusal(error: CloudError) -> str:
     """Word an error for a person who is asked again, and so must not read that the set-up has ended."""
     if not isinstance(error, SetupFailed):
         return say(error)
-    return tr("That does not work: {reason}.", reason=error.reason)
+    return tr("That didn't work: {reason}.", reason=error.reason)
 
 
 def _judge(findings: Iterable[Finding]) -> None:

@@ -32,12 +32,14 @@ def add_step(plan: machine.Plan, settings: SettingsFile) -> None:
         return
     name = avahi.announced_name()
     if not name or _other_urls(config, name) != list(config.web.other_urls):
-        words = tr("give the drive a lasting name on the home network, with the package {package}", package=AVAHI)
+        words = tr(
+            "use the {package} package to give the server a permanent hostname on your home network", package=AVAHI
+        )
         plan.add(words, partial(_publish, settings))
     if not shutil.which(AVAHI):
         plan.package_names.append(AVAHI)
     for change in home_address.name_concerns(config):
-        plan.announce(tr("try to get the name {name} back", name=change.former))
+        plan.announce(tr("try to reclaim the hostname {name}", name=change.former))
 
 
 def _publish(settings: SettingsFile) -> None:
@@ -47,12 +49,12 @@ def _publish(settings: SettingsFile) -> None:
             machine.run("systemctl", "restart", SERVICE)
         name = _start_avahi()
     except SetupFailed as error:
-        print(tr("Warning: the drive gets no lasting name: {reason}.", reason=error.reason))
+        print(tr("Warning: couldn't give the server a permanent hostname: {reason}.", reason=error.reason))
         return
     for change in home_address.name_concerns(settings.load()):
         print(
             tr(
-                "Warning: {former} is no longer this machine's name. Use {present} in your browsers and apps.",
+                "Warning: this machine's hostname is no longer {former}. Use {present} in your browsers and apps.",
                 former=change.former,
                 present=change.present,
             )
@@ -66,9 +68,9 @@ def _start_avahi() -> str:
     if not shutil.which(AVAHI):
         machine.install_packages([AVAHI])
     machine.run("systemctl", "enable", "--now", SERVICE)
-    name = machine.wait_for(tr("Waiting for {program} …", program="Avahi"), avahi.announced_name, START_S)
+    name = machine.wait_for(tr("Waiting for {program}…", program="Avahi"), avahi.announced_name, START_S)
     if not name:
-        raise SetupFailed(reason=tr("Avahi does not answer"))
+        raise SetupFailed(reason=tr("Avahi isn't responding"))
     return name
 
 

@@ -104,7 +104,7 @@ def check_not_swapped(stores: Sequence[Path]) -> None:
         if os.path.isfile(store.parent / other.name / "identity.json"):  # noqa: PTH113 - never raises
             raise SetupFailed(
                 reason=tr(
-                    "the disk at {folder} belongs at {right_folder}; unmount it, and mount it there",
+                    "the disk at {folder} should be mounted at {right_folder}; unmount it, then mount it there",
                     folder=store.parent,
                     right_folder=other.parent,
                 )
@@ -130,9 +130,9 @@ def ask(
     free, remarks = _free_disks(folders, export_point)
     proposal = disks.proposed(free, taken)
     _list(folders, free, remarks)
-    question = tr("Disks for the files, by their folders (- for none)")
+    question = tr("Disks to store files on (enter their folders, or - for none)")
     if folders:
-        question = tr("Further disks for the files, by their folders (- for none)")
+        question = tr("Additional disks to store files on (enter their folders, or - for none)")
     suggested = {Default.PROPOSAL: proposal, Default.EMPTY_DISKS: empty_disks(export_point), Default.NONE: []}[default]
     typed = answer("disks", question, ", ".join(str(disk.folder) for disk in suggested))
     names = typed.replace(",", " ").split()
@@ -156,7 +156,7 @@ def find_earlier(kit: dict[str, bytes]) -> list[NewNode]:
             continue
         cluster_id = FolderReader(store).cluster_id()
         if not cluster_id:
-            print(render.printable(tr("Warning: {folder} can't be read, so it's skipped.", folder=store)))
+            print(render.printable(tr("Warning: skipping {folder} because it can't be read.", folder=store)))
             continue
         # du goes on after an error, and still prints the total of what it could read.
         usage = machine.attempt("du", "-sxB1", str(store))
@@ -164,7 +164,10 @@ def find_earlier(kit: dict[str, bytes]) -> list[NewNode]:
         is_damaged = usage.returncode != 0
         if is_damaged:
             print(
-                tr("Warning: the disk at {folder} is damaged. Continuing with what can be read.", folder=store.parent)
+                tr(
+                    "Warning: the disk at {folder} is damaged. Continuing with the data that's still readable.",
+                    folder=store.parent,
+                )
             )
         found[node_id] = NewNode(node_id, disks.at(store.parent), cluster_id, stored_bytes, is_damaged)
     return list(found.values())
@@ -203,7 +206,7 @@ def add_steps(plan: machine.Plan, new: Sequence[NewNode]) -> None:
             node.plan_disk(plan, one.node_id, store)
         if one.cluster_id:
             # The services' user may have another number on this machine.
-            words = tr("take over the chunks in {folder}", folder=store)
+            words = tr("use the existing chunks in {folder}", folder=store)
             run = machine.attempt if one.is_damaged else machine.run
             plan.add(words, partial(run, "chown", "-RhP", f"{USER}:{USER}", str(store)))
         else:
@@ -265,7 +268,11 @@ def check_drive(config: Config, *, is_recovery: bool) -> bool:
         print(render.printable(str(error.reason)))
         is_working = False
     if not is_working:
-        raise SetupFailed(reason=tr("the drive cannot store and read a file; see why with: sudo cloudgrpc doctor"))
+        raise SetupFailed(
+            reason=tr(
+                "the server couldn't store and read back a test file; to find out why, run: sudo cloudgrpc doctor"
+            )
+        )
     return True
 
 
@@ -334,9 +341,9 @@ def _look(skipped: Path | None = None) -> tuple[list[Disk], list[str]]:
         except SetupFailed as error:
             # A partition such as /home beside the system is no further disk.
             if disks.devices_of(mount).isdisjoint(usable[0].devices):
-                remarks.append(tr("Not offered: {reason}.", reason=error.reason))
+                remarks.append(tr("Unavailable: {reason}.", reason=error.reason))
     remarks += [
-        tr("Not offered: /dev/{device} is not mounted. Mount it below /mnt, and run setup again.", device=device)
+        tr("Unavailable: /dev/{device} isn't mounted. Mount it under /mnt, then run setup again.", device=device)
         for device in disks.unmounted_devices()
     ]
     return usable, remarks
@@ -351,14 +358,14 @@ def _checked(folder: Path) -> Disk:
     if mount.kind in disks.FOREIGN_TYPES:
         raise SetupFailed(
             reason=tr(
-                "{folder} has the file system {file_system}; a node needs one of Linux, such as ext4",
+                "{folder} uses the {file_system} file system, but a node needs a Linux file system, such as ext4",
                 folder=folder,
                 file_system=mount.kind,
             )
         )
     if mount.kind in disks.MEMORY_TYPES:
         raise SetupFailed(
-            reason=tr("{folder} is in memory and not on a disk, so a restart would empty it", folder=folder)
+            reason=tr("{folder} is in memory, not on a disk, so a reboot would erase its contents", folder=folder)
         )
     if not mount.is_writable:
         raise SetupFailed(reason=tr("{folder} is read-only", folder=folder))
@@ -373,7 +380,8 @@ def _check_apart(chosen: Sequence[Disk], taken: Sequence[Disk]) -> None:
         if disk not in separate:
             raise SetupFailed(
                 reason=tr(
-                    "{folder} is on the same disk as another node, so both would fail together", folder=disk.folder
+                    "{folder} is on the same disk as another node, so a disk failure would affect both",
+                    folder=disk.folder,
                 )
             )
 
@@ -383,7 +391,11 @@ def _named(chosen: Sequence[Disk], used_ids: set[str]) -> list[NewNode]:
     earlier = [store for disk in chosen for store in sorted(disk.folder.glob(f"{node.STORE}*"))]
     for store in earlier:
         print(
-            tr("Warning: {folder} is from an earlier drive. To bring that back instead, use --recover.", folder=store)
+            tr(
+                "Warning: {folder} belongs to a previous installation. To recover that installation instead, use "
+                "--recover.",
+                folder=store,
+            )
         )
     used_ids = used_ids | {store.name.removeprefix(node.STORE) for store in earlier}
     names = (f"local{number}" for number in itertools.count(1))
@@ -392,24 +404,26 @@ def _named(chosen: Sequence[Disk], used_ids: set[str]) -> list[NewNode]:
 
 
 def _list(folders: dict[str, Path], free: Sequence[Disk], remarks: Sequence[str]) -> None:
-    lines = [tr("Disks of this machine:")]
+    lines = [tr("Disks on this machine:")]
     lines += [tr("  {folder}: used by {name}", folder=one, name=name) for name, one in folders.items()]
     for disk in free:
         size = language.reader().size(disk.capacity_bytes)
         if disk.is_system:
-            lines.append(tr("  {folder}: {size} for files, the system's disk", folder=disk.folder, size=size))
+            lines.append(tr("  {folder}: {size} available for files (system disk)", folder=disk.folder, size=size))
         else:
-            lines.append(tr("  {folder}: {size} for files", folder=disk.folder, size=size))
+            lines.append(tr("  {folder}: {size} available for files", folder=disk.folder, size=size))
     for line in [*lines, *remarks]:
         print(render.printable(line))
 
 
 def _describe_replacement(folder: Path, *, has_other_disk: bool) -> str:
     if has_other_disk:
-        return tr("The new disk at {folder} works. Your files are being copied to it in the background.", folder=folder)
+        return tr(
+            "The new disk at {folder} is working. Your files are being copied to it in the background.", folder=folder
+        )
     return tr(
-        "The new disk at {folder} works, but no other disk in this machine has your earlier files."
-        " See what is missing with:  sudo cloudgrpc admin check",
+        "The new disk at {folder} is working, but no other disk in this machine has your existing files. To see "
+        "what's missing, run:  sudo cloudgrpc admin check",
         folder=folder,
     )
 
@@ -434,7 +448,7 @@ def _plan_mounting(plan: machine.Plan, folder: Path) -> None:
     if not fstab.plan_mount(plan, mount):
         print(
             tr(
-                "Warning: {mount_point} is not in {fstab}. After a restart, its node waits until it is mounted.",
+                "Warning: {mount_point} isn't in {fstab}. After a reboot, its node will wait until you mount it.",
                 mount_point=mount.point,
                 fstab=FSTAB,
             )

@@ -48,14 +48,20 @@ def check() -> None:
     outside the folders in HIDDEN, which systemd's sandbox hides from the services. Raises: SetupFailed.
     """
     if not (shutil.which("systemctl") and shutil.which("apt-get")):
-        raise SetupFailed(reason=tr("it needs Debian or Ubuntu with systemd; the manual's Deployment has other ways"))
+        raise SetupFailed(
+            reason=tr(
+                "this command requires Debian or Ubuntu with systemd; for other options, see Deployment in the manual"
+            )
+        )
     if os.geteuid():
-        raise SetupFailed(reason=tr("it needs root; put sudo before the command"))
+        raise SetupFailed(reason=tr("this command must be run as root; run it again with sudo"))
     source = own_release()
     is_frozen = getattr(sys, "frozen", False)
     is_hidden = any(Path(file).resolve().is_relative_to(top) for file in (sys.executable, __file__) for top in HIDDEN)
     if not is_frozen and (is_hidden or source.name != PROGRAM.name):
-        raise SetupFailed(reason=tr("a service cannot run this copy of the program; in a clone, use scripts/run.py"))
+        raise SetupFailed(
+            reason=tr("this copy of CloudGrpc can't be run as a service; in a Git clone, use scripts/run.py")
+        )
 
 
 @dataclass
@@ -89,7 +95,7 @@ class Plan:
 
     def packages(self, by_program: Mapping[str, str]) -> None:
         if names := [package for program, package in by_program.items() if not shutil.which(program)]:
-            self.add(tr("install the packages {names}", names=", ".join(names)), partial(install_packages, names))
+            self.add(tr("install packages: {names}", names=", ".join(names)), partial(install_packages, names))
             self.package_names += names
 
     def optional_package(self, name: str, words: str) -> None:
@@ -100,12 +106,12 @@ class Plan:
     def program(self) -> None:
         """Add the services' user, and put this program where the units expect it."""
         if not (RECORDS.is_dir() and HOME.is_dir() and _has_user() and HOME.owner() == USER):
-            self.add(tr("create the user {user} with {folder}", user=USER, folder=HOME), _create_user)
+            self.add(tr("create the user {user} with the home folder {folder}", user=USER, folder=HOME), _create_user)
         if not is_installed():
-            self.add(tr("install this program as {program}", program=PROGRAM), _place_program)
-            self.announce(tr("install CloudGrpc, and start it whenever this machine starts"))
+            self.add(tr("install CloudGrpc as {program}", program=PROGRAM), _place_program)
+            self.announce(tr("install CloudGrpc and start it automatically at boot"))
         if not os.path.lexists(ON_PATH):
-            self.add(tr("link {path} to it", path=ON_PATH), partial(ON_PATH.symlink_to, PROGRAM))
+            self.add(tr("create a link to CloudGrpc at {path}", path=ON_PATH), partial(ON_PATH.symlink_to, PROGRAM))
 
     def confirm(self, args: argparse.Namespace, later: Sequence[str] = (), *, is_brief: bool = False) -> bool:
         """Show the changes, and return whether to make them. `later`: those that the caller makes itself.
@@ -113,7 +119,7 @@ class Plan:
         `is_brief`: show only the summary, unless this is a dry run.
         """
         lines = [*(words for words, _ in self.steps), *later]
-        heading = tr("\nThis will:") if lines else tr("\nNo file needs a change.")
+        heading = tr("\nThis will:") if lines else tr("\nNo files need to be changed.")
         if lines and is_brief and not args.dry_run:
             heading = tr("\nThis will (add --dry-run to see the details):")
             packages = [tr("install {names}", names=listed(self.package_names))] if self.package_names else []
@@ -121,7 +127,7 @@ class Plan:
         print(heading)
         for line in "".join(f"  {words}\n" for words in lines).splitlines():
             print(render.printable(line))
-        return not args.dry_run and (args.yes or not lines or terminal.confirm_change(tr("Go on?")))
+        return not args.dry_run and (args.yes or not lines or terminal.confirm_change(tr("Continue?")))
 
     def apply(self) -> None:
         for _, step in self.steps:
@@ -251,7 +257,7 @@ def showing(message: str) -> Iterator[None]:
 def wait_for_service(service: str, look: Callable[[], object], patience_s: float) -> bool:
     """Do as `wait_for`, but give up when the service has ended."""
     wait_for(
-        tr("Waiting for {program} …", program=service),
+        tr("Waiting for {program}…", program=service),
         lambda: look() or attempt("systemctl", "is-active", service).returncode,
         patience_s,
     )
@@ -325,7 +331,7 @@ def install_packages(names: Sequence[str]) -> None:
     environment = {**os.environ, "DEBIAN_FRONTEND": "noninteractive"}
     # apt waits for its lock, because a new server is often still updating itself.
     patience = "DPkg::Lock::Timeout=300"
-    with showing(tr("Installing {names} …", names=", ".join(names))):
+    with showing(tr("Installing {names}…", names=", ".join(names))):
         run("apt-get", "update", env=environment)
         run("apt-get", "-o", patience, "install", "--yes", "--no-install-recommends", *names, env=environment)
 

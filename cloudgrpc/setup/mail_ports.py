@@ -36,7 +36,7 @@ def reachable(host: str, port: int) -> int:
     others = [other for other in SECURITY if other != port]
     print(
         tr(
-            "{host} cannot be reached on port {port}. Hosting companies often block it. Trying others.",
+            "Can't reach {host} on port {port}, which hosting providers often block. Trying other ports…",
             host=host,
             port=port,
         ),
@@ -46,13 +46,13 @@ def reachable(host: str, port: int) -> int:
     with ThreadPoolExecutor(len(others)) as pool:
         for other, is_open in zip(others, pool.map(partial(_is_open, host), others), strict=True):
             if is_open:
-                print(tr("Port {port} is open, and is used instead.", port=other))
+                print(tr("Port {port} is open and will be used instead.", port=other))
                 return other
     tried = ", ".join(map(str, [port, *others]))
     raise SetupFailed(
         reason=tr(
-            "{host} cannot be reached on the ports {ports}; ask your hosting company to unblock mail,"
-            " or choose a relay that offers port 2525 or 2465",
+            "can't reach {host} on ports {ports}; ask your hosting provider to unblock outgoing email, or use a relay "
+            "that supports port 2525 or 2465",
             host=host,
             ports=tried,
         )
@@ -63,7 +63,7 @@ def _is_open(host: str, port: int) -> bool:
     try:
         socket.create_connection((host, port), CONNECT_S).close()
     except (socket.gaierror, UnicodeError):
-        raise SetupFailed(reason=tr("the mail server {host} has no address; check its name", host=host)) from None
+        raise SetupFailed(reason=tr("couldn't find the mail server {host}; check the hostname", host=host)) from None
     except OSError:
         return False
     return True

@@ -28,7 +28,10 @@ def run(_load: object, args: argparse.Namespace) -> None:
     machine.check()
     if not gateways.has_run():
         raise SetupFailed(
-            reason=tr("no drive was set up on this machine; a gateway set up by hand has: cloudgrpc admin move")
+            reason=tr(
+                "this machine has no server installed by cloudgrpc setup; for a manually configured gateway, use: "
+                "cloudgrpc admin move"
+            )
         )
     if args.cancel:
         _cancel(args)
@@ -37,7 +40,7 @@ def run(_load: object, args: argparse.Namespace) -> None:
 
 
 def _begin(args: argparse.Namespace) -> None:
-    if not (args.yes or terminal.confirm_change(tr("Make the drive read-only until a new server takes over?"))):
+    if not (args.yes or terminal.confirm_change(tr("Make this server read-only until the new server takes over?"))):
         return
     drive.write_kit()
     config = settings_file.installed()
@@ -57,20 +60,30 @@ def _steps_with_disks(config: Config, backup: str) -> list[str]:
     command = f"sudo {program} setup --recover {KIT.name} --moved {backup}"
     host = config.cluster.gateway_host or drive.host_names(config)
     lines = [
-        tr("The drive is read-only, and its last backup is on its disks. Next:"),
-        tr("  1. Copy the kit to the new machine:  {kit}", kit=KIT),
-        tr("  2. Run here:  sudo cloudgrpc uninstall"),
-        tr("  3. Take the disks to the new machine, and mount them below /mnt."),
+        tr("The server is now read-only, and its final backup is on its disks. Next steps:"),
+        tr("  1. Copy the recovery kit to the new machine:  {kit}", kit=KIT),
+        tr("  2. On this machine, run:  sudo cloudgrpc uninstall"),
+        tr("  3. Move the disks to the new machine and mount them under /mnt."),
     ]
     for node_id in local_nodes.installed():
         if node.disk_of(node_id) is None:
             store = node.DATA / f"{node.STORE}{node_id}"
-            lines.append(tr("     Copy {folder} into its {target}.", folder=store, target=local_nodes.CARRIED_OVER))
+            lines.append(
+                tr(
+                    "     Copy {folder} into {target} on the new machine.",
+                    folder=store,
+                    target=local_nodes.CARRIED_OVER,
+                )
+            )
     return [
         *lines,
-        tr("  4. If you can, let this lead to the new machine, so that phones and boxes find it:  {host}", host=host),
-        tr("  5. Run there:  {command}", command=command),
-        tr("To call the move off:  sudo cloudgrpc move --cancel"),
+        tr(
+            "  4. If possible, point this address to the new machine so that phones and remote nodes can find it:  "
+            "{host}",
+            host=host,
+        ),
+        tr("  5. On the new machine, run:  {command}", command=command),
+        tr("To cancel the move, run:  sudo cloudgrpc move --cancel"),
     ]
 
 
@@ -78,24 +91,24 @@ def _next_steps(names: str, backup: str) -> list[str]:
     # A server that has nodes of its own still holds chunks after the move.
     if machine.nodes():
         last = tr(
-            "  4. When the drive is open there, drain the nodes of this server. It has files until then,"
-            " so KEEP it:  sudo cloudgrpc admin node drain ID"
+            "  4. Once the new server is accepting changes, drain this server's nodes. KEEP this server until they're "
+            "drained, because it still stores files. For each node, run:  sudo cloudgrpc admin node drain ID"
         )
     else:
-        last = tr("  4. When the drive is open there, run here:  sudo cloudgrpc uninstall")
+        last = tr("  4. Once the new server is accepting changes, run this on the old one:  sudo cloudgrpc uninstall")
     command = f"sudo cloudgrpc setup --recover {KIT.name} --moved {backup}"
     return [
-        tr("The drive is read-only, and its last backup is on the nodes. Next:"),
-        tr("  1. Copy the kit to the new server:  {kit}", kit=KIT),
-        tr("  2. At your registrar, point to the new server:  {names}", names=names),
-        tr("  3. Run there:  {command}", command=command),
+        tr("The server is now read-only, and its final backup is on the nodes. Next steps:"),
+        tr("  1. Copy the recovery kit to the new server:  {kit}", kit=KIT),
+        tr("  2. At your domain registrar, point these hostnames to the new server:  {names}", names=names),
+        tr("  3. On the new server, run:  {command}", command=command),
         last,
-        tr("To call the move off:  sudo cloudgrpc move --cancel"),
+        tr("To cancel the move, run:  sudo cloudgrpc move --cancel"),
     ]
 
 
 def _cancel(args: argparse.Namespace) -> None:
-    if not (args.yes or terminal.confirm_change(tr("Accept changes here again?"))):
+    if not (args.yes or terminal.confirm_change(tr("Allow changes on this server again?"))):
         return
     force = ["--force"] if args.force else []
     print(machine.own("admin", "move", "--cancel", "--yes", *force), end="")

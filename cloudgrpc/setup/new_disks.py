@@ -46,7 +46,7 @@ def check(node_id: str, port: int, folder: Path) -> None:
     """Test the node that listens on this port, with its disk at `folder`. Raises: SetupFailed."""
     # `setup` forks again and again, which isn't safe in a process that has used gRPC.
     with (
-        machine.showing(tr("Testing the disk at {folder} …", folder=folder)),
+        machine.showing(tr("Testing the disk at {folder}…", folder=folder)),
         ProcessPoolExecutor(1, mp_context=multiprocessing.get_context("fork")) as child,
     ):
         fault = child.submit(_find_fault, node_id, port).result()

@@ -93,9 +93,9 @@ def remind() -> None:
     folder = _folder_in(machine.read(HOME / ".env"))
     if folder and not installed():
         warning = tr(
-            "Warning: the nightly copy to {folder} is off since the recovery. Mount its disk, and run:\n"
-            "  sudo cloudgrpc setup --export-to {quoted_folder}\n"
-            "If you no longer want it, run:  sudo cloudgrpc setup --export-to -",
+            "Warning: the nightly export to {folder} has been off since the recovery. To turn it back on, mount its "
+            "disk and run:\n  sudo cloudgrpc setup --export-to {quoted_folder}\n"
+            "If you no longer need it, run:  sudo cloudgrpc setup --export-to -",
             folder=render.printable(folder),
             quoted_folder=render.printable(terminal.shell_quoted(folder)),
         )
@@ -105,7 +105,7 @@ def remind() -> None:
 def ask(answer: Callable[[str, str, str], str], new_nodes: Sequence[local_nodes.NewNode]) -> Destination | None:
     """Return where the export goes, or None for no export. Raises: SetupFailed."""
     present = installed()
-    question = tr("Folder on another disk for a nightly, unencrypted copy of all files (- for none)")
+    question = tr("Folder on another disk for a nightly, unencrypted export of all files (- for none)")
     typed = answer("export_to", question, str(present.folder) if present else "")
     if not typed:
         return None
@@ -122,9 +122,9 @@ def add_steps(plan: machine.Plan, config: Config, destination: Destination | Non
     _plan_ntfs_driver(plan, config, destination)
     if destination is None:
         if installed():
-            words = tr("end the nightly export, and keep its copy")
+            words = tr("turn off the nightly export, but keep the exported files")
             plan.add(words, _remove)
-            plan.announce(words, tr("The nightly copy is off. The files that it has copied are still there."))
+            plan.announce(words, tr("The nightly export is now off. Files that were already exported have been kept."))
         return
     folder, point = destination
     is_new = destination != installed()
@@ -133,9 +133,7 @@ def add_steps(plan: machine.Plan, config: Config, destination: Destination | Non
     mount = disks.mount_of(folder)
     is_mounted = mount.point == point
     if is_new:
-        words = tr(
-            "copy all files to {folder} every night, unencrypted, and notify the people who own them", folder=folder
-        )
+        words = tr("copy all files, unencrypted, to {folder} every night, and notify their owners", folder=folder)
         plan.add(words, partial(machine.write, RECORD, f"{folder}\n{point}\n".encode()))
         plan.announce(words, tr("All files will be copied to {folder} every night at 02:30.", folder=folder))
     if is_chosen and is_mounted:
@@ -170,7 +168,7 @@ def consequences_of_switch(program: Path, destination: Destination | None) -> li
         return []
     return [
         tr(
-            "PAUSE the nightly export to {folder} until the next upgrade: that release cannot export",
+            "PAUSE the nightly export to {folder} until the next upgrade, because that release doesn't support exports",
             folder=destination.folder,
         )
     ]
@@ -178,18 +176,18 @@ def consequences_of_switch(program: Path, destination: Destination | None) -> li
 
 def _check(folder: Path, new_nodes: Sequence[local_nodes.NewNode]) -> None:
     if not PLAIN_PATH.fullmatch(str(folder)):
-        raise SetupFailed(reason=tr("{folder} may contain only letters, digits, spaces and . @ + - _", folder=folder))
+        raise SetupFailed(reason=tr("{folder} can only contain letters, numbers, spaces and . @ + - _", folder=folder))
     mount = disks.mount_of(folder)
     stores = filter(None, map(node.disk_of, node.installed()))
     occupied = [disks.ROOT, HOME, *stores, *(new.disk.folder for new in new_nodes)]
     if mount.number in {disks.mount_of(path).number for path in occupied} or mount.kind in disks.MEMORY_TYPES:
         raise SetupFailed(
             reason=tr(
-                "{folder} is not on a disk of its own; mount one that neither the system nor a node uses", folder=folder
+                "{folder} isn't on a separate disk; mount a disk that isn't used by the system or a node", folder=folder
             )
         )
     if not mount.is_writable or not folder.parent.is_dir() or folder.is_file():
-        raise SetupFailed(reason=tr("the folder {folder} cannot be created or written", folder=folder))
+        raise SetupFailed(reason=tr("can't create or write to the folder {folder}", folder=folder))
 
 
 def _folder_in(dotenv: str) -> str | None:
@@ -217,7 +215,7 @@ def plan_handover(plan: machine.Plan, folder: Path, owner: pwd.struct_passwd) ->
     except OSError:
         return
     if is_roots:
-        words = tr("give {folder} to {user}", folder=folder, user=owner.pw_name)
+        words = tr("make {user} the owner of {folder}", folder=folder, user=owner.pw_name)
         plan.add(words, partial(_hand_over, folder, owner))
         plan.announce(words)
 
@@ -242,7 +240,7 @@ def _plan_ntfs_driver(plan: machine.Plan, config: Config, destination: Destinati
     has_ntfs = destination is not None and disks.mount_of(destination.folder).kind in {"ntfs", "ntfs3"}
     if (has_ntfs or not config.site.sells) and not shutil.which("mount.ntfs"):
         plan.optional_package(
-            NTFS_PACKAGE, tr("open disks from Windows with the package {package}", package=NTFS_PACKAGE)
+            NTFS_PACKAGE, tr("add support for Windows disks with the {package} package", package=NTFS_PACKAGE)
         )
 
 
@@ -251,7 +249,7 @@ def _plan_mounting(plan: machine.Plan, mount: disks.Mount, owner_ids: tuple[int,
     if not fstab.plan_mount(plan, mount, owner_ids if owner_ids[0] else None):
         print(
             tr(
-                "Warning: {mount_point} is not in {fstab}. The export runs only while it is mounted.",
+                "Warning: {mount_point} isn't in {fstab}. The export will only run while it's mounted.",
                 mount_point=mount.point,
                 fstab=FSTAB,
             )

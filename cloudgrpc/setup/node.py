@@ -74,7 +74,7 @@ def set_up(args: argparse.Namespace) -> None:
         _plan_chosen_disk(plan, args, node_id, known[node_id])
     elif args.folder or args.capacity is not None:
         raise SetupFailed(
-            reason=tr("this machine has several nodes; add a join code, or edit {path}", path=_options("ID"))
+            reason=tr("this machine has more than one node; provide a join code, or edit {path}", path=_options("ID"))
         )
     for name in known.keys() - ({node_id} if code or len(known) == 1 else set()):
         plan_disk(plan, name, disk_of(name))
@@ -83,7 +83,7 @@ def set_up(args: argparse.Namespace) -> None:
         plan_options(plan, name, values | {UPGRADES: upgrades})
     plan.file(settings_file.PATH, settings.text, is_private=True, details=settings.changes())
     plan.unit(UNIT)
-    later = [tr("join the drive as {node}", node=node_id)] if code else []
+    later = [tr("join the cluster as {node}", node=node_id)] if code else []
     plan.summary += [*settings.change_summary(), *later]
     if not plan.confirm(args, later, is_brief=True):
         return
@@ -96,7 +96,10 @@ def set_up(args: argparse.Namespace) -> None:
     faults = _start_all(settings.load(), {name: known[name] for name in names})
     if upgrades == "yes":
         print(
-            tr("The drive's server may upgrade it, never as root. To refuse:  sudo cloudgrpc setup node --upgrades no")
+            tr(
+                "The server is allowed to upgrade this node, but never as root. To opt out, run:  sudo cloudgrpc "
+                "setup node --upgrades no"
+            )
         )
     if faults and (not code or node_id in faults):
         raise SetupFailed(reason="; ".join(faults.values()))
@@ -155,14 +158,14 @@ def _check_code(code: JoinCode, gateways: str) -> str:
     JoinCodeUnreadable, SetupFailed.
     """
     if not NODE_ID.match(code.node_id):
-        raise JoinCodeUnreadable(reason=tr("it names no node"))
+        raise JoinCodeUnreadable(reason=tr("it doesn't contain a node ID"))
     if code.cluster_place and not gateways:
         host, port = code.cluster_place
         if fault := _fault_of_port(host, port):
             raise SetupFailed(
                 reason=tr(
-                    "this machine cannot reach port {port} of {host} ({reason});"
-                    " every firewall and proxy on the way must pass it, not only 443. The code is still good",
+                    "this machine can't reach {host} on port {port} ({reason}); every firewall and proxy in between "
+                    "must allow this port, not just 443. The join code is still valid",
                     port=port,
                     host=host,
                     reason=fault,
@@ -195,7 +198,7 @@ def plan_disk(plan: machine.Plan, node_id: str, disk: Path | None) -> None:
     store = DATA / f"{STORE}{node_id}"
     # A replaced disk lacks the folder, so it is created again, but never below an empty mount point.
     if not (store.is_symlink() and os.path.isdir(disk)) and not missing_mount(disk.parent):  # noqa: PTH112 - never raises
-        plan.add(tr("keep the chunks in {disk}", disk=disk), partial(_link, store, disk))
+        plan.add(tr("store chunks in {disk}", disk=disk), partial(_link, store, disk))
     plan.file(_drop_in(node_id), drop_in_text(disk))
 
 
@@ -245,7 +248,7 @@ def _upgrades(args: argparse.Namespace, earlier: set[str]) -> str:
     if args.upgrades or earlier - {""}:
         return args.upgrades or ("no" if "no" in earlier else "yes")
     is_asking = not args.yes and terminal.can_ask()
-    question = tr("May the drive's server upgrade the node?")
+    question = tr("Allow the server to upgrade this node?")
     answer = terminal.ask(f"{question} {yes_no.choices(default=True)} ") if is_asking else ""
     return "no" if yes_no.read(answer[:1]) is False else "yes"
 
@@ -257,7 +260,7 @@ def start(node_id: str, port: int) -> str:
     files has changed, or if its disk was replaced or mounted again.
     """
     if not has_joined(node_id):
-        return tr("{node} has not joined yet; add --join - and enter a code", node=node_id)
+        return tr("{node} hasn't joined the cluster yet; add --join - and enter a join code", node=node_id)
     service = _service(node_id)
     disk = disk_of(node_id)
     inputs = (settings_file.PATH, _options(node_id), _drop_in(node_id), machine.UNITS / UNIT)
@@ -265,11 +268,13 @@ def start(node_id: str, port: int) -> str:
     point = missing_mount(disk.parent) if disk else None
     if point:
         return tr(
-            "{node} waits for its disk; mount that or a new one at {mount_point}", node=node_id, mount_point=point
+            "{node} is waiting for its disk; mount the disk, or a new one, at {mount_point}",
+            node=node_id,
+            mount_point=point,
         )
     if not machine.wait_for_service(service, partial(listening_program, port), JOIN_S):
         return tr(
-            "{node} does not start as a service; read why with: sudo journalctl -u {service}",
+            "{node} failed to start as a service; for details, run: sudo journalctl -u {service}",
             node=node_id,
             service=service,
         )
@@ -290,7 +295,12 @@ def _is_unlocked(disk: Path) -> bool:
 
 
 def _announce(node_id: str) -> None:
-    print(tr("\n{node} runs, also after a restart. It needs no open port.", node=node_id))
+    print(
+        tr(
+            "\n{node} is running and will start automatically after a reboot. You don't need to open any ports.",
+            node=node_id,
+        )
+    )
 
 
 def _report_started(config: Config, node_id: str, values: dict[str, str]) -> None:
@@ -305,7 +315,9 @@ def _report_started(config: Config, node_id: str, values: dict[str, str]) -> Non
         return
     print(
         tr(
-            "\nWarning: {node} cannot reach its gateway, and keeps trying. See why with: sudo cloudgrpc doctor",
+            "\n"
+            "Warning: {node} can't reach its gateway, but will keep trying. To find out why, run: sudo cloudgrpc "
+            "doctor",
             node=node_id,
         )
     )
@@ -346,7 +358,7 @@ def _disk(args: argparse.Namespace, store: Path, earlier: Path | None) -> Path |
     """
     folder = args.folder
     if folder is None and not (args.yes or earlier or store.exists()) and terminal.can_ask():
-        folder = terminal.ask(tr("Folder of the disk for the chunks, such as /mnt/disk [the system's disk]: "))
+        folder = terminal.ask(tr("Disk folder to store chunks in, such as /mnt/disk [system disk]: "))
     if not folder:
         return earlier
     parent = Path(folder).resolve()
@@ -355,7 +367,7 @@ def _disk(args: argparse.Namespace, store: Path, earlier: Path | None) -> Path |
     if disk != (earlier or store.resolve()) and (earlier or store.exists()):
         raise SetupFailed(
             reason=tr(
-                "this node keeps its chunks in {folder}; drain it before it changes its disk", folder=earlier or store
+                "this node stores its chunks in {folder}; drain it before you change its disk", folder=earlier or store
             )
         )
     return disk
@@ -364,10 +376,12 @@ def _disk(args: argparse.Namespace, store: Path, earlier: Path | None) -> Path |
 def check_folder(folder: Path) -> None:
     """Check that the services' user can enter a disk's folder, and systemd does not hide it. Raises: SetupFailed."""
     if point := missing_mount(folder):
-        raise SetupFailed(reason=tr("nothing is mounted at {mount_point}; mount its disk", mount_point=point))
+        raise SetupFailed(reason=tr("nothing is mounted at {mount_point}; mount the disk first", mount_point=point))
     if not folder.is_dir() or not str(folder).replace("/", "").replace("-", "").replace("_", "").isalnum():
         raise SetupFailed(
-            reason=tr("{folder} must be a folder that exists, named by letters, digits, - and _", folder=folder)
+            reason=tr(
+                "{folder} must be an existing folder with only letters, numbers, - and _ in its path", folder=folder
+            )
         )
     # Before the first `setup`, the services' user does not exist yet.
     user = USER if RECORDS.is_dir() else "nobody"
@@ -377,7 +391,8 @@ def check_folder(folder: Path) -> None:
     if is_closed or any(folder.is_relative_to(hidden) for hidden in machine.HIDDEN):
         raise SetupFailed(
             reason=tr(
-                "a service cannot reach {folder}; mount the disk below /mnt or /srv, in /etc/fstab", folder=folder
+                "system services can't access {folder}; use /etc/fstab to mount the disk under /mnt or /srv",
+                folder=folder,
             )
         )
 
@@ -391,12 +406,12 @@ def _capacity(args: argparse.Namespace, earlier: str, folder: Path) -> str:
     default = earlier or f"{max(1, int(shutil.disk_usage(folder).free * SHARE_OF_FREE / GIB))}"
     answer = str(args.capacity) if args.capacity is not None else ""
     if not (answer or args.yes) and terminal.can_ask():
-        answer = terminal.ask(tr("Most storage to use, in GB [{default}]: ", default=default)).replace(",", ".")
+        answer = terminal.ask(tr("Maximum storage to use, in GB [{default}]: ", default=default)).replace(",", ".")
         if doubt := numbers.doubt(answer):
             raise SetupFailed(reason=doubt)
     answer = answer or default
     if not answer.replace(".", "", 1).isdecimal() or not float(answer):
-        raise SetupFailed(reason=tr("--capacity must be a number of GB above 0"))
+        raise SetupFailed(reason=tr("--capacity must be a number greater than 0, in GB"))
     return f"{float(answer):.10g}"
 
 
@@ -440,4 +455,4 @@ def join(node_id: str, values: dict[str, str], code: str, *, is_quiet: bool = Fa
     # The node ran before, and its certificate is still there.
     if has_run(node_id):
         machine.attempt("systemctl", "start", service)
-    raise SetupFailed(reason=tr("the node did not join; the lines above say why"))
+    raise SetupFailed(reason=tr("the node couldn't join the cluster; see the output above for details"))

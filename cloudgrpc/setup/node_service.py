@@ -166,7 +166,7 @@ class NodeUpgrader:
         try:
             self._downloads.mkdir(parents=True, exist_ok=True)
             if shutil.disk_usage(self._downloads).free < NEEDED_MB * 1_000_000:
-                return _failed(f"it needs {NEEDED_MB} MB free in {HOME}")
+                return _failed(f"{NEEDED_MB} MB of free space is required in {HOME}")
             # The script verifies what it downloads, and names it by the link "release".
             script = f"{command} && exec sh {SCRIPT} --fetch"
             shell = await asyncio.create_subprocess_shell(script, cwd=self._downloads, stderr=subprocess.PIPE)
@@ -208,10 +208,10 @@ def _try(folder: Path, patience_s: float) -> str:
             check=False,
         )
     except subprocess.TimeoutExpired as error:
-        return f"the new program did not reach the gateway in {patience_s:.0f} s: {_last_line(error.stderr or b'')}"
+        return f"the new release didn't reach the gateway within {patience_s:.0f} s: {_last_line(error.stderr or b'')}"
     except OSError as error:
-        return f"the new program does not start: {error.strerror}"
-    return f"the new program ended with exit code {done.returncode}: {_last_line(done.stderr)}"
+        return f"the new release failed to start: {error.strerror}"
+    return f"the new release exited with code {done.returncode}: {_last_line(done.stderr)}"
 
 
 def _become(program: Path, variables: dict[str, str]) -> NoReturn:
@@ -226,7 +226,7 @@ def _environment(variables: dict[str, str]) -> dict[str, str]:
 
 
 def _failed(reason: str) -> Report:
-    log.warning("the upgrade failed: %s", reason)
+    log.warning("upgrade failed: %s", reason)
     return Report(stage=rules.FAILED, reason=reason)
 
 
@@ -234,4 +234,4 @@ def _last_line(output: bytes) -> str:
     """Return the end of a program's errors, in a form that fits into a report and into an environment variable."""
     text = output.decode(errors="replace").replace("\0", "").strip()
     last_line = text.rpartition("\n")[2]
-    return last_line[:MAX_REASON_CHARS] or "it gave no reason"
+    return last_line[:MAX_REASON_CHARS] or "no error message"

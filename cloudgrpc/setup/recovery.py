@@ -55,13 +55,13 @@ class MissingNodes:
             print(
                 tr(
                     "Another disk ({node}) is missing or can't be read.\n"
-                    "Without it, your files come back as they were on {time}.",
+                    "Without it, your files will be restored as they were on {time}.",
                     node=render.printable(node_id),
                     time=render.local_time(made_at),
                 ),
                 flush=True,
             )
-            if not terminal.confirm(tr("Is that disk lost for good?")):
+            if not terminal.confirm(tr("Is that disk permanently lost?")):
                 return False
             self.lost_ids.add(node_id)
         return True
@@ -91,21 +91,23 @@ def restore_drive(moved: str | None, missing: MissingNodes) -> None:
     move` made on the old server, or None after a loss.
     `machine.own` and `_admin` run commands of this program as the services' user.
     """
-    if not machine.wait_for(tr("Waiting for the nodes …"), lambda: _admin("--nodes"), ARRIVAL_S):
+    if not machine.wait_for(tr("Waiting for the nodes…"), lambda: _admin("--nodes"), ARRIVAL_S):
         raise SetupFailed(
-            reason=tr("no node came; check that the name points here and that the port for nodes is open")
+            reason=tr(
+                "no nodes connected; check that the domain points to this server and that the port for nodes is open"
+            )
         )
     is_empty = DatabaseEmpty.code in status()["warning_codes"]
     if is_empty and moved:
-        machine.wait_for(tr("Waiting for a node with the last backup …"), lambda: _made_at(moved), ARRIVAL_S)
+        machine.wait_for(tr("Waiting for a node that has the final backup…"), lambda: _made_at(moved), ARRIVAL_S)
         machine.own("admin", "move", "--from", moved, "--yes")
     elif is_empty:
         _restore_newest(missing)
     if (mode := status()["mode"]) == "moving":
         print(
             tr(
-                "This is the old server's own database. Stop the gateways there,"
-                " and run here: sudo cloudgrpc move --cancel"
+                "This server is using the old server's database. Stop the gateways on the old server, then run this "
+                "command here: sudo cloudgrpc move --cancel"
             )
         )
     elif mode == "restored":
@@ -113,7 +115,7 @@ def restore_drive(moved: str | None, missing: MissingNodes) -> None:
 
 
 def _restore_newest(missing: MissingNodes) -> None:
-    waiting = tr("Waiting for all nodes, because any may have the newest backup …")
+    waiting = tr("Waiting for all nodes, because any of them could have the latest backup…")
     machine.wait_for(waiting, partial(_is_newest_known, missing), NODES_S)
     listing = _admin("backups")
     backups = listing.get("backups", ())
@@ -125,13 +127,13 @@ def _restore_newest(missing: MissingNodes) -> None:
     if backups and not missing.are_lost(listing["nodes_missing"], backups[0]["made_at"]):
         raise SetupFailed(
             reason=tr(
-                "newer files may be on {nodes}; connect and mount each disk,"
-                " or if it's lost for good, add --lost {nodes}",
+                "newer files may be on {nodes}; connect and mount each disk, or if it's permanently lost, add --lost "
+                "{nodes}",
                 nodes=",".join(listing["nodes_missing"]),
             )
         )
     lost_flags = [f"--lost={node_id}" for node_id in sorted(missing.lost_ids)]
-    with machine.showing(tr("Restoring the newest backup …")):
+    with machine.showing(tr("Restoring the latest backup…")):
         headline, *details = machine.own("admin", "backups", "--restore", "newest", "--yes", *lost_flags).split("\n")
     revocations = [line for line in details if line.startswith(restored_access.REVOKED)]
     print(headline, *revocations, sep="\n", flush=True)
@@ -146,44 +148,62 @@ def _open(moved: str | None, missing: MissingNodes) -> None:
     """
     # A restore marks every node offline, and the comparison waits only for those that are online.
     machine.wait_for(
-        tr("Waiting for the nodes to return …"),
+        tr("Waiting for the nodes to reconnect…"),
         lambda: status()["can_write"] if moved else not missing.may_arrive(_offline()),
         NODES_S,
     )
-    machine.wait_for(tr("Waiting for the nodes to be compared with the backup …"), _is_compared, COMPARING_S)
+    machine.wait_for(tr("Comparing the nodes with the backup…"), _is_compared, COMPARING_S)
     found = _admin("reconcile")
     if moved and _made_at(moved) != found.get("backup_made_at"):
         raise SetupFailed(
-            reason=tr("this server has restored another backup than {backup}; begin anew on an empty one", backup=moved)
+            reason=tr(
+                "this server was restored from a backup other than {backup}; start again on an empty server",
+                backup=moved,
+            )
         )
     made_at = render.local_time(found.get("backup_made_at") or "")
     if is_losing := not moved and found.get("later_chunks"):
-        print(tr("Files were stored after the backup of {time}. Opening the drive here loses them.", time=made_at))
+        print(
+            tr(
+                "Some files were stored after the backup made on {time}. If you allow changes on this server, those "
+                "files will be lost.",
+                time=made_at,
+            )
+        )
         advice = tr(
-            "If the old server still runs, point the name back to it, run sudo cloudgrpc move there,"
-            " and begin anew on an empty server."
+            "If the old server is still running, point the domain back to it, run sudo cloudgrpc move there, then "
+            "start again on an empty server."
         )
         print(advice, flush=True)
-    may_open = not is_losing or (missing.is_asking and terminal.confirm_change(tr("Is the old server lost for good?")))
+    may_open = not is_losing or (
+        missing.is_asking and terminal.confirm_change(tr("Is the old server permanently lost?"))
+    )
     # After a move nothing is missing, so the drive need not wait for any node or payment.
     force = ["--force"] if moved or (may_open and _waits_only_for_lost_nodes(found, missing)) else []
     if may_open and machine.wait_for(
-        tr("Waiting for the drive to open …"), lambda: _admin("reconcile", "--open", "--yes", *force), 30
+        tr("Waiting for the server to accept changes…"), lambda: _admin("reconcile", "--open", "--yes", *force), 30
     ):
         if moved:
-            print(tr("The drive has moved here."))
+            print(tr("The move to this server is complete."))
         else:
             print(
                 tr(
-                    "The drive is back as of {time}, without later changes. People must sign in again."
-                    " See also: sudo cloudgrpc admin restored-access",
+                    "The server was restored to its state on {time}. Later changes aren't included, and everyone will "
+                    "need to sign in again. See also: sudo cloudgrpc admin restored-access",
                     time=made_at,
                 )
             )
         if _admin("--payments", "--attention").get("payments"):
-            print(tr("Some payments need your decision: sudo cloudgrpc admin --payments --attention"))
+            print(
+                tr("Some payments need your decision. To review them, run: sudo cloudgrpc admin --payments --attention")
+            )
     else:
-        print(tr("The drive is back, but read-only. See why, and open it, with: sudo cloudgrpc admin reconcile"))
+        print(
+            tr(
+                "The server was restored, but it's read-only. To find out why and allow changes, run: sudo cloudgrpc "
+                "admin reconcile"
+            )
+        )
 
 
 def _waits_only_for_lost_nodes(found: dict[str, Any], missing: MissingNodes) -> bool:
@@ -199,7 +219,7 @@ def _waits_only_for_lost_nodes(found: dict[str, Any], missing: MissingNodes) -> 
             bool(progress) and not progress["payments_unchecked"] and {*progress["nodes_waiting"]} <= missing.lost_ids
         )
 
-    return machine.wait_for(tr("Waiting for the drive to open …"), is_rest_checked, NODES_S)
+    return machine.wait_for(tr("Waiting for the server to accept changes…"), is_rest_checked, NODES_S)
 
 
 def _made_at(name: str) -> str:

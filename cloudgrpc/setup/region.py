@@ -16,23 +16,24 @@ def ask(answer: Callable[[str, str, str], str], settings: SettingsFile) -> None:
     Only a new country proposes its currency and time zone, so that a later run keeps what the operator chose.
     """
     site = settings.load([]).site
-    country = countries.find(answer("country", tr("Country in which you sell, by name or code"), site.country))
+    country = countries.find(answer("country", tr("Country you sell in (name or code)"), site.country))
     if country is None:
-        raise SetupFailed(reason=tr("--country must be the name or the code of a country, such as Kenya or KE"))
+        raise SetupFailed(reason=tr("--country must be a country name or code, such as Kenya or KE"))
     proposal = site if country.code == site.country else country
 
-    currency = answer("currency", tr("Currency of your prices"), proposal.currency).upper()
+    currency = answer("currency", tr("Currency for your prices"), proposal.currency).upper()
     if not countries.is_currency(currency):
-        raise SetupFailed(reason=tr("--currency must be the code of a currency, such as KES"))
+        raise SetupFailed(reason=tr("--currency must be a currency code, such as KES"))
     time_zone = answer("time_zone", tr("Time zone, such as Africa/Douala"), proposal.time_zone)
     if time_zone and not locales.is_zone(time_zone):
-        raise SetupFailed(reason=tr("--time-zone must be a name such as Africa/Nairobi"))
+        raise SetupFailed(reason=tr("--time-zone must be a time zone name, such as Africa/Nairobi"))
 
     if currency != site.currency:
         _check_prices_are_new(settings)
         print(
             tr(
-                "Set your prices in {currency} later, in the console or with: sudo cloudgrpc admin price set",
+                "Set your prices in {currency} later, in the admin console or by running: sudo cloudgrpc admin price "
+                "set",
                 currency=currency,
             )
         )
@@ -52,5 +53,5 @@ def _check_prices_are_new(settings: SettingsFile) -> None:
     is_set_in_this_run = any(line.startswith("[payments] tiers") for line in settings.changes())
     if settings.has("payments", "tiers") and not is_set_in_this_run:
         raise SetupFailed(
-            reason=tr("another currency needs new prices; first remove [payments] tiers from the settings")
+            reason=tr("changing the currency requires new prices; first remove [payments] tiers from the settings")
         )

@@ -137,7 +137,7 @@ def _lock_of(wheel: Path) -> bytes | None:
         with zipfile.ZipFile(wheel) as archive:
             return archive.read(LOCK) if LOCK in archive.namelist() else None
     except zipfile.BadZipFile as error:
-        raise SetupFailed(reason=tr("{file} is no release of CloudGrpc", file=wheel)) from error
+        raise SetupFailed(reason=tr("{file} isn't a CloudGrpc release", file=wheel)) from error
 
 
 def _unpack(source: Path, folder: Path) -> None:
@@ -153,7 +153,7 @@ def _unpack(source: Path, folder: Path) -> None:
     else:
         shutil.copy2(source, folder / NAME)
     if not (folder / NAME).is_file():
-        raise SetupFailed(reason=tr("{file} is no release of CloudGrpc", file=source))
+        raise SetupFailed(reason=tr("{file} isn't a CloudGrpc release", file=source))
     # The services' user must be able to run it.
     for path in (folder, folder / NAME):
         path.chmod(0o755)
@@ -173,4 +173,4 @@ def _run(*words: str | Path) -> None:
     done = subprocess.run(words, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False)  # noqa: S603
     if done.returncode:
         last_words = done.stderr.strip()[-500:].rstrip(".")
-        raise SetupFailed(reason=tr("the release cannot be installed: {reason}", reason=last_words))
+        raise SetupFailed(reason=tr("couldn't install the release: {reason}", reason=last_words))

@@ -62,8 +62,8 @@ def _name_full_disk() -> None:
     free = size_words(free_bytes[folder])
     print(
         tr(
-            "The disk of {folder} is full, with {free} left. Free space on it, and upgrade again."
-            " This often helps: sudo apt-get clean",
+            "The disk containing {folder} is full ({free} left). Free up some space, then try the upgrade again. This "
+            "command often helps: sudo apt-get clean",
             folder=folder,
             free=free,
         ),

@@ -28,7 +28,9 @@ def run(_load: object, args: argparse.Namespace) -> int | None:
         if value is not None and flag not in OF_BOTH and (flag in OF_NODES) != bool(args.part):
             command = "setup node" if flag in OF_NODES else "setup"
             option = "--" + flag.replace("_", "-")
-            raise UsageWrong(reason=tr("{option} belongs to: cloudgrpc {command}", option=option, command=command))
+            raise UsageWrong(
+                reason=tr("{option} can only be used with: cloudgrpc {command}", option=option, command=command)
+            )
     if not args.dry_run:
         terminal.check_can_ask(args)
     machine.check()

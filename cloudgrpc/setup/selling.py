@@ -23,10 +23,10 @@ def ask(answers: Answers, settings: SettingsFile, *, is_new: bool) -> None:
     has_selling_flag = answers.has_any("campay_user") or answers.flags["photo_prices"] == "yes"
     is_open_question = is_new and answers.is_asking and not settings.has("site", "sells")
     default = yes_no.word(is_yes=has_selling_flag if is_open_question else sold)
-    question = tr("Do you sell storage? (yes, no)")
+    question = tr("Do you want to sell storage? (yes, no)")
     sells = is_yes(answers.get("sells", question, default), "--sells")
     if has_selling_flag and not sells:
-        raise SetupFailed(reason=tr("--campay-user and --photo-prices need --sells yes"))
+        raise SetupFailed(reason=tr("--campay-user and --photo-prices require --sells yes"))
     if sells != sold:
         settings.put("site", sells=sells)
     if is_new and not sells:
@@ -60,7 +60,8 @@ def _end_shared_quotas(settings: SettingsFile) -> None:
         settings.put("drive", new_account_mb=min(saved.new_account_mb or default_mb, default_mb))
     print(
         tr(
-            "Present accounts keep their quotas. If too little is left to sell, lower them in the console.\n"
-            "To let anybody join afterwards:  sudo cloudgrpc admin site set --join open"
+            "Existing accounts will keep their quotas. If there isn't enough storage left to sell, lower the quotas "
+            "in the admin console.\n"
+            "To then let anyone sign up, run:  sudo cloudgrpc admin site set --join open"
         )
     )

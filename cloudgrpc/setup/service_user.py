@@ -126,7 +126,7 @@ def take_over(args: argparse.Namespace, argv: Sequence[str]) -> None:
     import pwd
 
     if sys.stderr.isatty():
-        print(tr("As the user {user}, in {folder}:", user=USER, folder=HOME), file=sys.stderr, flush=True)
+        print(tr("Running as user {user} in {folder}:", user=USER, folder=HOME), file=sys.stderr, flush=True)
     account = pwd.getpwnam(USER)
     os.chdir(HOME)
     os.setgroups([])
@@ -152,7 +152,7 @@ def _enter_home() -> Invocation:
 
 def _advise_sudo() -> None:
     """Tell an ordinary user that her command does not see the drive of this machine."""
-    advice = tr("To reach the drive of this machine, put sudo before the command.")
+    advice = tr("To access the server on this machine, run the command with sudo.")
     print(advice, file=sys.stderr, flush=True)
 
 

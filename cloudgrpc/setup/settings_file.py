@@ -58,7 +58,12 @@ class SettingsFile:
                     self.text = text
                     continue
             raise SettingsWrong(
-                faults=tr("{path}: [{section}] {key}: change it there yourself", path=PATH, section=section, key=key)
+                faults=tr(
+                    "{path}: [{section}] {key}: can't be changed automatically; edit it in the file",
+                    path=PATH,
+                    section=section,
+                    key=key,
+                )
             )
 
     def put_missing(self, section: str, **values: object) -> None:
@@ -72,7 +77,7 @@ class SettingsFile:
         """
         for assignment in assignments:
             if not (parts := re.fullmatch(r"([a-z]+)\.([a-z_]+)=(.*)", assignment)):
-                raise UsageWrong(reason=tr("--set needs SECTION.KEY=VALUE, such as drive.new_account_mb=500"))
+                raise UsageWrong(reason=tr("--set must be SECTION.KEY=VALUE, such as drive.new_account_mb=500"))
             section, key, value = parts.groups()
             if not isinstance(getattr(getattr(config.Config(), section, None), key, ""), str):
                 with suppress(ValueError):

@@ -31,7 +31,7 @@ def offer(config: Config, *, is_asking: bool) -> None:
     if not is_asking or has_code(config):
         return
     if hand_over(_at_home(config), Invocation(as_service=as_user)) and local_nodes.installed():
-        message = tr("Waiting for the disks to store the sealed kit …")
+        message = tr("Saving the encrypted recovery kit to the disks…")
         machine.wait_for(message, lambda: is_key_saved(config), DELIVERY_S)
 
 
@@ -39,8 +39,9 @@ def remind(config: Config) -> None:
     if not (has_code(config) or is_key_saved(config)):
         print(
             tr(
-                "\nYou have confirmed no recovery code. If the system's disk dies now, ALL files are lost.\n"
-                "Get a code, and write it down:  sudo cloudgrpc secrets code"
+                "\n"
+                "You haven't confirmed a recovery code. If the system disk fails now, ALL files will be lost.\n"
+                "Get a code and write it down:  sudo cloudgrpc secrets code"
             )
         )
 

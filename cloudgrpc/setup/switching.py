@@ -111,7 +111,7 @@ def carry_out(switch: Switch) -> None:
         private_files.forget(JOURNAL)
     except (CloudError, OSError) as error:
         reason = render.printable(str(vars(error).get("reason", error)))
-        print(tr("Going back, because: {reason}", reason=reason), flush=True)
+        print(tr("Rolling back: {reason}", reason=reason), flush=True)
         raise UpgradeUndone(release=version_of(switch.earlier)) from error
     finally:
         settle()
@@ -157,7 +157,7 @@ def _save_snapshot() -> None:
 
     The gateways must have stopped. `held` locks the data folder, so that none starts meanwhile. Raises: DatabaseInUse.
     """
-    machine.wait_for(tr("Waiting for the database to be unused …"), _is_database_unused, DISCONNECT_S)
+    machine.wait_for(tr("Waiting until the database is no longer in use…"), _is_database_unused, DISCONNECT_S)
     _delete_snapshot()
     with opened_database() as config, held(config.data_folder):
         resetting.check_unused("PostgreSQL")
@@ -176,7 +176,9 @@ def _reserve_space(*, has_gateway: bool) -> None:
     if missing_bytes > 0:
         raise SetupFailed(
             reason=tr(
-                "the disk of {folder} needs {size} more of free space", folder=HOME, size=size_words(missing_bytes)
+                "the disk containing {folder} needs another {size} of free space",
+                folder=HOME,
+                size=size_words(missing_bytes),
             )
         )
     reserve.hold(rollback_bytes)
@@ -207,14 +209,14 @@ def _try(switch: Switch, baseline: Baseline) -> None:
         if baseline.takes_files:
             trial.check_files(settings_file.installed())
         else:
-            print(tr("The drive took no files before, so only its page is checked."))
+            print(tr("The server wasn't accepting files before, so only the web app will be checked."))
 
     for service, port in machine.nodes().items():
         if service not in baseline.running_nodes:
-            print(tr("{service} did not run before, so it is not checked.", service=service))
+            print(tr("{service} wasn't running before, so it won't be checked.", service=service))
         elif not machine.wait_for_service(service, partial(listening_program, port), node.JOIN_S):
             raise SetupFailed(
-                reason=tr("{service} does not start; read why with: sudo journalctl -u {service}", service=service)
+                reason=tr("{service} failed to start; for details, run: sudo journalctl -u {service}", service=service)
             )
 
 

@@ -36,9 +36,7 @@ def check(path: Path, candidate: Path) -> None:
         faults = [fault for fault in faults if fault not in known_faults]
     if faults:
         raise SetupFailed(
-            reason=tr(
-                "{path} was left unchanged, because the new version is invalid: {fault}", path=path, fault=faults[0]
-            )
+            reason=tr("{path} wasn't changed because the new version is invalid: {fault}", path=path, fault=faults[0])
         )
 
 

@@ -24,7 +24,9 @@ def check() -> None:
     has_services = machine.is_enabled(gateways.FIRST) or bool(machine.nodes())
     if has_drive and not is_managed_by_setup and not has_services:
         raise SetupFailed(
-            reason=tr("{folder} was set up by hand; first enable its units of scripts/deploy/systemd", folder=HOME)
+            reason=tr(
+                "{folder} was set up manually; first enable its systemd units from scripts/deploy/systemd", folder=HOME
+            )
         )
 
 
@@ -37,7 +39,7 @@ def replace_nginx(plan: machine.Plan) -> bool:
     """Plan to stop nginx if it serves the drive, and return whether it does."""
     if not has_nginx():
         return False
-    words = tr("stop nginx with ALL its sites, and let Caddy serve the drive")
+    words = tr("stop nginx and ALL of its sites, and serve CloudGrpc with Caddy instead")
     plan.add(words, partial(machine.run, "systemctl", "disable", "--now", "nginx.service"))
     plan.announce(words)
     return True
@@ -47,4 +49,4 @@ def return_to_nginx() -> None:
     """Undo the replacement, so that the drive stays reachable although Caddy got no certificate."""
     machine.run("systemctl", "disable", "--now", "caddy.service")
     machine.run("systemctl", "enable", "--now", "nginx.service")
-    print(tr("nginx serves the drive again."))
+    print(tr("nginx is serving CloudGrpc again."))

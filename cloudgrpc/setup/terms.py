@@ -22,9 +22,9 @@ def _questions() -> dict[str, str]:
     """Return the questions by key. Each key is both a setting of `[site]` and a flag of `setup`."""
     return {
         "server_countries": tr(
-            "Countries of your servers, to publish template terms that a lawyer must read (- for none)"
+            "Countries where your servers are located, to publish template terms that a lawyer must review (- for none)"
         ),
         "seller_name": tr("Your legal name as the seller"),
         "seller_address": tr("Your postal address"),
-        "contact_email": tr("E-mail address for customers"),
+        "contact_email": tr("Contact email address for customers"),
     }

@@ -23,5 +23,5 @@ def add_step(plan: machine.Plan, config: Config) -> None:
     packages = machine.run("dpkg-query", "--show", "--showformat=${db:Status-Status} ${Provides}\\n").splitlines()
     has_one = any(line.startswith("installed ") and "time-daemon" in line for line in packages)
     if not has_one and not machine.is_masked(f"{PACKAGE}.service"):
-        words = tr("keep the clock right with the package {package}", package=PACKAGE)
+        words = tr("keep the clock accurate with the {package} package", package=PACKAGE)
         plan.optional_package(PACKAGE, words)

@@ -63,10 +63,10 @@ def from_menu() -> set[Topic]:
     choices = {
         tr("Check and repair this server, and apply its settings"): set(),
         tr("Add a disk"): {Topic.DISKS},
-        tr("Set up a nightly copy that opens without CloudGrpc"): {Topic.EXPORT},
+        tr("Set up a nightly export you can open without CloudGrpc"): {Topic.EXPORT},
         tr("Change the address"): {Topic.ADDRESS},
         tr("Set up email and alerts"): {Topic.EMAIL, Topic.MAIL, Topic.WEBHOOK},
-        tr("Change the site's name"): {Topic.NAME},
+        tr("Change the site name"): {Topic.NAME},
         tr("Sell storage"): {Topic.SELLING},
     }
     index = terminal.choose(tr("What do you want to do?"), list(choices))

@@ -58,7 +58,7 @@ def _wait_until_nodes_are_known(config: Config) -> None:
     silence_s = 2 * (config.cluster.offline_after_s + config.upkeep.round_s)
     patience_s = min(silence_s, NODES_S) + min(IDLE_ROUNDS * config.upkeep.round_s, NODES_S)
     machine.wait_for(
-        tr("Waiting for an answer of each node …"), lambda: have_all_reported(earlier, _list_nodes()), patience_s
+        tr("Waiting for all nodes to respond…"), lambda: have_all_reported(earlier, _list_nodes()), patience_s
     )
 
 
@@ -117,7 +117,8 @@ def start_gateways(config: Config, patience_s: float) -> None:
         if not machine.wait_for_service(service, partial(_has_page, host), patience_s):
             raise SetupFailed(
                 reason=tr(
-                    "{service} does not serve the page; read why with: sudo journalctl -u {service}", service=service
+                    "{service} isn't serving the web app; for details, run: sudo journalctl -u {service}",
+                    service=service,
                 )
             )
 
@@ -130,7 +131,7 @@ def check_files(config: Config, *, is_on_trial: bool = True) -> bool:
     run_admin = admin if is_on_trial else partial(machine.own, "admin")
     port = WEB_PORT if is_on_trial else config.web.port
     email = f"check-{secrets.token_hex(4)}@{trial_account.DOMAIN}"
-    run_admin("user", "add", email, "Check of the drive", "--quota", "1MB", "--no-mail", "--yes")
+    run_admin("user", "add", email, "Server check", "--quota", "1MB", "--no-mail", "--yes")
     try:
         key = json.loads(run_admin("access-key", "add", email, "check", "--json"))["key"]
         urls = [f"http://{host}:{port}/dav/{host}" for host in config.gateway.hosts]
@@ -156,13 +157,13 @@ def _check_gateway(config: Config, url: str, credentials: tuple[str, str]) -> bo
             return None
         return response.status_code
 
-    status = machine.wait_for(tr("Waiting for the nodes …"), upload, NODES_S + config.cluster.offline_after_s)
+    status = machine.wait_for(tr("Waiting for the nodes…"), upload, NODES_S + config.cluster.offline_after_s)
     if status == HTTPStatus.INSUFFICIENT_STORAGE:
-        print(tr("The nodes are full, so no file is checked."))
+        print(tr("Skipping the file test because the nodes are full."))
         return False
     download = _request("GET", url, auth=credentials)
     if download is None or download.content != content:
-        raise SetupFailed(reason=tr("the drive does not store a file and return it"))
+        raise SetupFailed(reason=tr("the server couldn't store and read back a test file"))
     return True
 
 

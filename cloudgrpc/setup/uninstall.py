@@ -22,12 +22,12 @@ if TYPE_CHECKING:
 
 def run(args: argparse.Namespace) -> None:
     if switching.GUARD.exists():
-        raise SetupFailed(reason=tr("an upgrade is running; wait for its end"))
+        raise SetupFailed(reason=tr("an upgrade is in progress; wait for it to finish"))
     if gateways.has_run():
         print(
             tr(
-                "The files on the disks are encrypted, and only this program opens them.\n"
-                "To keep them as ordinary files, first run: sudo cloudgrpc export FOLDER"
+                "The files on the disks are encrypted, and only CloudGrpc can open them.\n"
+                "To keep them as regular files, first run: sudo cloudgrpc export FOLDER"
             )
         )
     plan = _plan()
@@ -37,15 +37,17 @@ def run(args: argparse.Namespace) -> None:
     machine.run("systemctl", "daemon-reload")
     print(
         tr(
-            "\nThe encrypted data stays: {folder}, {settings_folder}, the nodes' disks, and PostgreSQL if it was used.",
+            "\n"
+            "Your encrypted data is still in {folder}, {settings_folder}, the nodes' disks, and PostgreSQL if you "
+            "used it.",
             folder=HOME,
             settings_folder=RECORDS.parent,
         )
     )
     print(
         tr(
-            "To bring it back into service, run setup with this release or a later one.\n"
-            "With the recovery code, this also gets the files out: sudo cloudgrpc export FOLDER --from DISK"
+            "To use it again, run setup with this release or a later one.\n"
+            "You can also export the files with your recovery code: sudo cloudgrpc export FOLDER --from DISK"
         )
     )
 

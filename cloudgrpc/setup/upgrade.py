@@ -36,7 +36,9 @@ def run(args: argparse.Namespace) -> int | None:
     """
     revives_gateway = args.revive_gateway
     if not (switching.serves_drive(revives_gateway=revives_gateway) or machine.nodes()):
-        raise SetupFailed(reason=tr("this machine has no service of CloudGrpc; begin with: sudo cloudgrpc setup"))
+        raise SetupFailed(
+            reason=tr("no CloudGrpc services are installed on this machine; to get started, run: sudo cloudgrpc setup")
+        )
 
     if args.back or args.resume:
         source = machine.own_release()
@@ -64,12 +66,12 @@ def _switch_to(target: Path | None, args: argparse.Namespace) -> None:
     of the release that runs now. The same release may still need a switch, if the database lacks a migration.
     """
     if target is None:
-        raise SetupFailed(reason=tr("this machine has no earlier release"))
+        raise SetupFailed(reason=tr("there's no previous release on this machine"))
     earlier = machine.adopt_program(target)
     repairs = machine.Plan()
     fstab.plan_repair(repairs)
     if not args.back and target == earlier and not is_due(revives_gateway=args.revive_gateway):
-        print(tr("This release is installed already."))
+        print(tr("This release is already installed."))
         if repairs.steps and repairs.confirm(args):
             repairs.apply()
         return
@@ -100,11 +102,11 @@ def _plan_with_gateway(earlier: Path, target: Path, *, is_back: bool) -> Switch:
     facts = schema_facts(target / NAME)
     if "fault" in facts:
         fault = facts["fault"].rstrip(".")
-        raise SetupFailed(reason=tr("that release cannot work here: {reason}", reason=fault))
+        raise SetupFailed(reason=tr("that release can't run on this machine: {reason}", reason=fault))
     config = settings_file.installed()
     if not (config.data_folder / "certs").is_dir():
         raise SetupFailed(
-            reason=tr("the nodes of this drive have no certificates yet; begin with: sudo cloudgrpc certs init")
+            reason=tr("this server's nodes don't have certificates yet; first run: sudo cloudgrpc certs init")
         )
 
     step = facts["here"] or ""
@@ -113,16 +115,16 @@ def _plan_with_gateway(earlier: Path, target: Path, *, is_back: bool) -> Switch:
 
     if not is_back:
         raise SetupFailed(
-            reason=tr("that release is older than the database; go back with: sudo cloudgrpc upgrade --back")
+            reason=tr("that release is older than the database; to roll back, run: sudo cloudgrpc upgrade --back")
         )
     backup = switching.backup_of(facts["known"])
     if not backup.exists():
         raise SetupFailed(
             reason=trn(
-                "that release is older than the database; {folder} has no backup for it,"
-                " and keeps one for only {n} day",
-                "that release is older than the database; {folder} has no backup for it,"
-                " and keeps one for only {n} days",
+                "that release is older than the database, and {folder} has no backup for it; backups there are only "
+                "kept for {n} day",
+                "that release is older than the database, and {folder} has no backup for it; backups there are only "
+                "kept for {n} days",
                 upgrade_words.retention_days(config),
                 folder=BACKUPS,
             )
@@ -130,7 +132,10 @@ def _plan_with_gateway(earlier: Path, target: Path, *, is_back: bool) -> Switch:
     # The backup knows nothing of the move, so two servers would accept changes.
     if recovery.status().get("mode") == "moving":
         raise SetupFailed(
-            reason=tr("this drive is moving, or has moved; to keep it here: sudo cloudgrpc move --cancel")
+            reason=tr(
+                "this installation is moving or has moved to another server; to keep it here, run: sudo cloudgrpc "
+                "move --cancel"
+            )
         )
     return Switch(earlier, target, is_back=True, has_gateway=True, schema_step=step, backup_to_restore=backup)
 
@@ -149,13 +154,13 @@ def _conclude(switch: Switch) -> None:
         _allow_writes_after_restore()
     # Only the release's own `setup` can write its form of Caddy's site.
     if drive.SITE.exists() and machine.attempt(str(PROGRAM), "setup", "--yes").returncode:
-        print(tr("The proxy may still have its earlier settings. Run: sudo cloudgrpc setup"))
+        print(tr("The proxy may still be using its previous settings. Run: sudo cloudgrpc setup"))
     # A release cannot read the backups that a later one has put on the nodes, so it needs one of its own.
     if switch.has_gateway:
         machine.ask_own("admin", "backups", "--now")
 
     version = switching.version_of(switch.target)
-    print(tr("\nEvery service of this machine runs {version}.", version=version))
+    print(tr("\nAll services on this machine are running {version}.", version=version))
     for line in upgrade_words.next_steps(switch):
         print(line)
 
@@ -164,7 +169,7 @@ def _offer_recovery_code(*, is_asking: bool) -> None:
     config = settings_file.installed()
     if sheet.has_code(config):
         return
-    question = tr("You have no recovery code, which opens your files if this machine dies. Create one now?")
+    question = tr("You don't have a recovery code. It unlocks your files if this machine fails. Create one now?")
     if is_asking and terminal.confirm(question):
         sheet.offer(config, is_asking=True)
     sheet.remind(config)
@@ -172,7 +177,7 @@ def _offer_recovery_code(*, is_asking: bool) -> None:
 
 def _allow_writes_after_restore() -> None:
     allow_writes = partial(machine.ask_own, "admin", "reconcile", "--open", "--yes", "--json")
-    if not machine.wait_for(
-        tr("Waiting for the nodes to be compared with the backup …"), allow_writes, recovery.NODES_S
-    ):
-        print(tr("The drive is still read-only. See why, and open it, with: sudo cloudgrpc admin reconcile"))
+    if not machine.wait_for(tr("Comparing the nodes with the backup…"), allow_writes, recovery.NODES_S):
+        print(
+            tr("The server is still read-only. To find out why and allow changes, run: sudo cloudgrpc admin reconcile")
+        )

@@ -37,9 +37,11 @@ def consequences(switch: Switch) -> list[str]:
     """
     target = version_of(switch.target)
     earlier = version_of(switch.earlier)
-    lines = [tr("restart every service with {target}, instead of {earlier}", target=target, earlier=earlier)]
+    lines = [tr("restart all services, switching from {earlier} to {target}", target=target, earlier=earlier)]
     if switch.has_gateway:
-        lines.append(tr("back the database up in {folder}, and close the drive for about a minute", folder=BACKUPS))
+        lines.append(
+            tr("back up the database to {folder} and take the server offline for about a minute", folder=BACKUPS)
+        )
         if switch.backup_to_restore:
             lines += _losses_by_restoring(switch.backup_to_restore)
         else:
@@ -47,10 +49,10 @@ def consequences(switch: Switch) -> list[str]:
         lines += nightly_export.consequences_of_switch(switch.target / NAME, nightly_export.installed())
 
     if switch.earlier == switch.target:
-        lines.append(tr("have no way back, because pip or uninstall has removed the earlier release"))
+        lines.append(tr("be irreversible, because the previous release was removed by pip or uninstall"))
     elif switch.has_gateway and not switch.is_back and not recovery.status():
         lines.append(
-            tr("have no way back from a migration that works: the gateway is down, and `--back` needs its backup")
+            tr("be irreversible if the migration succeeds: `--back` needs a backup from the gateway, which is down")
         )
     return lines
 
@@ -66,10 +68,12 @@ def _losses_by_restoring(backup: Path) -> list[str]:
         files, accounts, payments = snapshots.created_since(made_at_us)
         lost_sales = _lost_sales(backup.stem)
     keeps_revocations = backup.stem >= REVOCATIONS_STEP and config.upkeep.backup_s > 0
-    lost_revocations = [] if keeps_revocations else [tr("  ended links, shares and accounts work again")]
+    lost_revocations = (
+        [] if keeps_revocations else [tr("  disabled links, removed shares and closed accounts will work again")]
+    )
     number = reader().number
     return [
-        tr("put the drive back to {time}, and LOSE every change since then:", time=render.local_time(made_at)),
+        tr("roll the server back to {time} and LOSE all changes made since then:", time=render.local_time(made_at)),
         tr(
             "  uploaded files: {files}; new accounts: {accounts}; completed payments: {payments}",
             files=number(files),
@@ -78,12 +82,12 @@ def _losses_by_restoring(backup: Path) -> list[str]:
         ),
         *lost_sales,
         trn(
-            "  deleted files return, but without their contents after {n} day",
-            "  deleted files return, but without their contents after {n} days",
+            "  deleted files will reappear, but without their contents if deleted more than {n} day ago",
+            "  deleted files will reappear, but without their contents if deleted more than {n} days ago",
             _grace_days(config),
         ),
         *lost_revocations,
-        tr("keep the keys of devices, and end all sessions and named admin keys"),
+        tr("keep device keys, but sign out all sessions and revoke all named admin keys"),
     ]
 
 
@@ -99,29 +103,33 @@ def _lost_sales(backup_step: str) -> list[str]:
         return []
     number = reader().number
     return [
-        tr("  that release cannot hold these sales, so their buyers lose the storage, and their codes stop working:"),
+        tr(
+            "  that release doesn't support these sales, so customers will lose the storage and their codes will stop "
+            "working:"
+        ),
         tr(
             "    transfers: {transfers}; gifts: {gifts}", transfers=number(counts.transfers), gifts=number(counts.gifts)
         ),
-        tr("    payments and vouchers in other currencies than XAF: {count}", count=number(counts.in_other_currencies)),
+        tr("    payments and vouchers in currencies other than XAF: {count}", count=number(counts.in_other_currencies)),
     ]
 
 
 def next_steps(switch: Switch) -> list[str]:
     """Return the last hints after a switch: how to go back, or how to regain what a restored backup has dropped."""
     if not switch.has_gateway:
-        return [] if switch.is_back else [tr("To go back:  sudo cloudgrpc upgrade --back")]
+        return [] if switch.is_back else [tr("To roll back:  sudo cloudgrpc upgrade --back")]
     config = settings_file.installed()
     if switch.backup_to_restore:
         return [
             trn(
-                "What was dropped can be regained for {n} day from {new_backup}.",
-                "What was dropped can be regained for {n} days from {new_backup}.",
+                "You have {n} day to recover the discarded changes from {new_backup}.",
+                "You have {n} days to recover the discarded changes from {new_backup}.",
                 _grace_days(config),
                 new_backup=switch.new_backup,
             ),
             tr(
-                "The manual's Installing and upgrading says how. After that time, delete the backups in {folder}.",
+                'For instructions, see "Installing and upgrading" in the manual. Once that time is up, delete the '
+                "backups in {folder}.",
                 folder=BACKUPS,
             ),
         ]
@@ -129,8 +137,8 @@ def next_steps(switch: Switch) -> list[str]:
         return []
     return [
         trn(
-            "To go back, within {n} day:  sudo cloudgrpc upgrade --back",
-            "To go back, within {n} days:  sudo cloudgrpc upgrade --back",
+            "To roll back within {n} day:  sudo cloudgrpc upgrade --back",
+            "To roll back within {n} days:  sudo cloudgrpc upgrade --back",
             retention_days(config),
         ),
         tr("To upgrade the nodes on other machines:  sudo cloudgrpc admin node upgrade"),

@@ -162,7 +162,7 @@ class Shell:
             # error on exit.
             os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
         except UnicodeEncodeError as error:
-            reason = f"cannot be written as {error.encoding}; use UTF-8 text and a UTF-8 locale, such as LC_ALL=C.UTF-8"
+            reason = f"can't be encoded as {error.encoding}; use UTF-8 text and a UTF-8 locale, such as LC_ALL=C.UTF-8"
             self.fail(InvalidField(field=error.object, reason=reason))
         except Exception as error:
             # After a bug, show no traceback, and keep the shell running.
@@ -191,7 +191,7 @@ class Shell:
             # The usual hint is a command without the key, in which / would be the whole drive.
             print(
                 render.printable(f"{where}{error}"),
-                "Repeat the command with its key to resume.",
+                "To resume, run the command again with the same access key.",
                 sep="\n",
                 file=sys.stderr,
             )
@@ -212,13 +212,13 @@ class Shell:
             raise
         except SessionEnded as error:
             if self._key:
-                raise SessionEnded.told("This gateway is too old for access keys.") from error
+                raise SessionEnded.told("This gateway is too old to support access keys.") from error
             known = self._store.known(self.gateway.address)
             if known is None:
                 self._check_gateway()
             if known is None or error.is_disabled or not self._user.is_there:
                 raise
-            self._user.tell("Your session has ended. Sign in again to continue.")
+            self._user.tell("You've been signed out. Sign in again to continue.")
             self._sign_in.login(known.email)
             self._run(words)
 
@@ -347,7 +347,7 @@ class Shell:
     def _own_commands(self) -> list[Command]:
         return [
             Command("List all commands.", _help_parser(), self._help),
-            Command("Leave the shell.", _exit_parser("exit"), self._exit),
+            Command("Exit the shell.", _exit_parser("exit"), self._exit),
             Command("Same as exit.", _exit_parser("quit"), self._exit),
         ]
 
@@ -364,8 +364,8 @@ class Shell:
             for command in group:
                 print(f"  {command.name:<{name_width}}  {command.summary}")
             print()
-        print("To run a command of this computer, begin the line with !, as in: !ls")
-        print("For details and examples of a command, type: COMMAND --help")
+        print("To run a local command, start the line with !, for example: !ls")
+        print("For a command's details and examples, type: COMMAND --help")
 
     def _has_nothing_to_pay(self) -> bool:
         """Return whether the drive is known to sell nothing, and the user has no storage from earlier purchases."""
@@ -390,10 +390,10 @@ class Leaving(Exception):
 
 
 def _help_parser() -> Parser:
-    parser = Parser("help", "List all commands, or show the details of one.", "help\nhelp upload")
-    COMMAND.on(parser.add_argument("command", metavar="COMMAND", nargs="?", help="name of a command"))
+    parser = Parser("help", "List all commands, or show help for one.", "help\nhelp upload")
+    COMMAND.on(parser.add_argument("command", metavar="COMMAND", nargs="?", help="command to show help for"))
     return parser
 
 
 def _exit_parser(name: str) -> Parser:
-    return Parser(name, "Leave the shell. Ctrl-D does the same.", name)
+    return Parser(name, "Exit the shell. You can also press Ctrl-D.", name)

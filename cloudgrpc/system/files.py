@@ -28,7 +28,7 @@ HAS_MODES = sys.platform != "win32"
 HAS_LINKS = HAS_MODES
 TIME_STEP_NS = 100 if sys.platform == "win32" else 1
 SEPARATORS = ("/", os.sep)
-SHORT_NAME = "is the short name of something else on this disk"
+SHORT_NAME = "is the short name of another file or folder on this disk"
 
 # In a reparse tag of Windows, this bit marks links and junctions.
 NAME_SURROGATE = 0x2000_0000

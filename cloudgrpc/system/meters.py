@@ -18,10 +18,10 @@ class Meters:
         disable_created_metrics()  # type: ignore[no-untyped-call]  # they would double the series of each counter
         self.registry = CollectorRegistry()
         counter = self._counter
-        self.requests = counter("requests", "Calls that ended, by method and gRPC status.", "method", "code")
+        self.requests = counter("requests", "Completed requests, by method and gRPC status.", "method", "code")
         self.request_seconds = Histogram(
             "request_seconds",
-            "How long calls took, by method.",
+            "Request duration, by method.",
             ["method"],
             PREFIX,
             registry=self.registry,
@@ -31,15 +31,15 @@ class Meters:
         self._seconds_of = cache(self.request_seconds.labels)
         # On a gateway, "in" is from clients, and "out" to clients. On a node, "in" is to its disk, and "out" from its
         # disk.
-        self.transferred_bytes = counter("transferred_bytes", "Bytes of files, in and out.", "direction")
+        self.transferred_bytes = counter("transferred_bytes", "File bytes transferred, by direction.", "direction")
         self.repaired_copies = counter(
-            "repaired_copies", "Missing copies that were made, also for drained nodes and zones."
+            "repaired_copies", "Copies created by repair, including for drained nodes and zones."
         )
-        self.repaired_bytes = counter("repaired_bytes", "Bytes of the missing copies that were made.")
-        self.rebalanced_copies = counter("rebalanced_copies", "Copies made to even out how full nodes are.")
-        self.dropped_copies = counter("dropped_copies", "Copies beyond those wanted that were given up.")
-        self.scrubbed_bytes = counter("scrubbed_bytes", "Bytes read on nodes to find what went bad.")
-        self.scrub_bad_copies = counter("scrub_bad_copies", "Copies that scrubbing found missing or damaged.")
+        self.repaired_bytes = counter("repaired_bytes", "Bytes copied by repair.")
+        self.rebalanced_copies = counter("rebalanced_copies", "Copies created to balance storage usage across nodes.")
+        self.dropped_copies = counter("dropped_copies", "Excess copies removed.")
+        self.scrubbed_bytes = counter("scrubbed_bytes", "Bytes read on nodes to check for corruption.")
+        self.scrub_bad_copies = counter("scrub_bad_copies", "Missing or damaged copies found by scrubbing.")
 
     def count_request(self, method: str, status: str, seconds: float) -> None:
         self._seconds_of(method).observe(seconds)

@@ -13,7 +13,7 @@ from ctypes import wintypes
 from typing import TYPE_CHECKING
 
 if sys.platform != "win32":
-    raise ImportError("this module is for Windows")
+    raise ImportError("this module is only available on Windows")
 
 import msvcrt
 

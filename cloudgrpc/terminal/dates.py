@@ -67,7 +67,7 @@ def _parse(word: str, now: datetime, direction: int, into_day: timedelta) -> tup
         return moment, moment.astimezone(UTC).isoformat(timespec="seconds").replace("+00:00", "Z")
     except (ValueError, OverflowError, OSError) as error:
         # Windows raises OSError for a time before 1970.
-        reason = f"{word} is not a time; write it as 2026-12-31, '2026-12-31 18:00', 30m, 12h, 7d or 4w"
+        reason = f"{word} isn't a valid time; use a format such as 2026-12-31, '2026-12-31 18:00', 30m, 12h, 7d or 4w"
         raise UsageWrong(reason=reason) from error
 
 

@@ -22,21 +22,25 @@ def add_trust_flags(role: argparse.ArgumentParser) -> None:
     choice.add_argument(
         "--ca",
         metavar="FILE",
-        help="use TLS, and trust the certificate authority in FILE, which the operator provides (remembered)",
+        help="use TLS and trust the certificate authority in FILE, provided by the admin (saved for next time)",
     )
     choice.add_argument(
-        "--tls", action="store_true", help="use TLS, and trust the certificate authorities of this system (remembered)"
+        "--tls",
+        action="store_true",
+        help="use TLS and trust this system's certificate authorities (saved for next time)",
     )
 
 
 def add_yes(parser: argparse.ArgumentParser) -> None:
     """Add --yes to a command that asks for one confirmation."""
-    parser.add_argument("--yes", action="store_true", help="do not ask for confirmation; required without a terminal")
+    parser.add_argument(
+        "--yes", action="store_true", help="skip the confirmation prompt; required when not running in a terminal"
+    )
 
 
 def add_ask_nothing(parser: argparse.ArgumentParser) -> None:
     """Add --yes to a command that changes this machine, and may ask several questions."""
-    parser.add_argument("--yes", action="store_true", help=tr("ask nothing"))
+    parser.add_argument("--yes", action="store_true", help=tr("skip all prompts"))
 
 
 def flags_among(words: Sequence[str]) -> tuple[list[str], list[str]]:

@@ -20,14 +20,17 @@ STATES = {"expired": "expired", "blocked": "the account is closed or disabled"}
 
 def add_options(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("name", metavar="NAME", help="what the key is for")
-    words = "open only this folder, as the key's root; it is created if the key can write"
+    words = "limit access to this folder, which becomes the key's root; created if the key has write access"
     REMOTE.on(parser.add_argument("--folder", metavar="PATH", default="/", help=words))
     access = parser.add_mutually_exclusive_group()
-    access.add_argument("--read-only", action="store_true", help="allow no changes")
-    words = "for programs with their own history, such as restic: what the key deletes or replaces is gone at once"
+    access.add_argument("--read-only", action="store_true", help="don't allow changes")
+    words = (
+        "for tools that keep their own history, such as restic; anything the key deletes or replaces is removed "
+        "immediately and can't be restored"
+    )
     access.add_argument("--for-backups", action="store_true", help=words)
     parser.add_argument(
-        "--until", metavar="DATE", default="never", help="when it ends: 2027-12-31, 90d, never (default)"
+        "--until", metavar="DATE", default="never", help="when the key expires: 2027-12-31, 90d or never (default)"
     )
     parser.add_argument("--json", action="store_true", help="print as JSON")
 
@@ -36,7 +39,7 @@ def options(args: argparse.Namespace, now: Callable[[], datetime]) -> pb.AccessK
     """Return what `add_options` has parsed. Raises: UsageWrong."""
     # An empty variable in a script must not open the whole drive.
     if not args.folder.startswith("/"):
-        raise UsageWrong(reason="--folder needs a path that begins with /, such as /backup")
+        raise UsageWrong(reason="--folder requires a path that starts with /, such as /backup")
     until = "" if args.until == "never" else dates.end(args.until, now())
     return pb.AccessKeyOptions(
         name=args.name, folder=args.folder, read_only=args.read_only, until=until, for_backups=args.for_backups
@@ -49,8 +52,8 @@ def print_added(added: pb.AddAccessKeyResponse | pb.AddUserKeyResponse, *, is_js
         render.print_json({**_facts(added.info), "key": added.key})
         return
     print(render.printable(added.key))
-    print(f"This key is shown only once. It can {_terms(added.info)}.", file=sys.stderr)
-    print("Give it to the shell in CLOUDGRPC_KEY, or with --key-file FILE.", file=sys.stderr)
+    print(f"This key won't be shown again. It can {_terms(added.info)}.", file=sys.stderr)
+    print("To use it in the shell, set CLOUDGRPC_KEY or pass --key-file FILE.", file=sys.stderr)
 
 
 def print_all(keys: Sequence[pb.AccessKeyInfo], otherwise: str, *, is_json: bool) -> None:
@@ -71,9 +74,9 @@ def _fields(message: pb.AccessKeyInfo | pb.DeviceBackup | pb.MissingFile) -> dic
 
 
 def _terms(key: pb.AccessKeyInfo) -> str:
-    place = {"/": "the whole drive", "": "a folder that was deleted"}.get(key.folder, render.printable(key.folder))
+    place = {"/": "the entire drive", "": "a deleted folder"}.get(key.folder, render.printable(key.folder))
     until = f" until {render.local_time(key.until)}" if key.until else ""
-    loss = "; what it deletes or replaces is gone at once" if key.for_backups else ""
+    loss = "; anything it deletes or replaces is removed immediately and can't be restored" if key.for_backups else ""
     return f"{'read' if key.read_only else 'read and write'} {place}{until}{loss}"
 
 
@@ -84,7 +87,7 @@ def _block(key: pb.AccessKeyInfo) -> str:
     has refused and still lacks.
     """
     state = f" ({STATES[key.state]})" if key.state in STATES else ""
-    made = f"created {render.local_time(key.created_at)}{' by an operator' if key.by_operator else ''}"
+    made = f"created {render.local_time(key.created_at)}{' by an admin' if key.by_operator else ''}"
     source = f" from {render.printable(key.peer)}" if key.peer else ""
     used = f"last used {render.local_time(key.last_used_at)}{source}" if key.last_used_at else "never used"
     lines = [f"{render.printable(key.name)}{state}: {_terms(key)}", f"{made}, {used}"]
@@ -92,8 +95,8 @@ def _block(key: pb.AccessKeyInfo) -> str:
     if backup.last_photo_at:
         lines.append(f"last photo {render.local_time(backup.last_photo_at)}: {render.printable(backup.last_photo)}")
     if backup.missing:
-        lines.append(f"refused and still missing: {render.count(backup.missing_files, 'file')}")
+        lines.append(f"rejected and still missing: {render.count(backup.missing_files, 'file')}")
     for one in backup.missing:
-        why = "not enough storage" if one.lacks_storage else "name or folder not accepted"
+        why = "not enough storage" if one.lacks_storage else "name or folder not allowed"
         lines.append(f"  {render.printable(one.name)} ({why})")
     return "\n  ".join(lines)

@@ -122,7 +122,7 @@ def of_system(environment: Mapping[str, str], default_file: Path = SYSTEM_DEFAUL
 
 
 def add_flag(parser: argparse.ArgumentParser) -> None:
-    words = tr("language of the questions and messages (default: the system's)")
+    words = tr("language for prompts and messages (default: system language)")
     parser.add_argument("--language", choices=languages.available(), help=words)
 
 

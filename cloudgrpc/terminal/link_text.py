@@ -13,11 +13,11 @@ if TYPE_CHECKING:
 
 STATES = {
     "expired": "expired",
-    "used_up": "used up",
+    "used_up": "limit reached",
     "trashed": "in the trash",
-    "suspended": "suspended after a restore; the owner resumes it with: links change",
-    "taken_down": "taken down by an operator",
-    "all_suspended": "an operator has suspended the account's links",
+    "suspended": "suspended after a restore; the owner can resume it with: links change",
+    "taken_down": "taken down by an admin",
+    "all_suspended": "an admin has suspended this account's links",
     "blocked": "the account is closed or disabled",
 }
 OPTIONAL = ("url", "album_id", "path", "until", "last_used_at", "max_downloads")
@@ -36,8 +36,8 @@ def title(link: pb.LinkInfo) -> str:
 
 
 def terms(link: pb.LinkInfo) -> str:
-    end = f"until {render.local_time(link.until)}" if link.until else "no end"
-    more = ["password" if link.has_password else "", "without position" if link.hide_position else ""]
+    end = f"until {render.local_time(link.until)}" if link.until else "no expiry"
+    more = ["password" if link.has_password else "", "location hidden" if link.hide_position else ""]
     return ", ".join(filter(None, [ACCESS.get(link.access, link.access), end, *more]))
 
 

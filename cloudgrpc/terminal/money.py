@@ -16,13 +16,13 @@ PROVIDERS = {"mtn": "mtn_momo", "orange": "orange_money"}
 
 # Descriptions of the modes (`PaymentRecord.mode`) in which no storage is really sold.
 NO_SALE = {
-    "demo": "Demo mode: nothing is really sold",
-    "sandbox": "Sandbox: Campay is simulated, and no money is charged",
+    "demo": "Demo mode: purchases aren't real",
+    "sandbox": "Sandbox: Campay is simulated and no money is charged",
 }
 
 
 def duration(days: int) -> str:
-    return f"for {render.count(days, 'day')}" if days else "for ever"
+    return f"for {render.count(days, 'day')}" if days else "forever"
 
 
 def operator(provider: str) -> str:
@@ -35,7 +35,10 @@ def mode_words(mode: str, max_xaf: int) -> str:
     `max_xaf`: the highest possible charge.
     """
     if mode == "demo":
-        return f"{NO_SALE[mode]}; at most {format_money(max_xaf, DEFAULT_CURRENCY)} is charged, whatever the price."
+        return (
+            f"{NO_SALE[mode]}. You'll be charged at most {format_money(max_xaf, DEFAULT_CURRENCY)}, regardless of the "
+            "price."
+        )
     return f"{NO_SALE[mode]}." if mode in NO_SALE else ""
 
 

@@ -63,7 +63,7 @@ def version_number(word: str) -> int:
     """Convert an argument to a version number, which is at least 1."""
     number = int(word) if word.isascii() and word.isdigit() else 0
     if not 1 <= number < 1 << 31:
-        raise argparse.ArgumentTypeError(f"{word} is not a version number")
+        raise argparse.ArgumentTypeError(f"{word} isn't a valid version number")
     return number
 
 
@@ -75,7 +75,7 @@ def version_or_none(word: str) -> int:
 def whole_number(word: str) -> int:
     number = int(word) if word.isascii() and word.isdigit() else -1
     if not 0 <= number < 1 << 31:
-        raise argparse.ArgumentTypeError(f"{word} is not a whole number")
+        raise argparse.ArgumentTypeError(f"{word} isn't a whole number")
     return number
 
 

@@ -21,7 +21,7 @@ def one_of(word: str, readings: Mapping[str, T]) -> T:
     spellings = list(readings)
     if len(spellings) == 1:
         return readings[spellings[0]]
-    chosen = terminal.choose(f"What does {word} mean?", spellings) if terminal.can_ask() else None
+    chosen = terminal.choose(f"What do you mean by {word}?", spellings) if terminal.can_ask() else None
     if chosen is None:
-        raise UsageWrong(reason=f"{word} can mean two things; write {' or '.join(map(repr, spellings))}")
+        raise UsageWrong(reason=f"{word} is ambiguous; use {' or '.join(map(repr, spellings))}")
     return readings[spellings[chosen]]

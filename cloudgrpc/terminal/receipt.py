@@ -19,9 +19,9 @@ if TYPE_CHECKING:
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 LABEL_LETTERS = 13
-TITLES = ["ID", "When", "Tier", "Storage", "Amount", "Status", "From"]
+TITLES = ["ID", "Date", "Plan", "Storage", "Amount", "Status", "From"]
 FIGURES = ["Storage", "Amount"]
-UNCLEAR = "It is not yet clear whether you were charged. Do not pay again."
+UNCLEAR = "We don't know yet whether you were charged. Don't pay again."
 
 
 def show(payment: pb.PaymentRecord) -> None:
@@ -36,8 +36,11 @@ def status_words(payment: pb.PaymentRecord) -> str:
 def confirm_words(payment: pb.PaymentRecord) -> str:
     """Return the sentence that tells the buyer how to confirm the payment."""
     code = payment.ussd_code or USSD.get(payment.provider, "")
-    dial = f"; if you are not asked, dial {code}" if code else ""
-    return f"Confirm {format_money(payment.amount_xaf, payment.currency)} on your phone, {payment.phone_number}{dial}."
+    dial = f". If you don't get a prompt, dial {code}" if code else ""
+    return (
+        f"Confirm the payment of {format_money(payment.amount_xaf, payment.currency)} on your phone "
+        f"({payment.phone_number}){dial}."
+    )
 
 
 def period_words(payment: pb.PaymentRecord) -> str:
@@ -126,7 +129,7 @@ def _lines(payment: pb.PaymentRecord) -> Iterator[tuple[str, str]]:
     yield from _heading(payment)
     yield "Payment", payment.payment_id
     yield "Status", status_words(payment)
-    yield "Tier", f"{_tier(payment)}, {format_size(payment.storage_bytes)}"
+    yield "Plan", f"{_tier(payment)}, {format_size(payment.storage_bytes)}"
     if payment.valid_until:
         yield "Period", period_words(payment)
     elif payment.days:
@@ -161,7 +164,7 @@ def _tier(payment: pb.PaymentRecord) -> str:
 
 
 def _charged_label(payment: pb.PaymentRecord) -> str:
-    return "Charged" if payment.status in {State.COMPLETED, State.REFUNDED} else "To pay"
+    return "Charged" if payment.status in {State.COMPLETED, State.REFUNDED} else "Amount"
 
 
 def _charged(payment: pb.PaymentRecord) -> str:

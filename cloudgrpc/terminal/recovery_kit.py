@@ -68,7 +68,7 @@ def ask_code(use: Callable[[str], T]) -> T:
     Raises: RecoveryCodeIncomplete, RecoveryCodeMistyped, and the RecoveryCodeWrong of `use`.
     """
     while True:
-        prompt = tr("Recovery code, from your sheet: ")
+        prompt = tr("Enter the code from your recovery sheet: ")
         typed = terminal.ask(prompt if sys.stdin.isatty() else "")
         try:
             return use(recovery_code.parsed(typed))
@@ -106,7 +106,8 @@ def _find(place: Path) -> Iterator[Path]:
 def _warn_of_newer(path: Path) -> None:
     _warn(
         tr(
-            "Warning: {path} looks newer, but this code does not open it. If you have a newer sheet, use that.",
+            "Warning: {path} looks newer, but this code can't unlock it. If you have a newer recovery sheet, use that "
+            "instead.",
             path=path,
         )
     )

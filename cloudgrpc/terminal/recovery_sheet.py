@@ -23,18 +23,18 @@ def text(code: str, address: str) -> str:
     numbers = "  ".join(f"({number})".center(recovery_code.GROUP_LENGTH) for number in _numbers())
     title = render.printable(f"{time.strftime('%Y-%m-%d')}  {address}")
     return tr(
-        """RECOVERY CODE OF YOUR CLOUDGRPC DRIVE
+        """CLOUDGRPC SERVER RECOVERY CODE
 {title}
 
     {groups}
     {numbers}
 
-If the server dies, only this code opens your files. Keep it on paper, away from
-the server. Anyone who has the code and one of the disks can read everything.
+If the server fails, only this code can unlock your files. Keep it on paper,
+away from the server. Anyone with the code and one disk can read everything.
 To recover, mount the disks on a new machine at /mnt/disk1 and /mnt/disk2. Run:
     sudo /mnt/disk1/cloudgrpc-program/cloudgrpc setup --recover
-If only remote nodes are left, download CloudGrpc, copy recovery.sealed from a
-node, and run:  sudo ./cloudgrpc setup --recover recovery.sealed
+If you only have remote nodes left, download CloudGrpc, copy recovery.sealed
+from a node, and run:  sudo ./cloudgrpc setup --recover recovery.sealed
 """,
         title=title,
         groups=groups,
@@ -44,15 +44,19 @@ node, and run:  sudo ./cloudgrpc setup --recover recovery.sealed
 
 def is_copied(code: str, address: str) -> bool:
     """Show the sheet, hide it, and ask for some groups, until they are right. Return False if she puts it off."""
-    remark = tr("To print a sheet instead:  sudo cloudgrpc secrets code --sheet FILE")
+    remark = tr("To print this recovery sheet instead, run:  sudo cloudgrpc secrets code --sheet FILE")
     while True:
         _show(f"{text(code, address)}{remark}")
         for number in sorted(secrets.SystemRandom().sample(_numbers(), GROUPS_ASKED)):
-            typed = terminal.ask(tr("Type group {number} from your sheet (Enter to do this later): ", number=number))
+            typed = terminal.ask(
+                tr("Type group {number} from your recovery sheet (or press Enter to do this later): ", number=number)
+            )
             if not typed:
                 return False
             if not recovery_code.is_group(code, number, typed):
-                remark = tr("That was not group {number}. Compare your whole sheet with this one.", number=number)
+                remark = tr(
+                    "That doesn't match group {number}. Check your whole sheet against this one.", number=number
+                )
                 break
         else:
             return True
@@ -63,7 +67,7 @@ def _show(sheet: str) -> None:
     sys.stdout.flush()
     print(ENTER_SCREEN + sheet, file=sys.stderr)
     try:
-        terminal.ask(tr("Write the code down, then press Enter. "))
+        terminal.ask(tr("Write down the code, then press Enter. "))
     finally:
         print(LEAVE_SCREEN, end="", file=sys.stderr, flush=True)
 

@@ -133,7 +133,7 @@ class SignInFlow:
 
     def _offer_account(self, email: str, verification_token: str) -> SignIn | None:
         """Enroll with the token that a refused login has left unused. Return None if the user declines."""
-        self._user.tell(f"{email} has no account yet. Enter your name to create one, or press Enter to cancel.")
+        self._user.tell(f"There's no account for {email} yet. Enter your name to create one, or press Enter to cancel.")
         while True:
             try:
                 full_name = self._user.ask("Your name: ")
@@ -152,9 +152,9 @@ class SignInFlow:
         Raises: SignInLeft if the user cancelled, EmailTaken, and other errors of the gateway.
         """
         request = pb.ChangeEmailRequest(session_token=session_token, new_email=new_email)
-        self._user.tell(f"1 of 2: the code for {email}")
+        self._user.tell(f"Step 1 of 2: verify {email}")
         request.verification_token = self.prove(email)
-        self._user.tell(f"2 of 2: the code for {new_email}")
+        self._user.tell(f"Step 2 of 2: verify {new_email}")
         request.new_verification_token = self.prove(new_email)
         return self._store_session(self._gateway.call(self._gateway.auth.ChangeEmail, request).email, session_token)
 
@@ -163,11 +163,11 @@ class SignInFlow:
 
         Raises: SignInLeft if the user cancelled, MailFailed.
         """
-        self._send_code(email, "A code that you received earlier still works if it was not used.")
+        self._send_code(email, "If you already have an unused code, you can still use it.")
         while True:
             code = self._read_code()
             if code == NEW_CODE:
-                self._send_code(email, "Until then the newest code still works.")
+                self._send_code(email, "In the meantime, you can still use your most recent code.")
                 continue
             # The gateway knows this computer by its device token, so strangers cannot use up its codes.
             request = pb.VerifyOTPRequest(email=email, otp=code, device_token=self._device_token())
@@ -179,11 +179,11 @@ class SignInFlow:
                 self._user.tell(f"{error} {error.advice}")
             except CodeSpent as error:
                 self._user.tell(str(error))
-                self._send_code(email, "Then press Enter for a new code.")
+                self._send_code(email, "After the wait, press Enter to get a new code.")
             except TooManyTries as error:
                 if not self._user.is_there:
                     raise
-                self._user.tell(f"{error} Wait, or press Ctrl-D to cancel.")
+                self._user.tell(f"{error} Wait and try again, or press Ctrl-D to cancel.")
             else:
                 self._store.remember_device(self._gateway.address, reply.device_token)
                 return reply.verification_token
@@ -205,14 +205,16 @@ class SignInFlow:
         if reply.wait_s:
             how = "printed in the gateway's terminal or log" if reply.is_printed else f"sent to {email}"
             self._user.tell(f"A code was {how} a moment ago.")
-            self._user.tell(f"The next one can be sent in {reply.wait_s} s. {meanwhile}")
+            self._user.tell(f"You can request another code in {reply.wait_s} s. {meanwhile}")
         elif reply.accounts_only:
             self._user.tell(reply.message)
         elif reply.is_printed:
-            self._user.tell(f"This gateway sends no mail. The {CODE_DIGITS}-digit code is in its terminal or log.")
-            self._user.tell("Look there, or ask its operator. Press Enter to get a new one.")
+            self._user.tell(
+                f"This gateway doesn't send email. Your {CODE_DIGITS}-digit code was printed in its terminal or log."
+            )
+            self._user.tell("Check there, or ask the admin for it. Press Enter to get a new code.")
         else:
-            self._user.tell(f"A {CODE_DIGITS}-digit code was sent to {email}. Press Enter to get a new one.")
+            self._user.tell(f"A {CODE_DIGITS}-digit code was sent to {email}. Press Enter to get a new code.")
 
     def _read_code(self) -> str:
         """Ask until the user types six digits or an operator's link. Return that, or NEW_CODE to send a new code."""
@@ -231,7 +233,9 @@ class SignInFlow:
             # Check the format here, because the gateway allows only a few attempts, and a typing error would use one.
             if len(word) == CODE_DIGITS and word.isascii() and word.isdigit():
                 return word
-            self._user.tell(f"The code has {CODE_DIGITS} digits. Press Enter to get a new one, or Ctrl-D to cancel.")
+            self._user.tell(
+                f"The code must be {CODE_DIGITS} digits. Press Enter to get a new code, or Ctrl-D to cancel."
+            )
 
     def _store_session(self, email: str, session_token: str) -> SignIn:
         sign_in = SignIn(email=email, session_token=session_token)

@@ -39,7 +39,7 @@ def size(word: str) -> int:
             raise argparse.ArgumentTypeError(str(error).rstrip(".")) from error
         bytes_ = round(number * FACTORS[found[2].lower()])
     if not 0 <= bytes_ <= MAX_SIZE_BYTES:
-        raise argparse.ArgumentTypeError(f"{word} is not a size; write it as 500k, 10M or 1.5G")
+        raise argparse.ArgumentTypeError(f"{word} isn't a valid size; use a format like 500k, 10M or 1.5G")
     return bytes_
 
 

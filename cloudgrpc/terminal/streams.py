@@ -97,7 +97,7 @@ def _escape(error: UnicodeError) -> tuple[str | bytes, int]:
 @functools.cache
 def _explain_escapes() -> None:
     print(
-        f"The output's encoding, {sys.stdout.encoding}, lacks some characters, so they appear as \\uXXXX."
-        " To see them, use a UTF-8 locale, such as LC_ALL=C.UTF-8.",
+        f"Some characters can't be displayed in the output encoding ({sys.stdout.encoding}) and appear as \\uXXXX. To "
+        "see them, use a UTF-8 locale, such as LC_ALL=C.UTF-8.",
         file=sys.stderr,
     )

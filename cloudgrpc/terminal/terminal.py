@@ -62,7 +62,7 @@ def check_can_ask(args: argparse.Namespace) -> None:
     Raises: UsageWrong in a script without --yes.
     """
     if not args.yes and not can_ask():
-        raise UsageWrong(reason=tr("cannot ask for confirmation without a terminal; add --yes"))
+        raise UsageWrong(reason=tr("can't ask for confirmation without a terminal; add --yes"))
 
 
 def can_hint() -> bool:

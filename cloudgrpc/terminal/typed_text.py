@@ -27,7 +27,9 @@ def from_argument(word: str, field: str) -> str:
     content = os.fsencode(word)
     # The shell has dropped the zero bytes of UTF-16, so the text cannot be restored.
     if content.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
-        raise InvalidField(field=field, reason=f"is UTF-16, which no argument can hold; {text_files.ADVICE}")
+        raise InvalidField(
+            field=field, reason=f"is UTF-16 text, which can't be passed as an argument; {text_files.ADVICE}"
+        )
     return _decoded(content, field)
 
 
@@ -50,4 +52,4 @@ def _decoded(content: bytes, field: str) -> str:
     try:
         return text_files.decode(content)
     except ValueError as error:
-        raise InvalidField(field=field, reason=f"cannot be read: {error}") from error
+        raise InvalidField(field=field, reason=f"can't be read: {error}") from error

@@ -15,9 +15,9 @@ def doubt(text: str) -> str:
     """Return why a number such as 2.000 or 1,5 is refused, or "" for any other text."""
     number = text.strip()
     if _THOUSANDS.fullmatch(number):
-        return f"{number} has two readings; write {number.replace('.', '')} or {float(number):g}"
+        return f"{number} is ambiguous; use {number.replace('.', '')} or {float(number):g}"
     if _SEPARATED.fullmatch(number) and not _DECIMAL.fullmatch(number):
-        return f"write {number} without separators of thousands, and with a point before a fraction, as in 2000 or 1.5"
+        return f"enter {number} without thousands separators and use a dot for decimals, as in 2000 or 1.5"
     return ""
 
 

@@ -38,7 +38,7 @@ def decode(content: bytes) -> str:
         try:
             content = content.decode(encoding).encode()
         except UnicodeError:
-            raise ValueError(f"is not valid {encoding[:6].upper()}; {ADVICE}") from None
+            raise ValueError(f"isn't valid {encoding[:6].upper()}; {ADVICE}") from None
     # The command `copy` of Windows ends files with Ctrl-Z.
     lines = re.split(rb"\r\r\n|\r\n?|\n", content.removesuffix(b"\x1a"))
     # Each line on its own, because another program may have appended to the file.
@@ -84,4 +84,4 @@ def _line(line: bytes, number: int) -> str:
             return line.decode()
         if line.lstrip().startswith(b"#") or not re.search(NOT_WESTERN, line):
             return line.decode("cp1252", errors="replace")
-    raise ValueError(f"line {number} is not UTF-8; {ADVICE}")
+    raise ValueError(f"line {number} isn't valid UTF-8; {ADVICE}")

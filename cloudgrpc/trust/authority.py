@@ -109,7 +109,9 @@ class Authority:
             keys = private_files.read(folder / KEY_FILE)
             if keys is None:
                 if (folder / CA_FILE).exists():
-                    raise SettingsWrong(faults=f"{folder / CA_FILE}: belongs to an authority whose key is missing")
+                    raise SettingsWrong(
+                        faults=f"{folder / CA_FILE}: the private key for this certificate authority is missing"
+                    )
                 keys = _key_pem(_new_key())
                 private_files.write(folder / KEY_FILE, keys)
             if not (folder / CA_FILE).exists():
@@ -236,7 +238,9 @@ class Authority:
         key = self._keys.get(authority_id(certificate))
         if key is None:
             path = self._folder / KEY_FILE
-            raise SettingsWrong(faults=f"{path}: does not contain the key of the authority {authority_id(certificate)}")
+            raise SettingsWrong(
+                faults=f"{path}: doesn't contain the key for certificate authority {authority_id(certificate)}"
+            )
         return key
 
     def _write_keys(self, keys: Iterable[EllipticCurvePrivateKey]) -> None:
@@ -256,7 +260,7 @@ class Authority:
             if not self._trusted:
                 raise
             if str(error) != self._logged:
-                log.warning("%s (no certificate can be signed until this is fixed)", error)
+                log.warning("%s (certificates can't be signed until this is fixed)", error)
             self._logged = str(error)
 
     def _reload(self) -> None:
@@ -271,11 +275,11 @@ class Authority:
         bundle = private_files.read(path, is_secret=False)
         if keys is None or bundle is None:
             missing = key_path if keys is None else path
-            raise SettingsWrong(faults=f"{missing}: is missing; restore it")
+            raise SettingsWrong(faults=f"{missing}: file not found; restore it")
         try:
             self._trusted = authorities(bundle)
         except ValueError as error:
-            raise SettingsWrong(faults=f"{path}: is damaged: {error}") from error
+            raise SettingsWrong(faults=f"{path}: file is damaged: {error}") from error
         self._keys = _keys_in(key_path, keys)
         self._file_state = mark
 
@@ -313,7 +317,7 @@ def read_request(csr_pem: bytes) -> CertificateSigningRequest:
         is_signed = request.is_signature_valid
     except Exception as error:
         # The parser raises several kinds of errors for invalid bytes.
-        raise InvalidField(field="csr", reason="is not a certificate signing request") from error
+        raise InvalidField(field="csr", reason="isn't a valid certificate signing request") from error
     if not is_signed or not isinstance(key, EllipticCurvePublicKey) or not isinstance(key.curve, SECP256R1):
         raise InvalidField(field="csr", reason="must be signed with its own P-256 key")
     return request
@@ -333,11 +337,9 @@ def general_name(name: str) -> GeneralName:
     except ValueError:
         pass
     if not NAME.fullmatch(name) or len(name) > NAME_LETTERS:
-        raise InvalidField(field="name", reason=f"{name[:NAME_LETTERS]!r} is not a host name or an IP address")
+        raise InvalidField(field="name", reason=f"{name[:NAME_LETTERS]!r} isn't a valid hostname or IP address")
     if name.lower().rstrip(".").endswith(DOMAIN):
-        raise InvalidField(
-            field="name", reason=f"{name!r} must not end with {DOMAIN}, which is reserved for the cluster"
-        )
+        raise InvalidField(field="name", reason=f"{name!r} can't end with {DOMAIN}, which is reserved for the cluster")
     return x509.DNSName(name.lower().rstrip("."))
 
 
@@ -391,7 +393,7 @@ def _keys_in(path: Path, pem: bytes) -> dict[str, EllipticCurvePrivateKey]:
     try:
         keys = [load_pem_private_key(part + end, None) for part in pem.split(end)[:-1]]
     except (ValueError, TypeError) as error:
-        raise SettingsWrong(faults=f"{path}: is damaged: {error}") from error
+        raise SettingsWrong(faults=f"{path}: file is damaged: {error}") from error
     return {key_digest(key.public_key())[:ID_LETTERS]: key for key in keys if isinstance(key, EllipticCurvePrivateKey)}
 
 

@@ -24,7 +24,7 @@ def authorities(bundle: bytes) -> list[Certificate]:
 
     found = x509.load_pem_x509_certificates(bundle)
     if not all(is_authority(each) for each in found):
-        raise ValueError("it contains a certificate that is not an authority's")
+        raise ValueError("it contains a certificate that isn't a CA certificate")
     return found
 
 

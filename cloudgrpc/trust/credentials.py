@@ -172,11 +172,11 @@ class Credentials:
                 issued = x509.load_pem_x509_certificate(certificate)
                 trusted = authorities(bundle)
             except ValueError as error:
-                raise PapersRefused(name=self.identity.name, reason="it cannot be read") from error
+                raise PapersRefused(name=self.identity.name, reason="it can't be read") from error
             for holds, reason in (
-                (pem is not None and _fits(self._next_key, pem, issued), "it is for another key"),
-                (identity_of(issued) == self.identity, "it is for another machine"),
-                (issuer_among(issued, trusted), "it is not signed by an authority that came with it"),
+                (pem is not None and _fits(self._next_key, pem, issued), "it was issued for a different key"),
+                (identity_of(issued) == self.identity, "it was issued for a different machine"),
+                (issuer_among(issued, trusted), "it isn't signed by any of the certificate authorities sent with it"),
             ):
                 if not holds:
                     raise PapersRefused(name=self.identity.name, reason=reason)
@@ -194,7 +194,9 @@ class Credentials:
         try:
             trusted = pem_of(authorities(bundle))
         except ValueError as error:
-            raise PapersRefused(name=self.identity.name, reason=f"the authorities cannot be read: {error}") from error
+            raise PapersRefused(
+                name=self.identity.name, reason=f"the CA certificates can't be read: {error}"
+            ) from error
         if bundle_digest(trusted) == bundle_digest(self.bundle):
             return False
         with private_files.changing(self._folder):
@@ -228,7 +230,7 @@ class Credentials:
             try:
                 self._snapshot, self._file_state = self._read()
             except CloudError as error:
-                log.warning("%s (the previous version stays in use)", error)
+                log.warning("%s (still using the previous version)", error)
         return self._snapshot
 
     def _current_file_state(self) -> object:
@@ -255,18 +257,18 @@ class Credentials:
         cert_pem, bundle = (private_files.read(path, is_secret=False) for path in (self._certificate, self._trusted))
         if cert_pem is None or bundle is None:
             missing = self._certificate if cert_pem is None else self._trusted
-            raise SettingsWrong(faults=f"{missing}: is missing; {self._remedy}")
+            raise SettingsWrong(faults=f"{missing}: file not found; {self._remedy}")
         certificate = self._parsed(cert_pem)
         try:
             trusted = authorities(bundle)
         except ValueError as error:
-            raise SettingsWrong(faults=f"{self._trusted}: is damaged: {error}") from error
+            raise SettingsWrong(faults=f"{self._trusted}: file is damaged: {error}") from error
         # After a crash in `accept`, the key of the new certificate may still have its temporary name.
         for key_path in (self._key, self._next_key):
             pem = private_files.read(key_path)
             if pem is not None and _fits(key_path, pem, certificate):
                 return _Snapshot(pem, certificate, trusted)
-        raise SettingsWrong(faults=f"{self._key}: does not match {self._certificate.name}; {self._remedy}")
+        raise SettingsWrong(faults=f"{self._key}: key doesn't match {self._certificate.name}; {self._remedy}")
 
     def _parsed(self, pem: bytes) -> Certificate:
         from cryptography import x509
@@ -274,13 +276,16 @@ class Credentials:
         try:
             return x509.load_pem_x509_certificate(pem)
         except ValueError as error:
-            raise SettingsWrong(faults=f"{self._certificate}: is damaged; {self._remedy}") from error
+            raise SettingsWrong(faults=f"{self._certificate}: file is damaged; {self._remedy}") from error
 
     @property
     def _remedy(self) -> str:
         if self.identity == THE_GATEWAY:
-            return "create it again with: cloudgrpc certs init"
-        return f"delete {self._certificate} and join again: cloudgrpc certs invite {self.identity.name}"
+            return "to recreate it, run: cloudgrpc certs init"
+        return (
+            f"delete {self._certificate} and rejoin the cluster with a new invitation: cloudgrpc certs invite "
+            f"{self.identity.name}"
+        )
 
 
 def lifetime_s(certificate: Certificate) -> float:
@@ -324,4 +329,4 @@ def _parse_key(path: Path, pem: bytes) -> PrivateKeyTypes:
     try:
         return load_pem_private_key(pem, None)
     except (ValueError, TypeError) as error:
-        raise SettingsWrong(faults=f"{path}: is damaged") from error
+        raise SettingsWrong(faults=f"{path}: file is damaged") from error

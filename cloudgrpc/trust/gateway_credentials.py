@@ -87,7 +87,9 @@ def public_certificate(config: Config, credentials: Credentials) -> tuple[bytes,
         certificate = x509.load_pem_x509_certificate(credentials.tls.certificate)
         signer = issuer_among(certificate, authorities(credentials.bundle))
         if signer is None:
-            raise SettingsWrong(faults="the gateway's certificate is not signed by an authority that is trusted here")
+            raise SettingsWrong(
+                faults="the gateway's certificate isn't signed by a certificate authority that this machine trusts"
+            )
         return signer.public_bytes(Encoding.DER), THE_GATEWAY.host
     path = Path(config.tls.certificate_file).expanduser()
     try:
@@ -95,7 +97,7 @@ def public_certificate(config: Config, credentials: Credentials) -> tuple[bytes,
     except OSError as error:
         raise LocalFile(path=path, reason=system_reason(error)) from error
     except ValueError as error:
-        raise SettingsWrong(faults=f"[tls] certificate_file: {path} is not a certificate") from error
+        raise SettingsWrong(faults=f"[tls] certificate_file: {path} isn't a valid certificate") from error
     # Trust the certificate itself, not its authority, because a public authority also signs certificates of others.
     name = next(iter(dns_names(own)), config.gateway.host)
     # A wildcard is no name to connect to, so an arbitrary label takes its place.

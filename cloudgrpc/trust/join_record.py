@@ -57,7 +57,9 @@ def read_joined(folder: Path) -> JoinRecord | None:
     try:
         joined = msgspec.json.decode(content, type=JoinRecord)
     except (msgspec.MsgspecError, UnicodeDecodeError) as error:
-        raise SettingsWrong(faults=f"{folder / FILE}: is damaged: {error}; let the node join again") from error
+        raise SettingsWrong(
+            faults=f"{folder / FILE}: file is damaged: {error}; join the node to the cluster again"
+        ) from error
     return _renamed(joined, joined.host, LOOPBACK) if IS_LOCAL in os.environ else joined
 
 

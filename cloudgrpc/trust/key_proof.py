@@ -35,14 +35,16 @@ def verify(certificate_pem: bytes, request: bytes, signature: bytes, bundle: byt
     try:
         certificate = x509.load_pem_x509_certificate(certificate_pem)
     except (ValueError, x509.InvalidVersion) as error:
-        raise InvalidField(field="certificate", reason="is not a certificate") from error
+        raise InvalidField(field="certificate", reason="isn't a valid certificate") from error
     presented = describe(certificate) if issuer_among(certificate, authorities(bundle)) else None
     if presented is None or presented.identity.role != NODE:
-        raise InvalidField(field="certificate", reason="belongs to no node of this cluster; invite the node again")
+        raise InvalidField(
+            field="certificate", reason="doesn't belong to any node in this cluster; invite the node again"
+        )
     key = certificate.public_key()
     assert isinstance(key, ec.EllipticCurvePublicKey)  # noqa: S101 - the authority certifies no others
     try:
         key.verify(signature, CONTEXT + request, ec.ECDSA(SHA256()))
     except InvalidSignature as error:
-        raise InvalidField(field="signature", reason="was not made with the certificate's key") from error
+        raise InvalidField(field="signature", reason="wasn't created with the certificate's key") from error
     return presented

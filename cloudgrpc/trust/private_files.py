@@ -29,7 +29,9 @@ def read(path: Path, *, is_secret: bool = True) -> bytes | None:
         with path.open("rb") as file:
             if is_secret:
                 _check(
-                    path, os.fstat(file.fileno()), f"other users can read this secret; fix it with: chmod 600 {path}"
+                    path,
+                    os.fstat(file.fileno()),
+                    f"other users can read this secret; to fix this, run: chmod 600 {path}",
                 )
             return file.read()
     except (FileNotFoundError, NotADirectoryError):
@@ -130,7 +132,7 @@ def check_folder(folder: Path) -> None:
         return
     except OSError as error:
         raise LocalFile(path=folder, reason=system_reason(error)) from error
-    _check(folder, facts, f"other users can access this folder of secrets; fix it with: chmod 700 {folder}")
+    _check(folder, facts, f"other users can access this secrets folder; to fix this, run: chmod 700 {folder}")
 
 
 @contextlib.contextmanager
@@ -160,7 +162,7 @@ def _check(path: Path, facts: os.stat_result, open_words: str) -> None:
     # Root may own the file, because root can read and write everything anyway.
     if facts.st_uid not in {os.geteuid(), 0}:
         raise SettingsWrong(
-            faults=f"{path}: belongs to another user; run this as that user, or run: chown {os.geteuid()} {path}"
+            faults=f"{path}: owned by another user; run this command as that user, or run: chown {os.geteuid()} {path}"
         )
     if stat.S_IMODE(facts.st_mode) & 0o077:
         raise SettingsWrong(faults=f"{path}: {open_words}")

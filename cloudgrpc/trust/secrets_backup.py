@@ -104,7 +104,10 @@ def collect(config: Config, config_file: Path | None = None, key: SealingKey | N
     fingerprints = [fingerprint for secret in kept(config) for fingerprint in secret.fingerprints]
     files = _secret_files(config)
     if not files:
-        raise LocalFile(path=folder_of(config), reason="contains no secrets; a gateway creates them at its first start")
+        raise LocalFile(
+            path=folder_of(config),
+            reason="doesn't contain any secrets; the gateway creates them the first time it starts",
+        )
     for name in AUTHORITY:
         content = _of_authority(config, name)
         if content is not None:
@@ -187,10 +190,10 @@ def read(path: Path) -> dict[str, bytes]:
     except OSError as error:
         raise LocalFile(path=path, reason=system_reason(error)) from error
     except (tarfile.TarError, KeyError, ValueError) as error:
-        raise SecretsBackupWrong(path=path, reason="it is damaged, or is another kind of file") from error
+        raise SecretsBackupWrong(path=path, reason="it's damaged or isn't the right type of file") from error
     files = {name: found[name] for name in [*SECRETS, *AUTHORITY, *SETTINGS, SEALING_KEY] if name in found}
     if {name: hashlib.sha256(content).hexdigest() for name, content in files.items()} != digests:
-        raise SecretsBackupWrong(path=path, reason="its checksums do not match")
+        raise SecretsBackupWrong(path=path, reason="its checksums don't match")
     return files
 
 
@@ -290,4 +293,4 @@ def write_new(path: Path, content: bytes, owner: tuple[int, int] | None = None) 
     try:
         private_files.write_new(path, content, owner)
     except FileExistsError as error:
-        raise NameTaken.told(f"{path} already exists; a backup never replaces a file.") from error
+        raise NameTaken.told(f"{path} already exists. Backups never overwrite existing files.") from error

@@ -53,11 +53,11 @@ class WatchedFile(Generic[Value]):
         try:
             value = self._read()
         except CloudError as error:
-            log.warning("%s (the previous version stays in use)", error)
+            log.warning("%s (still using the previous version)", error)
             return
         if value != self._value:
             self._value = value
-            log.info("%s has changed and was reloaded", self._path)
+            log.info("reloaded %s because it changed", self._path)
 
     def _file_state(self) -> tuple[int, int] | None:
         """Return what differs after every change of the file or its mode: the time of change, and the file's inode."""

@@ -79,7 +79,7 @@ class FarLine:
                 tab.give(source)
                 with self._timed(OURS, "page_up"):
                     stored.value.finished()
-            tab.press("More for {name}", name=source.name)
+            tab.press("More options for {name}", name=source.name)
             with self._timed(OURS, "page_down"):
                 _, saved = tab.download(lambda: tab.press("Download", "menuitem"))
                 check_arrived(saved, source)

@@ -107,11 +107,12 @@ def backing_up(chromium: Chromium, user: User, camera: Path, count: int) -> Iter
             tab.slow_down(LATENCY_MS, BITS_PER_S)
             tab.devtools.send("Emulation.setCPUThrottlingRate", {"rate": CPU_SLOWER})
             with tab.page.expect_file_chooser() as chooser:
-                tab.press("Choose the camera\u2019s folder")
+                tab.press("Choose camera folder")
             before = line.up.count + line.down.count
             began = time.monotonic()
             chooser.value.set_files(camera, timeout=0)
-            tab.page.get_by_text(f"{count:,} were in your drive already. 0 added.").wait_for(timeout=BACKUP_MS)
+            result = f"{count:,} items were already in your drive. 0 added."
+            tab.page.get_by_text(result).wait_for(timeout=BACKUP_MS)
             what = f"backing up {count:,} unchanged photos {when}"
             yield Figure(f"{what}: kB", (line.up.count + line.down.count - before) / 1000, limit_kb)
             yield Figure(f"{what}: seconds", time.monotonic() - began)

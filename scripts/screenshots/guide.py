@@ -32,7 +32,7 @@ def sign_in(tab: Tab) -> None:
 
     tab.page.route("**/SendOTP", as_if_mailed)
     tab.page.goto("/")
-    tab.field("E-mail address").fill(EMAIL)
+    tab.field("Email address").fill(EMAIL)
     tab.press("Send me a code")
     tab.field("Code").fill("482913")
 
@@ -44,18 +44,18 @@ def photos(tab: Tab) -> None:
     chooser.value.set_files(
         [{"name": f"IMG_{n}.jpg", "mimeType": "image/jpeg", "buffer": jpeg(seed=n, grain=30)} for n in range(12)]
     )
-    tab.sees("{n} to send", n=12)
+    tab.sees("{n} to upload", n=12)
 
 
 def computer(tab: Tab) -> None:
     tab.page.goto("/connect")
-    tab.field("System").select_option("Windows")
+    tab.field("Platform").select_option("Windows")
 
 
 def share(tab: Tab) -> None:
     tab.page.goto("/")
     tab.menu("Documents", "Share")
-    tab.sees("Create a link")
+    tab.sees("Create link")
 
 
 def pay(tab: Tab) -> None:
@@ -65,7 +65,7 @@ def pay(tab: Tab) -> None:
 
 def restore(tab: Tab) -> None:
     tab.page.goto("/trash")
-    tab.sees("Empty the trash")
+    tab.sees("Empty trash")
 
 
 VIEWS: dict[str, Callable[[Tab], None]] = {

@@ -35,14 +35,14 @@ def timeline(tab: Tab) -> None:
 
 def files(tab: Tab) -> None:
     tab.page.goto("/")
-    tab.press("As pictures")
+    tab.press("Grid view")
     _wait_for_thumbnails(tab, len(demo.NAMED_PHOTOS))
 
 
 def console(tab: Console) -> None:
     tab.page.goto("/admin")
     tab.enter(admin_key(tab.cluster))
-    tab.sees("All files have all their copies.")
+    tab.sees("All files are fully replicated.")
     for town in demo.NODE_GB:
         tab.sees(town)
 

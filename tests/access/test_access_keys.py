@@ -152,7 +152,7 @@ def test_the_shell_manages_keys_and_prefers_one_to_its_sign_in(calm, tmp_path):
         *("tree /", "du /", "find", "cat a.txt", "versions a.txt", "storage", "uploads", "shared", "rm a.txt"),
         "sync drive:/ copy",
     )
-    assert "with the access key nightly until" in told
+    assert "using the access key nightly until" in told
     assert "backup" not in told
     assert (tmp_path / "copy" / "b.txt").read_bytes() == b"content"
     for line in ("logout", "sessions", "account close", "pay history", "keys", "link b.txt", "history", "trash"):
@@ -206,7 +206,7 @@ def test_operators_create_keys_only_for_service_accounts_and_end_any(owner, prog
     scanner = replace(owner, token=admin_json(cluster, "access-key", "add", email, "office")["key"])
     owner.share(scans := owner.mkdir("scans"), email, "write")
     scanner.upload("page.pdf", b"x", folder=scans)
-    assert "by an operator" in admin(cluster, "access-key", "list", email)
+    assert "by an admin" in admin(cluster, "access-key", "list", email)
     admin(cluster, "user", "disable", email, "--yes")
     with refused("PERMISSION_DENIED", "account_disabled"):
         scanner.ls()

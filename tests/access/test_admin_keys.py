@@ -9,7 +9,7 @@ import grpc
 import pytest
 
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from support.clients.grpc_user import CALL_S
+from support.clients.grpc_user import CALL_S, refused
 from support.every_rpc import RPCS, Needs, Person, admin_key, call, names, ruled, settle, with_fields
 from support.settings import CALM
 from support.snapshots import check_refused
@@ -120,8 +120,9 @@ def test_an_admin_key_is_listed_with_its_use_and_revocation_but_without_its_secr
     assert known.last_used_at.endswith(":00.000Z")
     assert known.revoked_at >= known.created_at
     assert key not in str(listed(gateway))
-    with pytest.raises(grpc.RpcError, match="The admin key name visitor was used before"):
+    with refused("ALREADY_EXISTS", "admin_key_taken") as errors:
         add(gateway, "visitor", "view")
+    assert "visitor" in str(errors[0])
     assert len(recorded(gateway, "admin_key.revoked")) == 1
 
 

@@ -91,7 +91,7 @@ def test_an_admin_key_passes_up_to_its_role_and_no_further(office: Office) -> No
 def test_a_role_too_low_is_no_wrong_guess(office: Office) -> None:
     view = office.add("looker", "view")
     for _ in range(TRIES + 3):
-        with pytest.raises(AdminRoleTooLow, match="looker has the role view, but this needs the role operate"):
+        with pytest.raises(AdminRoleTooLow, match=r"requires the operate role, .* looker has the view role"):
             office.check(view, Role.OPERATE)
     assert office.check(view).name == "looker"
 

@@ -108,7 +108,7 @@ def test_a_disabled_account_is_signed_out_everywhere_and_stays_out(database: Met
     for digest in digests:
         with pytest.raises(SessionEnded):
             database.read(accounts.find_caller, digest)
-    with pytest.raises(AccountDisabled, match="operator disabled this account: the bill is open"):
+    with pytest.raises(AccountDisabled, match="disabled this account: the bill is open"):
         log_in(database, alice)
     proof = database.prove(alice.email)
     with pytest.raises(AccountDisabled):
@@ -120,10 +120,10 @@ def test_an_ended_session_tells_of_the_disabling_and_never_works_again(database:
     digest = log_in(database, alice)
     disable(database, alice)
     database.run(accounts.sweep)
-    with pytest.raises(SessionEnded, match="operator disabled this account"):
+    with pytest.raises(SessionEnded, match="admin disabled this account"):
         database.read(accounts.find_caller, digest)
     enable(database, alice)
-    with pytest.raises(SessionEnded, match="not signed in"):
+    with pytest.raises(SessionEnded, match="aren't signed in"):
         database.read(accounts.find_caller, digest)
 
 

@@ -90,15 +90,15 @@ def test_enter_and_resend_send_another_code_and_a_spent_one_is_replaced_at_once(
     email = "many-codes@example.org"
     terminal = person.terminal("enroll", email, "Many Codes")
     answer(terminal, "")
-    terminal.expect_exact("The 6-digit code is in its terminal or log")
+    terminal.expect_exact("6-digit code was printed in its terminal or log")
     answer(terminal, "resend")
-    terminal.expect_exact("The 6-digit code is in its terminal or log")
+    terminal.expect_exact("6-digit code was printed in its terminal or log")
     for attempt in range(5):
         answer(terminal, other_than(person.codes(email)[-1]))
         terminal.expect_exact(f"Attempts left: {4 - attempt}.")
     answer(terminal, person.codes(email)[-1])
-    terminal.expect_exact("There is no valid code")
-    terminal.expect_exact("The 6-digit code is in its terminal or log")
+    terminal.expect_exact("no valid code")
+    terminal.expect_exact("6-digit code was printed in its terminal or log")
     assert len(person.codes(email)) == 4
     answer(terminal, person.codes(email)[-1])
     terminal.expect_exact("Welcome, Many Codes")
@@ -108,7 +108,7 @@ def test_enter_and_resend_send_another_code_and_a_spent_one_is_replaced_at_once(
 def test_too_early_for_another_code_the_seconds_are_told_and_the_one_that_was_sent_works(waiting: Person) -> None:
     terminal = waiting.terminal("enroll", "hasty@example.org", "Hasty")
     answer(terminal, "")
-    terminal.expect(r"The next one can be sent in \d+ s. Until then the newest code still works")
+    terminal.expect(r"another code in \d+ s. In the meantime, you can still use your most recent code")
     answer(terminal, waiting.codes("hasty@example.org")[-1])
     terminal.expect_exact("Welcome, Hasty")
     assert terminal.left() == Exit.OK
@@ -117,7 +117,7 @@ def test_too_early_for_another_code_the_seconds_are_told_and_the_one_that_was_se
 def test_a_code_that_was_asked_for_elsewhere_is_enough_to_enter(waiting: Person) -> None:
     code = waiting.cluster.send_code("elsewhere@example.org")
     told = waiting.shell("enroll", "elsewhere@example.org", "Somebody", said=f"{code}\n")
-    assert re.search(r"sent in \d+ s. A code that you received earlier still works", told)
+    assert re.search(r"another code in \d+ s. If you already have an unused code, you can still use it", told)
     assert "Welcome, Somebody" in told
     assert "a moment ago" in told
     assert "Too many" not in told
@@ -130,7 +130,7 @@ def test_a_shell_that_has_signed_in_before_gets_its_own_code_and_takes_one_from_
     waiting.shell("logout")
     elsewhere = cluster.send_code(email)  # a stranger's request would now delay the next code by 30 s
     told = waiting.shell("login", email, said=f"{elsewhere}\n")
-    assert f"You are signed in as {email}" in told
+    assert f"You're signed in as {email}" in told
     assert "a moment ago" not in told
     assert len(waiting.codes(email)) == 3
 
@@ -141,9 +141,9 @@ def test_the_address_changes_after_a_code_to_both_and_the_shell_remembers_it(per
     for email in (alice.email, "moved@example.org"):
         terminal.expect_exact(CODE)
         terminal.sendline(person.codes(email)[-1])
-    terminal.expect_exact("Your address is now moved@example.org.")
+    terminal.expect_exact("address is now moved@example.org.")
     assert terminal.left() == Exit.OK
-    assert "moved@example.org is signed out" in person.here("logout")
+    assert "Signed out of moved@example.org" in person.here("logout")
 
 
 def test_too_many_tries_keep_a_person_in_the_flow_and_end_a_script(waiting: Person) -> None:
@@ -161,14 +161,14 @@ def test_too_many_tries_keep_a_person_in_the_flow_and_end_a_script(waiting: Pers
 @pytest.mark.parametrize("typed", [" QUIT\n", ""])
 def test_there_is_a_friendly_way_out(person: Person, typed: str) -> None:
     told = person.shell("login", "leaves@example.org", said=typed, exit_code=Exit.NOT_SIGNED_IN)
-    assert "cancelled before a code was accepted" in told
+    assert "Sign-in was cancelled" in told
 
 
 def test_a_code_that_cannot_be_mailed_ends_the_sign_in(make_cluster: Callable[..., Cluster], tmp_path: Path) -> None:
     mail = {"mail_host": HOST, "mail_port": free_port(), "mail_user": "sender@example.org", "mail_password": "secret"}
     person = Person(make_cluster(nodes=0, **mail), tmp_path)
     told = person.shell("login", "alice@example.org", said="123456\n", exit_code=Exit.UNAVAILABLE)
-    assert "could not be mailed" in told
+    assert "Couldn't email the code" in told
     assert len(told.splitlines()) == 2
 
 
@@ -191,14 +191,14 @@ def test_a_person_sees_where_they_are_signed_in_and_ends_it(person: Person) -> N
     assert own["client"] in line
     newest = sessions[0]["session_id"]
     told = person.shell("sessions", "end", newest[:8])
-    assert f"Ended session {newest[:8]}." in told
+    assert f"Signed out of session {newest[:8]}." in told
     person.shell("sessions", "end", newest, exit_code=Exit.NOT_FOUND)
-    assert "Ended 2 other sessions." in person.shell("sessions", "end", "--others")
+    assert "Signed out of 2 other sessions." in person.shell("sessions", "end", "--others")
     for user in (phone, tablet, desk):
         with refused("UNAUTHENTICATED", "session_ended"):
             user.ls()
     told = person.shell("sessions", "end", own["session_id"])
-    assert "you are signed out" in told
+    assert "you're now signed out" in told
     assert person.store.known(person.cluster.address) is None
 
 
@@ -212,7 +212,7 @@ def test_a_session_is_named_by_any_beginning_that_is_its_own() -> None:
     sessions = [pb.SessionInfo(session_id=session_id) for session_id in ("abcd", "abef")]
     assert _named("abe", sessions).session_id == "abef"
     for several in ("a", "ab"):
-        with pytest.raises(UsageWrong, match="2 sessions"):
+        with pytest.raises(UsageWrong, match="2 session IDs"):
             _named(several, sessions)
     for nobodys in ("x", "abefg", ""):
         with pytest.raises(Missing):
@@ -233,7 +233,7 @@ def test_a_session_that_ended_leads_back_to_sign_in_and_the_command_goes_on(pers
     terminal = person.terminal()
     terminal.expect(f"{alice.email}.*/.*>")
     terminal.sendline("mkdir /made")
-    terminal.expect_exact("Your session has ended. Sign in again to continue.")
+    terminal.expect_exact("You've been signed out. Sign in again to continue.")
     terminal.expect_exact(CODE)
     assert len(person.codes(alice.email)) == seen + 1
     terminal.sendline(person.codes(alice.email)[-1])
@@ -302,7 +302,7 @@ def test_an_export_is_whole_private_and_replaces_nothing_unasked(person: Person,
 
 def test_what_is_no_file_is_not_replaced_even_by_force(tmp_path: Path) -> None:
     for place in (tmp_path, Path("/dev/null")):
-        with pytest.raises(LocalFile, match="not a regular file"):
+        with pytest.raises(LocalFile, match="isn't a regular file"):
             _check_target(place, may_replace=True)
 
 
@@ -315,21 +315,21 @@ def test_an_export_that_is_refused_leaves_nothing_behind(person: Person, alice: 
 def test_an_account_is_closed_by_a_code_and_taken_back(person: Person, alice: User) -> None:
     phone = person.cluster.login(alice.email)
     terminal = person.terminal("account", "close")
-    terminal.expect_exact(f"This closes the account of {alice.email}")
+    terminal.expect_exact(f"close the account for {alice.email}")
     terminal.expect_exact("account reopen")
     terminal.expect_exact(CODE)
     terminal.sendline(person.codes(alice.email)[-1])
-    terminal.expect(r"Your account is closed. Its files are deleted on (\d{4}-\d\d-\d\d)")
+    terminal.expect(r"Your account is closed. Your files will be deleted on (\d{4}-\d\d-\d\d)")
     assert isinstance(terminal.match, re.Match)
     day = terminal.match[1]
     assert terminal.left() == Exit.OK
     with refused("UNAUTHENTICATED", "session_ended"):
         phone.ls()
     told = person.script("whoami", "account", "sessions")
-    assert told.count(f"closed: the files are deleted on {day}") == 2
+    assert told.count(f"closed: your files will be deleted on {day}") == 2
     assert "account reopen" in person.shell("ls", exit_code=Exit.NOT_NOW)
     assert day in person.shell("account", "close", exit_code=Exit.NOT_NOW)
-    assert "open again" in person.script("account reopen", "ls")
+    assert "has been reopened" in person.script("account reopen", "ls")
 
 
 def test_an_account_whose_owner_leaves_at_the_code_stays_open(person: Person, alice: User) -> None:

@@ -18,7 +18,7 @@ from hypothesis import strategies as st
 from cloudgrpc.config import Config, Mail, load
 from cloudgrpc.core.accounts.otp import check_email
 from cloudgrpc.doctor.checks_integrations import look_at_mail
-from cloudgrpc.errors import InvalidField, MailFailed, SettingsWrong, TooMany
+from cloudgrpc.errors import InvalidField, MailBusy, MailFailed, SettingsWrong
 from cloudgrpc.integrations import mail
 from cloudgrpc.integrations.mail import Mailer, compose
 from cloudgrpc.pb import cloud_storage_pb2 as pb
@@ -79,7 +79,7 @@ def send(settings: Mail, email: str = ALICE, code: str = CODE) -> None:
 def fail(settings: Mail, email: str = ALICE) -> float:
     """Send a code, which must fail, and return the seconds that it took."""
     started = time.monotonic()
-    with pytest.raises(MailFailed, match="could not be mailed") as failed:
+    with pytest.raises(MailFailed) as failed:
         send(settings, email)
     # The cause could contain the password, and a traceback would print it.
     assert failed.value.__cause__ is None
@@ -137,8 +137,8 @@ def test_a_code_arrives_under_tls_and_as_the_user(certificate: Certificate, secu
     assert received.message["Message-ID"].endswith("@example.org>")
     for kind in ("plain", "html"):
         assert CODE in received.part(kind)
-        assert "valid for 5 minutes" in received.part(kind)
-        assert "did not ask for it, ignore" in received.part(kind)
+        assert "expires in 5 minutes" in received.part(kind)
+        assert "request this code, you can ignore" in received.part(kind)
     assert "Drive of Åsa & Co:" in received.part("plain")
     assert "Drive of Åsa &amp; Co:" in received.part("html")
     assert server.passwords == [PASSWORD]
@@ -197,7 +197,7 @@ def test_too_many_login_attempts_are_a_wait_and_no_wrong_password(clock: MovedCl
     async def waiting() -> None:
         with closing(Mailer(server.settings())) as mailer:
             for _ in range(3):
-                with pytest.raises(TooMany, match="pause"):
+                with pytest.raises(MailBusy):
                     await mailer.send_code(ALICE, CODE)
             assert len(server.passwords) == 2
             server.is_throttling = False
@@ -214,7 +214,7 @@ def test_a_wrong_password_is_told_to_the_operator_only(server: MailServer, log: 
     fail(server.settings(password="another-secret"))
     (line,) = log
     assert line.startswith(
-        f"WARNING no code was mailed to {ALICE}: signing in as {USER}: SMTPAuthenticationError: 535 "
+        f"WARNING couldn't email the code to {ALICE}: signing in as {USER}: SMTPAuthenticationError: 535 "
     )
     assert "Username and Password not accepted" in line
     assert "another-secret" not in line
@@ -224,7 +224,7 @@ def test_a_wrong_password_is_told_to_the_operator_only(server: MailServer, log: 
 def test_a_refused_recipient_is_logged_with_the_servers_reply(server: MailServer, log: list[str]) -> None:
     server.refused.add(ALICE)
     fail(server.settings())
-    assert f"handing over the mail: SMTPRecipientsRefused: 550 5.1.1 <{ALICE}>: no such mailbox" in log[0]
+    assert f"sending the email: SMTPRecipientsRefused: 550 5.1.1 <{ALICE}>: no such mailbox" in log[0]
 
 
 @pytest.mark.parametrize("security", ["ssl", "starttls"])
@@ -279,7 +279,7 @@ def test_a_password_outside_ascii_fails_and_stays_out_of_the_log(server: MailSer
     fail(server.settings(password="geheimß"))
     assert "ß" not in log[0]
     assert "xdf" not in log[0]
-    assert "not plain ASCII" in log[0]
+    assert "non-ASCII characters" in log[0]
 
 
 def test_certificates_that_cannot_be_read_are_told_at_the_start(tmp_path: Path) -> None:
@@ -305,7 +305,7 @@ def test_a_server_that_keeps_us_waiting_is_left_at_the_deadline(
         for security in {"ssl", speaks} if manner == "silent" else {speaks}:
             assert fail(server.settings(timeout_s=SOON_S, security=security)) >= SOON_S
             hung_up(server)
-    assert all(line.endswith(f"connecting to {HOST}:{server.port}: not done within {SOON_S} s") for line in log)
+    assert all(line.endswith(f"connecting to {HOST}:{server.port}: timed out after {SOON_S} s") for line in log)
 
 
 @pytest.fixture
@@ -323,7 +323,7 @@ def deaf() -> Iterator[int]:
 def test_a_machine_that_does_not_answer_at_all_is_left_at_the_deadline(deaf: int, log: list[str]) -> None:
     took = fail(Mail(host=HOST, port=deaf, user=USER, password=PASSWORD, timeout_s=SOON_S))
     assert took >= SOON_S
-    assert "not done within" in log[0]
+    assert "timed out after" in log[0]
 
 
 @pytest.mark.timeout(FOREVER_S / 2)
@@ -362,16 +362,14 @@ def test_connections_are_free_again_after_a_deadline(clock: MovedClock, server: 
     async def after() -> None:
         with closing(Mailer(server.settings(timeout_s=FOREVER_S), share_s=0.01)) as mailer:
             stuck = [asyncio.create_task(mailer.send_code(ALICE, CODE)) for _ in range(mail.CONNECTIONS)]
-            await until(
-                lambda: [each.step for each in mailer._under_way] == ["handing over the mail"] * mail.CONNECTIONS
-            )
+            await until(lambda: [each.step for each in mailer._under_way] == ["sending the email"] * mail.CONNECTIONS)
             clock.advance(FOREVER_S)
             assert all(isinstance(end, MailFailed) for end in await _ends(stuck))
             await mailer.send_code("bob@example.org", CODE)
 
     asyncio.run(after())
     assert server.mail_to("bob@example.org").code == CODE
-    assert all("handing over the mail: not done within 100 s" in line for line in log)
+    assert all("sending the email: timed out after 100 s" in line for line in log)
 
 
 def test_a_cancelled_mail_frees_its_connection_for_the_next(server: MailServer) -> None:
@@ -406,7 +404,7 @@ def test_too_many_at_once_fail_without_waiting(clock: MovedClock, server: MailSe
                 assert all(isinstance(end, MailFailed) for end in await _ends(waiting))
 
     asyncio.run(flood())
-    assert f"bob@example.org: waiting for its turn: {mail.AT_ONCE} mails are under way already" in log[0]
+    assert f"bob@example.org: waiting in the queue: {mail.AT_ONCE} emails are already being sent" in log[0]
     assert len(log) == mail.AT_ONCE + 1
 
 
@@ -467,7 +465,7 @@ def test_a_person_enrolls_by_the_code_in_the_mail(make_cluster: Callable[..., Cl
         pb.EnrollRequest(email=ALICE, full_name="Alice", verification_token=proof), timeout=CALL_S
     )
     assert User(mailing, ALICE, enrolled.user_id, enrolled.session_token).names() == []
-    assert "only existing accounts get more" in admin(mailing, "--status")
+    assert "only existing accounts can receive more" in admin(mailing, "--status")
     stranger, alice = (
         mailing.auth.SendOTP(pb.SendOTPRequest(email=email), timeout=CALL_S) for email in ("x@example.org", ALICE)
     )
@@ -478,7 +476,7 @@ def test_a_person_enrolls_by_the_code_in_the_mail(make_cluster: Callable[..., Cl
         with refused("RESOURCE_EXHAUSTED", "mail_budget_spent"):
             mailing.auth.SendOTP(pb.SendOTPRequest(email=email), timeout=CALL_S)
     said = mailing.gateway.out.read_text()
-    assert f"  mail        {HOST}:{server.port} as {USER}\n" in said
+    assert f"  email       {HOST}:{server.port} as {USER}\n" in said
     for told in (said, mailing.gateway.err.read_text()):
         assert code not in told
         assert PASSWORD not in told

@@ -72,7 +72,7 @@ def test_the_end_of_a_plan_reaches_the_customer_every_way_in_french_and_in_her_t
     httpserver.expect_request("/sms", "POST", headers={"Authorization": "Bearer key"}).respond_with_data("")
     code = mail_about(cluster, server, "Votre code")
     assert code.message["Subject"].endswith("est votre code CloudGrpc")
-    assert "valid" not in code.part("plain") + code.part("html")
+    assert "expires" not in code.part("plain") + code.part("html")
     for bad in ({"language": "de"}, {"time_zone": "../etc/passwd"}):
         with refused("INVALID_ARGUMENT"):
             choose(user, **bad)
@@ -103,7 +103,10 @@ def test_the_end_of_a_plan_reaches_the_customer_every_way_in_french_and_in_her_t
     sms = httpserver.log[0][0].json
     assert (sms["to"], sms["text"][:27]) == (f"+{PHONE}", "Votre espace expire bientot")
     assert re.search(line, sms["text"])
-    assert [one.subject for one in listed(user, language="en").notices] == ["Your storage ends soon", "Your receipt"]
+    assert [one.subject for one in listed(user, language="en").notices] == [
+        "Your storage plan expires soon",
+        "Your receipt",
+    ]
     ending, receipt = app.ocs("GET", NOTIFICATIONS)
     assert re.fullmatch(r"Essai : [\d\s]+FCFA pour 1,5\sGo, jusqu'au \d+ \w+\.? \d+\nMerci\.", receipt["message"])
     assert re.match(line, ending["message"])
@@ -139,7 +142,7 @@ def test_a_reader_without_an_account_stops_mails_about_shares_and_the_operator_l
         share(f"{name}@example.org")
     assert "Pay now" in server.mail_to("d@example.org").part("plain")
     cluster.change("UPDATE notice SET created_at = created_at - 7200000000 WHERE email = 'e@example.org'")
-    assert "has waited for 2 h" in mail_about(cluster, server, "oldest unsent mail").part("plain")
+    assert "queued for 2 h" in mail_about(cluster, server, "oldest unsent email").part("plain")
     assert not {"ben+2@example.org", "e@example.org"} & {one.recipients[0] for one in server.received}
 
     def report():
@@ -147,7 +150,7 @@ def test_a_reader_without_an_account_stops_mails_about_shares_and_the_operator_l
         return [one for one in server.received if "Weekly report" in one.message["Subject"]]
 
     cluster.wait(report, what="the report")
-    assert "Mails in the last 24 hours: 6 of 20, and 1 wait" in report()[0].part("plain")
+    assert "Emails sent in the last 24 hours: 6 of 20 (1 queued)" in report()[0].part("plain")
 
 
 def test_one_tap_in_her_mail_program_stops_announcements_and_nothing_else(drive):

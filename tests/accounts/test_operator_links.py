@@ -138,8 +138,8 @@ def test_a_child_without_an_address_is_told_of_each_further_link(drive):
     session = sign_in(drive, first.email, first.code)
     sign_in(drive, first.email, make_link(drive, "lea").code)
     history = drive.history.ListHistory(pb.ListHistoryRequest(session_token=session), timeout=CALL_S)
-    assert str(history).count("a sign-in link was made") == 2
-    assert str(history).count("link of lea@no-mail.invalid was used") == 2
+    assert str(history).count("a sign-in link was created") == 2
+    assert str(history).count("link for lea@no-mail.invalid was used") == 2
     listed = drive.rows("SELECT kind FROM listed_notice JOIN account USING (account_id) WHERE email LIKE 'lea@%'")
     assert sorted(listed) == [("sign_in_link_made",), ("sign_in_link_used",)]
 
@@ -166,7 +166,7 @@ def test_a_user_name_is_enough_for_sharing_if_it_has_an_account(drive, email, tm
 
     # A name in a list of addresses belongs to somebody whose address is missing, and may be a namesake's.
     parent.here("share", "Ida\nbob@example.org", "homework", exit_code=Exit.BAD_INPUT)
-    assert "idda is not an e-mail address" in parent.here("share", "idda", "homework", exit_code=Exit.BAD_INPUT)
+    assert "idda isn't an email address" in parent.here("share", "idda", "homework", exit_code=Exit.BAD_INPUT)
     assert recipients() == []
     parent.here("share", "Ida", "homework")
     assert recipients() == ["ida"]
@@ -223,7 +223,7 @@ def test_the_shell_takes_a_link_in_place_of_a_code(drive, email, tmp_path):
     replaced = make_link(drive, email)
     link = make_link(drive, email)
     screen = Person(drive, tmp_path).terminal("login", email)
-    screen.expect("(?s)cannot mail a code.*Code: ")
+    screen.expect("(?s)can't email a code.*Code: ")
     screen.sendline(replaced.code)
     screen.expect("(?s)was replaced by a newer one.*Code: ")
     screen.sendline(link.url)

@@ -86,7 +86,7 @@ def test_an_address_is_stored_in_one_form(typed: str, stored: str) -> None:
     ],
 )
 def test_what_is_no_address_is_refused_by_its_field(typed: str) -> None:
-    with pytest.raises(InvalidField, match=r"^recipient: is not an e-mail address"):
+    with pytest.raises(InvalidField, match=r"^recipient: isn't a valid email address"):
         check_email(typed, "recipient")
 
 

@@ -53,7 +53,7 @@ def test_a_passkey_opens_its_account_and_is_listed_told_and_exported(drive, her,
     (passkey,) = listed(her).passkeys
     assert (passkey.host, bool(passkey.last_used_at)) == ("drive.example.org", True)
     told = drive.history.ListNotices(pb.ListNoticesRequest(session_token=her.token), timeout=CALL_S).notices
-    assert [one.subject for one in told] == ["A fingerprint or screen lock can now open your account"]
+    assert [one.subject for one in told] == ["A passkey (fingerprint or screen lock) was added to your account"]
     export = json.loads(b"".join(piece.data for piece in call(her, "ExportAccount")))
     assert [one["id"] for one in export["passkeys"]] == [passkey.passkey_id]
 

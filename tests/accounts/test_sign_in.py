@@ -367,7 +367,7 @@ def test_without_a_node_there_is_nothing_to_promise_and_the_last_gigabyte_is_pro
     proofs = {email: bare.prove(email) for email in emails}
     with refused("RESOURCE_EXHAUSTED", "pool_promised") as errors:
         enroll(bare.auth, emails[0], proofs[emails[0]])
-    assert "cannot allocate another" in str(errors[0])
+    assert "can't allocate another" in str(errors[0])
     assert "storage node" in errors[0].hint
     # With two copies and an overcommit of four, this is enough for one account.
     bare.start_node("node1", capacity_gb=0.5)

@@ -93,7 +93,7 @@ def test_terms_accepted_in_an_earlier_release_stay_accepted_until_they_change(si
 
 def test_an_account_of_a_released_client_keeps_its_files_and_is_asked_for_each_version(anna):
     cluster = anna.cluster
-    assert all(part in admin(cluster, "site", "terms") for part in ("Version: none", "A lawyer", "Un juriste"))
+    assert all(part in admin(cluster, "site", "terms") for part in ("Version: none", "a lawyer", "Un juriste"))
     assert (is_due(anna), current(cluster).english) == (False, "")
     try:
         admin(cluster, "site", "set", "--server-countries", "Cameroun", "--yes")

@@ -138,8 +138,8 @@ def test_a_quota_is_set_raised_and_lowered_and_what_was_bought_meanwhile_is_not_
     told = admin(site, "quota", alice.email, "500MB", "--yes")
     assert alice.quota() == 500 * MB
     assert "is now 500.0 MB" in told
-    assert "before: 1.0 GB" in told
-    assert "All quotas together" in told
+    assert "was 1.0 GB" in told
+    assert "total of all quotas" in told
     admin(site, "quota", alice.email, "+1.5", "GB", "--yes")
     assert alice.quota() == 2036 * MB
     admin(site, "quota", alice.user_id, "-1GB", "--yes")
@@ -162,7 +162,7 @@ def test_a_quota_below_what_is_used_deletes_nothing_and_says_so(site: Cluster, a
 def test_a_person_sees_before_and_after_and_may_say_no(site: Cluster, alice: User, tmp_path: Path) -> None:
     asked = terminal(site, tmp_path, "quota", alice.email, "+500MB")
     asked.expect_exact("1.0 GB -> 1.5 GB, 0 B used")
-    asked.expect_exact("the limit is")
+    asked.expect_exact("(limit: ")
     asked.expect_exact("Change the quota? [y/N]")
     asked.sendline("")
     asked.expect_exact("Nothing was changed.")
@@ -175,12 +175,12 @@ def test_an_account_is_shut_out_with_a_reason_and_let_in_again(site: Cluster, al
     told = admin(site, "user", "disable", alice.email, "--reason", "the bill is open", "--yes")
     assert f"user enable {alice.email}" in told
     for call in (alice.names, lambda: site.login(alice.email)):
-        with pytest.raises(grpc.RpcError, match="operator disabled this account"):
+        with pytest.raises(grpc.RpcError, match="disabled this account"):
             call()
     assert "already" in admin(site, "user", "disable", alice.email, "--yes")
     admin(site, "user", "enable", alice.email, "--yes")
     assert site.login(alice.email).download(kept) == b"kept"
-    assert "not disabled" in admin(site, "user", "enable", alice.email, "--yes")
+    assert "isn't disabled" in admin(site, "user", "enable", alice.email, "--yes")
     assert [events(site, f"user.{kind}")[0]["operator"] for kind in ("disabled", "enabled")] == [OWN_KEY] * 2
 
 
@@ -204,7 +204,7 @@ def test_a_drain_is_waited_for_taken_back_and_told_of(site: Cluster, alice: User
     assert site.rows(f"SELECT count(*) FROM copy WHERE node_id = '{leaving}' AND state = 'good'") == [(0,)]
     assert "has been draining since" in admin(site, "node", "drain", leaving, "--yes")
     admin(site, "node", "undrain", leaving, "--yes")
-    assert "is not being drained" in admin(site, "node", "undrain", leaving, "--yes")
+    assert "isn't being drained" in admin(site, "node", "undrain", leaving, "--yes")
     admin(site, "node", "remove", other, "--yes", exit_code=Exit.NOT_NOW)
 
 
@@ -216,10 +216,10 @@ def test_who_leaves_a_wait_leaves_the_drain_going_on(site: Cluster, alice: User,
     site.pause(*others)
     try:
         waiting = terminal(site, tmp_path, "node", "drain", leaving, "--wait", "--yes")
-        waiting.expect_exact("yet to move")
-        waiting.expect_exact("yet to move")
+        waiting.expect_exact(" to move, ")
+        waiting.expect_exact(" to move, ")
         waiting._process.send_signal(signal.SIGINT)
-        waiting.expect_exact(f"the drain of {leaving} continues")
+        waiting.expect_exact(f"the drain of {leaving} will continue")
         waiting.expect_exact("admin --nodes")
         assert waiting.left() == Exit.INTERRUPTED
         assert site.rows(f"SELECT 1 FROM node WHERE node_id = '{leaving}' AND draining_at IS NOT NULL")
@@ -274,7 +274,7 @@ def test_repair_begins_at_once_when_an_operator_wants_it(site: Cluster, alice: U
 def test_a_scrub_that_is_waited_for_tells_what_it_found(site: Cluster, alice: User) -> None:
     (chunk,) = site.chunks_of(alice.upload("flipped.bin", os.urandom(5000)).file_id)
     holder = site.holders(chunk)[0]
-    assert "All copies are good" in admin(site, "scrub", "--wait", "--yes")
+    assert "All copies are intact" in admin(site, "scrub", "--wait", "--yes")
     path = site.chunk_files(holder)[chunk]
     data = path.read_bytes()
     path.write_bytes(data[:-1] + bytes([data[-1] ^ 1]))
@@ -314,9 +314,9 @@ def test_a_check_counts_unused_files_and_lists_them_on_request(site: Cluster) ->
         path.write_bytes(b"unused")
     try:
         told = admin(site, "check")
-        assert "no row names" not in told
-        assert "after the grace period: 30" in told
-        assert admin(site, "check", "--verbose").count("no row names") == 30
+        assert "unreferenced file" not in told
+        assert "after the grace period): 30" in told
+        assert admin(site, "check", "--verbose").count("unreferenced file") == 30
         assert len(admin_json(site, "check")["findings"]) == 30
     finally:
         for path in unused:
@@ -369,7 +369,7 @@ def test_a_backup_that_is_cut_or_damaged_is_refused_before_anything_is_sent(site
     flipped = whole[:100] + bytes([whole[100] ^ 1]) + whole[101:]
     for damaged in (whole[:-1], whole[: len(whole) // 2], b"", flipped, b"words" * 50):
         path.write_bytes(damaged)
-        assert "cannot be used" in admin(site, "restore", path, "--yes", exit_code=Exit.NOT_NOW)
+        assert "backup can't be used" in admin(site, "restore", path, "--yes", exit_code=Exit.NOT_NOW)
     admin(site, "restore", tmp_path / "none", "--yes", exit_code=Exit.NOT_NOW)
 
 
@@ -385,7 +385,7 @@ def test_a_gateway_that_is_not_empty_is_not_restored_to(site: Cluster, alice: Us
     admin(site, "backup", path)
     admin(site, "restore", path, "--yes", exit_code=Exit.NOT_NOW)
     assert alice.names() == []
-    assert "not restored" in admin(site, "reconcile", exit_code=Exit.NOT_NOW)
+    assert "wasn't restored" in admin(site, "reconcile", exit_code=Exit.NOT_NOW)
 
 
 def test_a_restore_says_what_the_file_is_and_what_comes_next(
@@ -405,14 +405,14 @@ def test_a_restore_says_what_the_file_is_and_what_comes_next(
         asked.expect_exact("account")
         asked.expect_exact("Restore the backup? [y/N]")
         asked.sendline("y")
-        asked.expect_exact("and the earlier nodes")
+        asked.expect_exact("needs the original nodes")
         asked.expect_exact("admin reconcile")
         assert asked.left() == Exit.OK
         state = admin_json(empty, "reconcile")
         assert (state["is_open"], state["nodes_waiting"]) == (False, ["node1", "node2", "node3"])
         told = admin(empty, "reconcile", "--open", "--yes", exit_code=Exit.NOT_NOW)
         assert "--force" in told
-        assert "accepts writes again" in admin(empty, "reconcile", "--open", "--force", "--yes")
+        assert "is accepting writes again" in admin(empty, "reconcile", "--open", "--force", "--yes")
         assert admin(empty, "reconcile", "--force", exit_code=Exit.USAGE)
 
 

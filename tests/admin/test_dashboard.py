@@ -123,24 +123,24 @@ def test_every_key_shows_what_it_says(drive: Cluster) -> None:
         await seen.press("enter")
         await seen.wait_gone("bob@example.org")
         await seen.press("enter")
-        await seen.wait("User alice@example.org", "1 file", "holiday.jpg", "Open sessions")
+        await seen.wait("User alice@example.org", "1 file", "holiday.jpg", "Active sessions")
         await seen.press("n")
         await seen.wait("Health", "Latency", "node1", "node2", "node3")
         await seen.press("down", "enter")
-        await seen.wait("Node node2", "Accepts data  yes", "never scrubbed", "Collecting")
+        await seen.wait("Node node2", "Accepts data  yes", "never scrubbed", "Auto cleanup")
         await seen.press("escape")
         await seen.wait("node3")
         await seen.press("d")
-        await seen.wait("Account, by e-mail address or ID")
+        await seen.wait("Enter an email address or account ID")
         await seen.type("bob@example.org")
         await seen.press("enter")
         await seen.wait("User bob@example.org", "0 files")
         await seen.press("d")
         await seen.type("nobody@example.org")
         await seen.press("enter")
-        await seen.wait("Account nobody@example.org does not exist")
+        await seen.wait("Account nobody@example.org doesn't exist")
         await seen.press("p")
-        await seen.wait("Storage cannot be bought now", "Needs an operator", "nothing")
+        await seen.wait("can't buy storage", "Needs attention", "nothing")
         await seen.press("e")
         await seen.wait("account.enrolled", "file.uploaded")
         await seen.press("slash")
@@ -172,7 +172,7 @@ def test_every_page_fits_the_terminal(drive: Cluster, size: tuple[int, int]) -> 
         for key, words in [
             ("u", ["alice@example.org", "5.0 MB of 1.0 GB", "Bob Baker"]),
             ("n", ["Health", "Latency", "node3"]),
-            ("p", ["Needs an operator", "nothing"]),
+            ("p", ["Needs attention", "nothing"]),
             ("e", ["account.enrolled", "file.uploaded", "node3 joined"]),
         ]:
             await seen.press(key)
@@ -192,14 +192,14 @@ def test_a_gateway_that_goes_and_comes_is_waited_for_and_no_event_is_lost(
     async def script(seen: Seen) -> None:
         await seen.wait("live", "/before-2")
         await asyncio.to_thread(cluster.kill_gateway)
-        told = await seen.wait("reconnecting", "No gateway answers")
+        told = await seen.wait("reconnecting", "Can't reach a gateway")
         assert "as of " in told
         assert "1 user, 1 session" in told, "the last known figures stay"
         assert seen.app.query("ContentSwitcher.-stale"), "and are greyed"
         await asyncio.to_thread(cluster.start_gateway)
         await asyncio.to_thread(_make_folders, alice, "after")
         await seen.wait("live", "/after-2")
-        await seen.wait_gone("No gateway answers")
+        await seen.wait_gone("Can't reach a gateway")
         assert not seen.app.query("ContentSwitcher.-stale")
         ids = [event.event_id for event in seen.app.query_one(EventsPage)._all]
         assert ids == list(range(1, len(ids) + 1)), "none is lost, none comes twice"
@@ -225,7 +225,7 @@ def test_a_repair_does_not_flood_the_events_but_each_is_shown_to_whoever_asks_fo
         page = seen.app.query_one(EventsPage)
         page.happened(made[:-2])
         page.happened(made[-2:])
-        await seen.wait("account.enrolled", "1,000 times on node1, last: chunk 1998", "1,000 times on node2")
+        await seen.wait("account.enrolled", "1,000 times on node1, latest: chunk 1998", "1,000 times on node2")
         await seen.press("slash")
         await seen.type("copy.")
         await seen.press("enter")
@@ -292,7 +292,7 @@ def test_at_a_real_terminal_it_takes_the_whole_screen_and_gives_it_back(drive: C
 def test_at_a_terminal_a_wrong_key_is_told_in_words(drive: Cluster, tmp_path: Path) -> None:
     environment = {**drive.environment(), "ADMIN_KEY": "another-key-of-another-gateway"}
     terminal = Terminal([sys.executable, "-m", "cloudgrpc", *admin_words(drive)], tmp_path, environment)
-    terminal.expect_exact("The admin key is wrong.")
+    terminal.expect_exact("This admin key isn't valid.")
     assert terminal.left() == Exit.NOT_SIGNED_IN
 
 
@@ -329,14 +329,14 @@ def test_the_node_and_the_account_under_the_cursor_are_changed_only_after_a_yes(
         await seen.wait("node3")
         await seen.press("n", "down")
         for question, down, draining in [
-            ("Drain the node?", 0, []),
-            ("Drain the node?", 1, [("node2",)]),
-            ("Cancel the drain?", 1, []),
+            ("Drain this node?", 0, []),
+            ("Drain this node?", 1, [("node2",)]),
+            ("Stop draining this node?", 1, []),
         ]:
             await seen.press("a")
             await seen.choose("node2 at")
             await seen.choose(question, down)
-            await seen.wait_gone("Esc closes")
+            await seen.wait_gone("Esc to close")
             assert drive.rows("SELECT node_id FROM node WHERE draining_at IS NOT NULL") == draining
         await seen.press("u")
         await seen.wait("Bob Baker")
@@ -344,8 +344,8 @@ def test_the_node_and_the_account_under_the_cursor_are_changed_only_after_a_yes(
         await seen.type("baker")
         await seen.wait_gone("Alice Miller")
         await seen.press("enter", "a")
-        await seen.choose("Change the quota")
-        for typed, shown in [("5", "5 has no unit"), ("-512MB", "(Bob Baker): 1.0 GB -> 512")]:
+        await seen.choose("Change quota")
+        for typed, shown in [("5", "5 is missing a unit"), ("-512MB", "(Bob Baker): 1.0 GB -> 512")]:
             await seen.type(typed)
             await seen.press("enter")
             await seen.wait(shown)

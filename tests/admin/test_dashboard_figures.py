@@ -70,7 +70,7 @@ def test_an_age_has_one_unit(seconds: float, words: str) -> None:
 
 
 def test_unknown_times_are_shown_as_unknown() -> None:
-    assert charts.left(-1) == "time left not yet known"
+    assert charts.left(-1) == "estimating time left"
     assert charts.left(190) == "about 3 min left"
     assert charts.latency(-1) == "-"
     assert charts.ago("", NOW) == "never"

@@ -113,8 +113,8 @@ def test_the_smallest_terminal_shows_all_that_matters() -> None:
         "123 copies, 1.0 GB",
         "1000.0 MB/s",
         "1,200 users (10 disabled), 345 sessions",
-        "123,456 files, 12 uploads now",
-        "15 today, 12,500 XAF; 1 needs an operator",
+        "123,456 files, 12 upload",
+        "15 today, 12,500 XAF; 1 needs admin attention",
         "node3  offline",
         "the newest",
     ):
@@ -125,9 +125,9 @@ def test_of_more_nodes_than_fit_those_are_shown_that_are_not_well() -> None:
     nodes = [node(number) for number in range(1, 30)] + [node(30, status="read-only", reason="its disk is full")]
     lines = told(home(status(), nodes, [], SMALLEST))
     assert any(line.startswith("node30") for line in lines)
-    (more,) = [line for line in lines if line.startswith("and ")]
+    (more,) = [line for line in lines if "press n" in line]
     shown = sum(line.startswith("node") for line in lines)
-    assert more == f"and {30 - shown} more: press n"
+    assert more == f"{30 - shown} more (press n to see all)"
 
 
 def test_the_newest_events_are_shown() -> None:
@@ -149,8 +149,8 @@ def test_a_repair_of_many_chunks_leaves_room_for_other_events() -> None:
         told = runs(pair, told)
     told = runs([event(5002, message="last"), event(5003, "copy.made", "one more", on="node1")], told)
     text = home(status(), [node(1)], told, SMALLEST).plain
-    assert "2,499 times on node0, last: chunk 4998" in text
-    assert "2,499 times on node1, last: chunk 4999" in text
+    assert "2,499 times on node0, latest: chunk 4998" in text
+    assert "2,499 times on node1, latest: chunk 4999" in text
     assert "first" in text
     assert [line.rsplit(maxsplit=1)[-1] for line in text.splitlines()[-2:]] == ["last", "more"]
     assert len(told) == 5
@@ -194,7 +194,7 @@ def test_all_keys_fit_the_smallest_terminal() -> None:
 
 def test_warnings_that_do_not_fit_are_counted() -> None:
     text = header.warnings([f"warning {number}" for number in range(5)], 80, 2)
-    assert told(text) == ["! warning 0", "! warning 1  (and 3 more: ?)"]
+    assert told(text) == ["! warning 0", "! warning 1  (3 more: press ?)"]
 
 
 def test_a_node_says_why_it_takes_nothing_and_how_far_it_is() -> None:
@@ -203,18 +203,18 @@ def test_a_node_says_why_it_takes_nothing_and_how_far_it_is() -> None:
     leaving = node(2, status="draining", reason="it is drained", draining_since="2026-11-23T11:00:00Z", copies_left=7)
     leaving.drain_seconds_left = -1
     assert node_text.notes(leaving, NOW) == [
-        "draining: 7 copies have yet to move, time left not yet known",
+        "draining: 7 copies to move, estimating time left",
     ]
     leaving.copies_stuck = 2
-    assert "2 of them cannot be moved: they are damaged" in node_text.drain(leaving)
+    assert "2 of which can't be moved (damaged" in node_text.drain(leaving)
     full = node(5, status="read-only", reason="its disk is full", scrub_progress=0.5)
     assert node_text.notes(full, NOW) == [
-        "accepts no new chunks: its disk is full",
+        "not accepting new chunks: its disk is full",
         "scrub: █████░░░░░ 50% done; never scrubbed",
     ]
     assert node_text.why(full, NOW) == "its disk is full"
     assert node_text.why(leaving, NOW).startswith("7 copies")
-    assert node_text.drain(node(3)) == "empty and can be removed"
+    assert node_text.drain(node(3)) == "empty and ready to remove"
     assert node_text.scrub(node(4, scrub_progress=0.4, scrub_bad=2), NOW) == (
         "████░░░░░░ 40% done, 2 damaged; never scrubbed"
     )

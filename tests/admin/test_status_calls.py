@@ -213,7 +213,7 @@ def test_a_disabled_person_is_out_until_let_in_again(cluster: Cluster, alice: Us
     with pytest.raises(grpc.RpcError) as error:
         cluster.uploads.FinishUpload(pb.FinishUploadRequest(session_token=alice.token, upload_id=resting))
     assert refusal(error) == ("UNAUTHENTICATED", "session_ended")
-    with pytest.raises(grpc.RpcError, match="operator disabled this account: the bill is open") as error:
+    with pytest.raises(grpc.RpcError, match="disabled this account: the bill is open") as error:
         cluster.login(alice.email)
     assert refusal(error) == ("PERMISSION_DENIED", "account_disabled")
     with pytest.raises(grpc.RpcError) as error:
@@ -234,7 +234,7 @@ def test_an_upload_that_is_on_its_way_is_not_kept(cluster: Cluster, alice: User)
         set_disabled(cluster, alice, "now")
         yield messages[-1]
 
-    with pytest.raises(grpc.RpcError, match="operator disabled this account: now") as error:
+    with pytest.raises(grpc.RpcError, match="disabled this account: now") as error:
         cluster.files.UploadFile(sent(), timeout=CALL_S)
     assert refusal(error) == ("PERMISSION_DENIED", "account_disabled")
     assert cluster.used_bytes(alice.email) == (0, 0)

@@ -95,7 +95,7 @@ def test_missing_copies_and_lost_data_have_exit_codes_of_their_own(make_cluster:
     warnings, _, figures = told.partition("\n\n")
     assert "! node2 is offline" in warnings, "what is wrong comes first"
     assert figures.startswith("Cluster")
-    assert "1 online, 1 away" in told
+    assert "1 online, 1 offline" in told
     assert "2 copies" in told
     assert "offline for" in admin(cluster, "--nodes")
     for node in ("node1", "node2"):
@@ -139,7 +139,7 @@ def test_users_are_listed_and_searched_by_address_or_name(drive: Cluster) -> Non
     told = admin(drive, "--users", "--search", "bob@")
     assert "Bob Baker" in told
     assert "alice" not in told
-    assert "No account matches zoe" in admin(drive, "--users", "--search", "zoe")
+    assert "No accounts match zoe" in admin(drive, "--users", "--search", "zoe")
 
 
 def test_all_about_one_account_is_told(drive: Cluster) -> None:
@@ -209,11 +209,11 @@ def test_a_monitor_loses_nothing_over_a_killed_gateway_and_ends_on_ctrl_c(
         _make_folders(alice, "before")
         cluster.wait(has_folders(3), what="what happened before")
         cluster.kill_gateway()
-        cluster.wait(lambda: "No gateway answers" in err.read_text(), what="that the gateway is gone")
+        cluster.wait(lambda: "Can't reach a gateway" in err.read_text(), what="that the gateway is gone")
         cluster.start_gateway()
         _make_folders(alice, "after")
         cluster.wait(has_folders(6), what="what happened after")
-        assert "Connected again" in err.read_text()
+        assert "Reconnected" in err.read_text()
         ids = [event["event_id"] for event in seen()]
         assert ids == list(range(1, len(ids) + 1)), "none is lost, none comes twice"
         monitor.send_signal(signal.SIGINT)
@@ -238,12 +238,12 @@ def _make_folders(person: User, name: str) -> None:
 def test_without_the_right_key_nothing_is_shown(drive: Cluster, view: str, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("ADMIN_KEY", "another-key-of-another-gateway")
     told = admin(drive, view, exit_code=Exit.NOT_SIGNED_IN)
-    assert told.splitlines()[0] == "The admin key is wrong."
+    assert told.splitlines()[0] == "This admin key isn't valid."
 
 
 def test_the_dashboard_needs_a_terminal_and_names_what_a_program_takes(drive: Cluster) -> None:
     told = admin(drive, exit_code=Exit.USAGE)
-    assert "needs a terminal" in told
+    assert "requires a terminal" in told
     assert "--status" in told
 
 

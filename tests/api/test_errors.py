@@ -110,7 +110,7 @@ def test_an_error_with_missing_or_foreign_facts_keeps_its_message_and_hint(facts
 
 
 def test_a_file_name_that_quotes_the_server_does_not_change_the_advice() -> None:
-    name = "What is shared with you uses the storage of its owner, {owner} [{left}].txt"
+    name = "Items shared with you use storage that belongs to their owner ({owner}) [{left}].txt"
     error = errors.CopyTooLarge(name=name, most=1)
     assert (str(error).startswith(name), error.advice) == (True, errors.CopyTooLarge.hint)
 
@@ -135,14 +135,14 @@ def test_errors_of_a_gateway_that_sends_no_facts_get_the_same_advice() -> None:
     assert without_facts(errors.TooManyEntries(most=5)).advice == errors.TooManyEntries(most=5).advice
     assert without_facts(errors.SessionEnded(), disabled_message).advice == errors.AccountDisabled.hint
     assert without_facts(errors.SessionEnded()).advice == errors.SessionEnded.hint
-    own = errors.InvalidField(field="share_with_email", reason="is your own address")
+    own = errors.InvalidField(field="share_with_email", reason="is your own email address")
     assert without_facts(own).facts == own.facts
 
 
 def test_released_facts_keep_their_names_and_words_beside_their_codes() -> None:
     assert errors.PaymentEnded(status_="failed").facts == {"status": "failed"}
     facts = errors.InvalidField(field="email", reason=faults.NotEmail()).facts
-    assert (facts["reason"], facts["reason_coded"]["code"]) == ("is not an e-mail address", "not_email")
+    assert (facts["reason"], facts["reason_coded"]["code"]) == ("isn't a valid email address", "not_email")
 
 
 def test_a_gateway_that_is_not_there_is_named() -> None:

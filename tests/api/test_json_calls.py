@@ -81,7 +81,7 @@ def test_an_error_has_a_status_a_code_and_its_facts(alice: WebClient) -> None:
         "code": "already_exists",
         "message": "twice already exists.",
         "error": "name_taken",
-        "hint": "Choose another name.",
+        "hint": "Choose a different name.",
         "facts": {"name": "twice"},
     }
 

@@ -121,7 +121,7 @@ def test_the_default_port_may_be_taken_and_any_other_may_not(tmp_path: Path) -> 
             with suppress(OSError):  # another program may have the port already
                 taken.enter_context(closing(socket.create_server((HOST, Web().port))))
             gateway = cluster.start_gateway(web_port=Web().port)
-            assert f"  web         not served, because port {Web().port} is in use" in gateway.out.read_text()
+            assert f"  web         unavailable because port {Web().port} is in use" in gateway.out.read_text()
             gateway.stop()
         other = free_port()
         with closing(socket.create_server((HOST, other))):

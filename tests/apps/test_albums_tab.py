@@ -64,7 +64,7 @@ def test_changes_of_albums_are_refused_with_the_reason(app, user):
     album = user.album("Trip", user.upload("a.txt", b"a").file_id)
     answers = [app.send(verb, address(app, "Trip"), 403) for verb in ("MKCOL", "DELETE", "MOVE", "PROPPATCH")]
     answers.append(app("COPY", "/a.txt", 403, Destination=app.origin + address(app, "Trip", "a.txt")))
-    assert all("can only show albums" in answer.text for answer in answers)
+    assert all("Albums are view-only" in answer.text for answer in answers)
     assert user.albums() == [album]
 
 

@@ -110,7 +110,7 @@ def test_a_check_tells_copies_that_are_gone_and_what_is_lost(cluster: Cluster, a
     paths[0].rename(paths[0].with_suffix(".away"))
     found, summary = check(cluster)
     assert [(one.level, one.subject) for one in found] == [("missing", f"chunk {chunk_id}")]
-    assert "node1 has no such file" in found[0].message
+    assert "missing from node1" in found[0].message
     assert (summary.missing, summary.lost) == (1, 0)
     paths[1].rename(paths[1].with_suffix(".away"))
     found, summary = check(cluster)
@@ -152,7 +152,7 @@ def test_a_check_goes_on_without_a_node_that_is_away(cluster: Cluster, alice: Us
     assert (summary.nodes, summary.nodes_unreachable, summary.lost) == (2, 1, 0)
     assert summary.missing == summary.chunks > 0
     assert [one.level for one in found if one.subject == "node1"] == ["note"]
-    assert all("node1 cannot be reached" in one.message for one in found if one.level == "missing")
+    assert all("node1 is unreachable" in one.message for one in found if one.level == "missing")
     cluster.wait(lambda: check(cluster)[1].nodes_unreachable == 0, what="node1 in reach")
 
 
@@ -241,7 +241,7 @@ def come_back(cluster: Cluster, data: bytes) -> None:
     with refused("FAILED_PRECONDITION", "backup_unreadable"):
         restore(cluster, data[:-1])
     told = restore(cluster, data)
-    assert "Secrets are not in a backup" in told.message
+    assert "don't include secrets" in told.message
     assert told.rows["account"] == 1
     with refused("FAILED_PRECONDITION", "gateway_not_empty"):
         restore(cluster, data)

@@ -62,7 +62,7 @@ def test_export_ignores_another_installations_disk_with_a_note(disks, tmp_path):
     result = export(ours, tmp_path / "out", "--from", foreign, "--from", ours.node_folder("node2"))
     assert sorted(tree(tmp_path / "out" / ALICE)) == ["new", "old"]
     note, _ = result["warnings"]
-    assert f"Ignoring {foreign}" in note
+    assert f"Skipping {foreign}" in note
     # The other installation's disk is called node1 too, but doesn't count as ours.
     assert result["nodes_missing"] == ["node1"]
 
@@ -82,7 +82,7 @@ def test_empty_gateway_prefers_its_own_disks_to_a_foreign_one_that_came_first(di
 
     cluster.start_node("node2", ready=False)
     cluster.wait(lambda: cluster.online() == ["node2"], what="our own node")
-    cluster.wait(lambda: "refused node1" in cluster.gateway.err.read_text(), what="the foreign node's next attempt")
+    cluster.wait(lambda: "rejected node1" in cluster.gateway.err.read_text(), what="the foreign node's next attempt")
     assert cluster.online() == ["node2"]
     admin(cluster, "backups", "--restore", "newest", "--yes")
     assert cluster.login(ALICE).names() == ["ours"]

@@ -15,6 +15,7 @@ import pytest
 
 from cloudgrpc.core.database.node_backups import MARKS, mark_id
 from cloudgrpc.errors import Exit
+from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.trust.join_record import read_joined
 from support.clients.admin_cli import admin, admin_json, warning_codes
@@ -73,7 +74,7 @@ def upload_until_refused(user, prefix, stored):
         try:
             stored[user.upload(f"{prefix}{number}", data).file_id] = data
         except grpc.RpcError as error:
-            return error.details()
+            return rpc.error_of(error, "the gateway").code
     raise AssertionError
 
 
@@ -103,7 +104,7 @@ def test_a_move_under_uploads_keeps_every_acknowledged_file_link_key_and_session
             backup = admin_json(old, "move", "--yes")["backup"]
         finally:
             may_end.set()
-        assert all("moving to another server" in one.result() for one in busy)
+        assert all(one.result() == "drive_moving" for one in busy)
         with refused("UNAVAILABLE", "drive_moving"):
             slow.result()
     with refused("UNAVAILABLE", "drive_moving"):  # or the key would work again on the new server
@@ -124,7 +125,7 @@ def test_a_move_under_uploads_keeps_every_acknowledged_file_link_key_and_session
     assert new.rows("SELECT fingerprint FROM cluster") == old.rows("SELECT fingerprint FROM cluster")
     assert phone.download(phone.upload("later", b"later").file_id) == b"later"
     old.wait(lambda: warning_codes(old) == {"replaced"}, what="the old gateway to know")
-    assert "has taken this drive over" in admin(old, "move", "--cancel", "--yes", exit_code=Exit.NOT_NOW)
+    assert "has taken over" in admin(old, "move", "--cancel", "--yes", exit_code=Exit.NOT_NOW)
 
 
 @pytest.mark.parametrize("late_server", ["old", "new"])
@@ -189,7 +190,7 @@ def test_a_move_that_was_called_off_accepts_writes_and_cannot_be_taken_over(make
     servers.point_name_to_new()
     servers.name.cut()
     servers.wait_for_nodes()
-    assert "not the last backup" in admin(new, "move", "--from", backup, "--yes", exit_code=Exit.NOT_NOW)
+    assert "isn't the final backup" in admin(new, "move", "--from", backup, "--yes", exit_code=Exit.NOT_NOW)
     admin(new, "backups", "--restore", backup, "--yes")
     with refused("UNAUTHENTICATED"):  # the session may have been ended since
         at(new, alice).names()
@@ -241,7 +242,7 @@ def test_a_node_takes_the_new_name_only_once_it_answers_and_keeps_it(tmp_path):
             cluster.start_gateway(web_public_url=f"https://{host}", web_former_hosts=f'["{HOST}"]')
 
         rename("127.0.0.9")  # where the gateway does not listen
-        cluster.wait(lambda: "was not taken" in cluster.node("node1").err.read_text(), what="the node's attempt")
+        cluster.wait(lambda: "couldn't switch to" in cluster.node("node1").err.read_text(), what="the node's attempt")
         assert "former_name" in warning_codes(cluster)
         assert read_joined(cluster.certs).cluster_host == HOST
 
@@ -249,6 +250,6 @@ def test_a_node_takes_the_new_name_only_once_it_answers_and_keeps_it(tmp_path):
         cluster.wait(lambda: read_joined(cluster.certs).cluster_host == "localhost", what="the new name")
         cluster.wait(lambda: "former_name" not in warning_codes(cluster), what="the end of the warning")
         cluster.kill("node1")
-        assert "joins the gateway at localhost" in cluster.start_node("node1").said
+        assert "joining the gateway at localhost" in cluster.start_node("node1").said
     finally:
         cluster.close()

@@ -76,14 +76,14 @@ def test_a_month_of_nightly_backups_reports_each_failure_and_loses_nothing(make_
     assert machine.night() == ""
 
     cluster.kill_gateway()
-    assert re.fullmatch(r"No gateway answers .+\n.+\n.+ exit code 10.\n", machine.night())
+    assert re.fullmatch(r"Can't reach a gateway .+\n.+\n.+ exit code 10.\n", machine.night())
     cluster.start_gateway()
     machine.quiet_nights(7)
 
     admin(cluster, "quota", owner.email, "1MB", "--yes")
     machine.write("home/Documents/film", bytes(2 << 20))
     assert re.fullmatch(
-        r".*film needs 2.+ quota is left. The trash holds .+\n.+\n.+\n.+ exit code 20.\n", machine.night()
+        r".*film needs 2.+ is available. The trash is using .+\n.+\n.+\n.+ exit code 20.\n", machine.night()
     )
     admin(cluster, "quota", owner.email, "9MB", "--yes")
     machine.quiet_nights(7)

@@ -65,13 +65,13 @@ def test_a_lost_database_comes_back_from_the_nodes_that_kept_running(make_cluste
     cluster.run_round("change log")
 
     lose_database(cluster, request.getfixturevalue("postgres_database") if engine == "postgres" else None)
-    assert "the nodes hold the files of a drive" in admin(cluster, "--status")
+    assert "the nodes contain files" in admin(cluster, "--status")
     admin(cluster, "reconcile", "--open", "--force", "--yes", exit_code=Exit.NOT_NOW)  # it would delete all chunks
     with refused("UNAVAILABLE", "drive_restored"):
         cluster.enroll("early@example.org")
     admin(cluster, "backups", "--restore", "newest", "--yes")
     reopen(cluster)
-    cluster.wait(lambda: "not in the database" not in admin(cluster, "--status"), what="no alarm about later files")
+    cluster.wait(lambda: "aren't in the database" not in admin(cluster, "--status"), what="no alarm about later files")
 
     phone = User(cluster, alice.email, alice.user_id, key)
     assert phone.download(file_id) == passkey.log_in(cluster).download(file_id) == data
@@ -94,7 +94,7 @@ def test_a_backup_that_may_not_be_the_newest_must_be_named_and_brings_no_keys_ba
 
     lose_database(cluster)
     refusal = cluster.run("admin", "--data-dir", str(cluster.data), "backups", "--restore", "newest", "--yes")
-    assert "may have a later backup: node2" in refusal.stderr
+    assert "may have a newer backup: node2" in refusal.stderr
     admin(cluster, "backups", "--restore", first, "--yes")
     assert cluster.login(alice.email).names() == []
     with refused("UNAUTHENTICATED"):
@@ -114,7 +114,7 @@ def test_restore_without_a_node_declared_lost_keeps_access_keys(make_cluster):
     lose_database(cluster)
     restore = ("backups", "--restore", "newest", "--yes", "--lost")
     refusal = cluster.run("admin", "--data-dir", str(cluster.data), *restore, "node3")
-    assert "may have a later backup: node2" in refusal.stderr
+    assert "may have a newer backup: node2" in refusal.stderr
     admin(cluster, *restore, "node2")
     assert User(cluster, alice.email, alice.user_id, key).names() == ["photo"]
 
@@ -215,9 +215,9 @@ def test_a_node_that_plants_pieces_is_named_and_the_newest_backup_is_restored(ma
     listing = admin_json(cluster, "backups")
     assert [one["name"] for one in listing["backups"]] == names
     assert (listing["unreadable"], listing["nodes_suspect"]) == (0, ["node2"])
-    cluster.wait(lambda: "node2 has files that pose as backups" in admin(cluster, "--status"), what="the warning")
+    cluster.wait(lambda: "node2 has files that claim to be backups" in admin(cluster, "--status"), what="the warning")
     lose_database(cluster)
-    assert "node2 has files that pose as backups" in admin(cluster, "backups", "--restore", "newest", "--yes")
+    assert "node2 has files that claim to be backups" in admin(cluster, "backups", "--restore", "newest", "--yes")
     assert User(cluster, alice.email, alice.user_id, kept_key).names() == []
     with refused("UNAUTHENTICATED"):
         User(cluster, alice.email, alice.user_id, stolen).names()

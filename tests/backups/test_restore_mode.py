@@ -204,8 +204,8 @@ def test_it_waits_until_campays_history_was_compared(database: Meta) -> None:
     assert looked(database).waiting() == "", "who never sold anything has nothing to compare"
     known = pay(database, alice, State.FAILED, reference="r1")
     for sells, words in (
-        (True, "must still be compared with Campay"),
-        (False, "cannot be compared.* no Campay account"),
+        (True, "must be reconciled with Campay"),
+        (False, "can't be reconciled.* no Campay account"),
     ):
         with pytest.raises(NotReconciled, match=words):
             open_up(database, sells=sells)
@@ -215,6 +215,6 @@ def test_it_waits_until_campays_history_was_compared(database: Meta) -> None:
     assert database.run(restore_mode.note_compared, told, "demo") == [], "once"
     assert database.read(restore_mode.payments_to_read, "demo") is None
     (unknown,) = looked(database, sells=True).payments_unknown
-    assert unknown == f"500 XAF from an unknown number with the reference r3 (payment {lost})"
+    assert unknown == f"500 XAF from an unknown number with reference r3 (payment {lost})"
     assert database.events("payment.unknown") == 1
     open_up(database, sells=True)

@@ -117,7 +117,7 @@ def test_what_a_restore_brings_back_is_listed_suspended_and_resumed(drive: Resto
 def test_what_has_ended_in_a_later_backup_stays_ended(drive: Restored) -> None:
     cluster = drive.cluster
     assert drive.open_links() == set(drive.folders)
-    assert "not later" in admin(cluster, "restored-access", "--later", drive.earlier, "--yes", exit_code=Exit.NOT_NOW)
+    assert "isn't newer" in admin(cluster, "restored-access", "--later", drive.earlier, "--yes", exit_code=Exit.NOT_NOW)
     ended = admin_json(cluster, "restored-access", "--later", drive.later, "--yes")
     assert ended == {"accounts": 1, "links": 1, "shares": 1}
     assert (drive.shared(), drive.open_links()) == ({"kept": "write", "narrowed": "read"}, set())

@@ -227,7 +227,7 @@ def test_the_owner_and_the_operator_learn_of_removed_files_that_are_back_in_a_sh
             )
         ]
         summary = revocations_line(restored.read(revocation_replay.count_replayed, 0))
-        assert "1 share, 5 shared files. Members see" in summary
+        assert "1 share, 5 shared files. Members can see" in summary
 
 
 def test_a_person_who_was_blocked_or_unblocked_after_the_backup_stays_so(database, restored_from):

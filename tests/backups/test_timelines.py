@@ -119,7 +119,7 @@ def test_older_database_is_read_only_until_admin_returns_to_state_on_nodes(start
     compare_nodes(cluster)
     assert stored(cluster, SEGMENTS).keys() == segments
     assert "--use-nodes" in admin(cluster, "reconcile")
-    assert "the nodes are ahead of the database" in admin(cluster, "--status", exit_code=Exit.MISSING)
+    assert "nodes are ahead of the database" in admin(cluster, "--status", exit_code=Exit.MISSING)
 
     admin(cluster, "reconcile", "--use-nodes", "--yes")
     open_server(cluster)
@@ -127,7 +127,7 @@ def test_older_database_is_read_only_until_admin_returns_to_state_on_nodes(start
     assert sorted(alice.names()) == ["a", "b", "c", "old"]
     assert not warning_codes(cluster) & {BEHIND, ABANDONED}
     admin(cluster, "check")
-    assert "no newer state" in admin(cluster, "reconcile", "--use-nodes", "--yes", exit_code=Exit.NOT_NOW)
+    assert "isn't waiting to restore" in admin(cluster, "reconcile", "--use-nodes", "--yes", exit_code=Exit.NOT_NOW)
     save(alice, "d")
     assert recovered_names(cluster) == ["a", "b", "c", "d", "old"]
 

@@ -140,7 +140,7 @@ def test_pages_are_right_if_the_server_ignores_their_start(s3: S3Server, start: 
 
 
 def test_a_server_that_hangs_times_out(s3: S3Server, url: str) -> None:
-    with s3.failing("", HANG_UP, delay_s=5), pytest.raises(BucketError, match="no answer in time"):
+    with s3.failing("", HANG_UP, delay_s=5), pytest.raises(BucketError, match="the request timed out"):
         asyncio.run(s3.bucket(url, timeout_s=0.2, retry_s=NO_RETRY).read(KEY))
 
 

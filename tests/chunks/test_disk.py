@@ -322,7 +322,7 @@ def test_deleting_makes_room_but_heals_no_disk(store: Any, disk: MoodyDisk) -> N
 
 def test_a_disk_without_an_answer_about_its_space_is_read_only(store: Any, disk: MoodyDisk) -> None:
     disk.failing = {"free_bytes": errno.EIO}
-    assert reason(store) == "its disk does not say how much is free: Input/output error"
+    assert reason(store) == "its free disk space can't be determined: Input/output error"
 
 
 def test_a_file_system_that_became_read_only_is_named_so_and_still_read(store: Any, disk: MoodyDisk) -> None:
@@ -378,9 +378,9 @@ def test_below_its_reserve_a_disk_is_read_only_but_reads_and_deletes(
     disk.free = (1 << 20) + 999
     with pytest.raises(DiskFull):
         store.put(random_chunk(1000))
-    assert reason(store) == "a chunk of 1000 B was refused 0 s ago: not enough room is left"
+    assert reason(store) == "a 1000 B chunk was rejected 0 s ago: not enough space"
     disk.free = 1023 << 10
-    assert reason(store) == "1023.0 KB free on its disk, 1.0 MB are kept free"
+    assert reason(store) == "its disk has 1023.0 KB free, and 1.0 MB must be kept in reserve"
     with pytest.raises(DiskFull):
         store.put(random_chunk(0))
     assert store.put(chunk) == ("node1",)  # the store has this chunk already

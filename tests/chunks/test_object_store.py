@@ -48,7 +48,7 @@ def test_the_only_copy_outlasts_an_outage_and_the_machine(make_cluster: Callable
     second.start()
     cluster.wait_joined("second")
     assert first.wait() > 0
-    assert "belongs to a newer process of node1" in first.tail()
+    assert "belongs to a newer process running node1" in first.tail()
     assert user.download(file_id) == data
     assert second.stop() == 0
     assert SECRET not in first.tail(10_000)

@@ -80,5 +80,5 @@ def test_a_node_that_tells_too_little_keeps_nobody_waiting() -> None:
     async def put() -> None:
         await asyncio.wait_for(PutBatcher(mute).put(b"x"), PATIENCE_S)
 
-    with pytest.raises(RuntimeError, match="each chunk"):
+    with pytest.raises(RuntimeError, match="every chunk"):
         asyncio.run(put())

@@ -122,8 +122,8 @@ def test_wrong_words_end_with_the_usage(words: list[str], capsys: pytest.Capture
 @pytest.mark.parametrize(
     ("words", "what"),
     [
-        (["Node_1", "9001", "2"], "node id"),
-        (["../x", "9001", "2"], "node id"),
+        (["Node_1", "9001", "2"], "node ID"),
+        (["../x", "9001", "2"], "node ID"),
         (["node1", "70000", "2"], "port 70000"),
         (["node1", "-1", "2"], ""),
         (["node1", "9001", "0"], "capacity"),
@@ -171,7 +171,7 @@ def test_every_fault_of_the_settings_is_told_at_once_with_its_place(idle: Cluste
         "own.toml: [gateway] prot",
         "own.toml: [clutser]",
         "own.toml: [drive] silence_s",
-        "[cluster] write_quorum: must not be more than replication_factor",
+        "[cluster] write_quorum: can't be greater than replication_factor",
         "[cluster] secret",
         "CLOUDGRPC_UPKEEP_ROUND_S",
         "CLOUDGRPC_UPKEEP_RONUD_S",
@@ -287,9 +287,9 @@ def test_a_gateway_prints_its_addresses_and_settings_but_no_key_at_its_start(
     lines = {line[2:13].strip(): line[14:] for line in told[1:]}
     assert lines["listens on"] == idle.address
     assert lines["database"] == f"SQLite in {idle.data / 'metadata.sqlite3'}"
-    assert lines["pool"] == "0 GB, grows as nodes join"
-    assert "printed here" in lines["mail"]
-    assert lines["payments"] == "no Campay account, only transfers and vouchers"
+    assert lines["pool"] == "0 GB, will grow as nodes join"
+    assert "printed here" in lines["email"]
+    assert lines["payments"] == "transfers and vouchers only (no Campay account)"
     key = idle.data / "secrets" / "admin.key"
     assert lines["admin key"] == f"in {key}"
     assert key.read_text().strip() not in program.out.read_text() + program.err.read_text()

@@ -80,16 +80,16 @@ def ask(folder: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: p
 def test_where_nothing_is_set_up_nothing_is_wrong_and_nothing_is_made(ask: Doctor, folder: Path) -> None:
     told = ask()
     assert (told.code, told.wrong) == (0, set())
-    assert "first start" in told.of("database", "note")
+    assert "when it first starts" in told.of("database", "note")
     assert "codes to its console" in told.of("mail", "note")
-    assert "storage cannot be bought" in told.of("campay", "note")
+    assert "can't buy storage" in told.of("campay", "note")
     assert told.document["wrong"] == 0
     assert list(folder.parent.iterdir()) == []
 
 
 def test_it_tries_previews_and_names_the_programs_that_they_lack(ask: Doctor, tmp_path: Path) -> None:
     told = ask(PATH=tmp_path)
-    assert told.of("previews", "ok").strip() == "are made of pictures, PDFs"
+    assert told.of("previews", "ok").strip() == "available for images and PDFs"
     assert "apt install ffmpeg" in told.of("previews", "note")
 
 
@@ -120,14 +120,14 @@ def test_beside_a_cluster_that_runs_all_is_well_and_nothing_changes(
     def is_served() -> bool:
         """Wait for this report. It comes a second after the nodes joined, when they have created all their files."""
         looks.append(ask(gateway_port=cluster.port))
-        return "and accepts files" in looks[-1].of("gateway", "ok")
+        return "and accepting files" in looks[-1].of("gateway", "ok")
 
     cluster.wait(is_served, what="being served")
     before = sorted(cluster.data.rglob("*"))
     cluster.wait(is_served, what="being served")
     told = looks[-1]
     assert (told.code, told.wrong) == (0, set())
-    assert "is intact; schema at 0" in told.of("database", "ok")
+    assert "is intact; schema is up to date (0" in told.of("database", "ok")
     assert "node_storage_node2" in told.of("node", "ok")
     assert "secrets code" in told.of("secrets", "note")
     assert sorted(cluster.data.rglob("*")) == before
@@ -135,7 +135,7 @@ def test_beside_a_cluster_that_runs_all_is_well_and_nothing_changes(
     cluster.kill_gateway()
     told = ask(gateway_port=cluster.port)
     assert "not running on this machine" in told.of("gateway", "note")
-    assert "schema at 0" in told.of("database", "ok")
+    assert "schema is up to date (0" in told.of("database", "ok")
 
 
 def test_a_port_that_another_program_holds_is_told_with_its_name(ask: Doctor) -> None:
@@ -153,7 +153,7 @@ def test_an_old_sqlite_is_named_and_nothing_is_made(ask: Doctor, folder: Path, m
     monkeypatch.setattr(sqlite3, "sqlite_version", "3.34.1")
     told = ask()
     assert "SQLite 3.34.1" in told.of("database", "wrong")
-    assert "3.35.5 or newer" in told.of("database", "wrong")
+    assert "3.35.5 or later" in told.of("database", "wrong")
     assert (told.code, folder.exists()) == (1, False)
 
 
@@ -168,7 +168,7 @@ def test_a_damaged_and_a_newer_sqlite_file_are_told(ask: Doctor, folder: Path) -
             " SELECT x, hex(randomblob(50)) AS y FROM n"
         )
         line.commit()
-    assert "unknown schema steps: 9999_later" in ask().of("database", "wrong")
+    assert "unknown schema migrations: 9999_later" in ask().of("database", "wrong")
     with file.open("r+b") as raw:
         raw.seek(40_000)
         raw.write(os.urandom(40_000))
@@ -189,7 +189,7 @@ def test_an_older_schema_is_a_note_and_its_file_is_left_as_it_is(ask: Doctor, fo
         line.commit()
     before = file.read_bytes()
     told = ask()
-    assert "the gateway adds 0002_accounts" in told.of("database", "note")
+    assert "will apply 0002_accounts" in told.of("database", "note")
     assert told.code == 0
     assert [path.name for path in folder.iterdir()] == [file.name]
     assert file.read_bytes() == before
@@ -206,13 +206,13 @@ def test_postgres_is_asked_for_what_a_gateway_needs(
         cursor.execute("CREATE TABLE schema_step (name TEXT)")
         told = ask(**postgres_database.environment)
         assert "empty" in told.of("database", "note")
-        assert "does not flush" in told.of("database", "wrong")  # the tests start PostgreSQL with fsync off
+        assert "doesn't flush" in told.of("database", "wrong")  # the tests start PostgreSQL with fsync off
         assert "of PostgreSQL's" in told.of("clock", "ok")
         told = ask(**{**postgres_database.environment, "DB_USER": f"clerk_{name}"})
         assert "permission denied" in told.of("database", "wrong")
         cursor.execute(f"GRANT SELECT ON schema_step TO clerk_{name}")
         told = ask(**{**postgres_database.environment, "DB_USER": f"clerk_{name}"})
-        for words in ("cannot create tables", "cannot read and write schema_step", "0 of 5 connections", "GRANT ALL"):
+        for words in ("permission to create tables", "write access to schema_step", "0 of 5 connections", "GRANT ALL"):
             assert words in told.of("database", "wrong")
         cursor.execute(f"REVOKE ALL ON schema_step FROM clerk_{name}")
         cursor.execute(f"DROP ROLE clerk_{name}")
@@ -242,7 +242,7 @@ def test_a_node_whose_disk_lacks_its_folder_is_sent_to_setup(ask: Doctor, folder
 def test_a_page_on_the_home_network_that_does_not_open_is_a_problem(ask: Doctor) -> None:
     told = ask(web_public_url=f"http://127.0.0.1:{free_port()}", cluster_gateway_host="127.0.0.1")
     assert told.wrong == {"page"}
-    assert "new address" in told.of("page", "wrong")
+    assert "change to this machine's address" in told.of("page", "wrong")
 
 
 def test_mail_is_tried_without_sending_any(ask: Doctor, tmp_path: Path) -> None:
@@ -256,12 +256,12 @@ def test_mail_is_tried_without_sending_any(ask: Doctor, tmp_path: Path) -> None:
         assert "app password" in told.of("mail", "wrong")
         assert "2-Step Verification" in told.of("mail", "wrong")
         server.manner = "trickling"
-        assert "not done within 1 s" in ask(**server.variables(timeout_s=1)).of("mail", "wrong")
+        assert "timed out after 1 s" in ask(**server.variables(timeout_s=1)).of("mail", "wrong")
 
 
 def test_sign_in_links_instead_of_mail_suit_only_a_drive_that_sells_nothing(ask: Doctor) -> None:
-    assert "the operator's links" in ask(mail_print_codes=False, site_sells=False).of("mail", "ok")
-    assert "Customers need mail" in ask(mail_print_codes=False).of("mail", "note")
+    assert "links from an admin" in ask(mail_print_codes=False, site_sells=False).of("mail", "ok")
+    assert "can't sign up without email" in ask(mail_print_codes=False).of("mail", "note")
 
 
 def test_campay_is_asked_for_a_token_and_for_nothing_else(ask: Doctor) -> None:
@@ -270,7 +270,7 @@ def test_campay_is_asked_for_a_token_and_for_nothing_else(ask: Doctor) -> None:
         assert "sandbox" in told.of("campay", "ok")
         assert campay.sandbox.transactions == {}
         told = ask(**campay.variables(password="another one"))
-        assert "no token" in told.of("campay", "wrong")
+        assert "couldn't get a token" in told.of("campay", "wrong")
         assert "another one" not in json.dumps(told.document)
     assert "refused" in ask(**campay.variables()).of("campay", "wrong")
 
@@ -282,7 +282,7 @@ def test_certificates_at_their_end_are_told(ask: Doctor, folder: Path) -> None:
     authority = Authority.create(certs, 1, clock=lambda: long_ago)
     certify(authority, Credentials(certs, THE_GATEWAY), ["localhost"])
     told = ask()
-    assert "that of gateway expired on" in told.of("certificates", "wrong")
+    assert "certificate for gateway expired on" in told.of("certificates", "wrong")
     assert "Start the gateway" in told.of("certificates", "wrong")
     assert "is valid until" in told.of("certificates", "wrong")  # the authority, which expires within days
     (certs / "gateway.key").chmod(0o644)
@@ -294,13 +294,13 @@ def test_certificates_that_nobody_believes_are_told(ask: Doctor, folder: Path, t
     folder.mkdir(mode=0o700)
     authority = Authority.create(certs)
     certify(authority, credentials := Credentials(certs, THE_GATEWAY), ["localhost"])
-    assert "that of gateway is valid until" in ask().of("certificates", "ok")
+    assert "certificate for gateway is valid until" in ask().of("certificates", "ok")
     certify(Authority(certs, 90, clock=lambda: time.time() + 5 * DAY_S), credentials, ["localhost"])
-    assert "is not valid before" in ask().of("certificates", "wrong")
+    assert "isn't valid before" in ask().of("certificates", "wrong")
     other = Authority.create(tmp_path / "other")
     (certs / "gateway.crt").write_bytes(other.issue(credentials.request(), THE_GATEWAY).certificate)
     told = ask().of("certificates", "wrong")
-    assert "not signed by an authority" in told
+    assert "isn't signed by a certificate authority" in told
     assert "certs init" in told
 
 
@@ -346,15 +346,15 @@ def test_to_root_the_secrets_of_another_user_are_no_fault_and_not_to_be_taken(as
 
 def test_a_secret_in_the_settings_that_is_wrong_is_told_by_its_place(ask: Doctor) -> None:
     told = ask(cluster_secret="hush")
-    assert told.of("secrets", "wrong").startswith("[cluster] secret: is damaged")
+    assert told.of("secrets", "wrong").startswith("[cluster] secret: the contents are damaged")
     assert "hush" not in json.dumps(told.document)
 
 
 def test_a_disk_with_less_than_nodes_leave_free_is_told(ask: Doctor, folder: Path) -> None:
     told = ask(node_disk_reserve_mb=1_000_000_000)
-    assert "Free some disk space" in told.of("disk", "wrong")
+    assert "Free up some disk space" in told.of("disk", "wrong")
     folder.write_text("a file in its place")
-    assert "is not a folder" in ask().of("data folder", "wrong")
+    assert "isn't a folder" in ask().of("data folder", "wrong")
 
 
 def test_a_gateway_beyond_this_machine_needs_certificates(ask: Doctor) -> None:
@@ -365,7 +365,7 @@ def test_a_gateway_beyond_this_machine_needs_certificates(ask: Doctor) -> None:
 def test_a_clock_beside_others_is_judged_and_told() -> None:
     assert checks_machine.judge_skew(-29, "Campay").status == "ok"
     behind = checks_machine.judge_skew(-31.4, "Campay")
-    assert (behind.status, behind.words[:22]) == ("wrong", "31 s behind Campay's; ")
+    assert (behind.status, behind.words.partition(";")[0]) == ("wrong", "31 s behind Campay's clock")
     assert "31 s ahead of" in checks_machine.judge_skew(31, "PostgreSQL").words
 
 
@@ -384,7 +384,7 @@ def test_a_check_that_hangs_or_fails_hides_no_other(ask: Doctor, monkeypatch: py
     monkeypatch.setattr(os, "_exit", ended.append)
     with closing(socket.create_server((HOST, 0))) as silent:
         told = ask(DB_HOST=HOST, DB_PORT=silent.getsockname()[1])
-        assert "no answer within" in told.of("database", "wrong")
+        assert "no response after" in told.of("database", "wrong")
         assert told.of("disk", "ok")
         assert ended == [1]
 

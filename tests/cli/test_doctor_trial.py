@@ -41,7 +41,7 @@ PAYS_AT_ONCE = "237670000001"
 NEVER_PAYS = "237670000012"
 OUTSIDE = "ngono.private@elsewhere.example"
 SMS_KEY = "key-of-the-sms-service"
-LOOK_AGAIN = "Press Enter to look again"
+LOOK_AGAIN = "Press Enter to check again"
 
 
 class Operator:
@@ -77,11 +77,11 @@ class Operator:
         self.type(f"{answer}\n")
 
     def pay(self, account: str, number: str, consent: str = "y") -> None:
-        self.answer("Try a payment?", "y")
-        self.answer("your own account", account)
+        self.answer("Make a test payment?", "y")
+        self.answer("email address or username", account)
         if "@" not in account:
-            self.answer("Create it?", "y")
-        self.answer("number that pays", number)
+            self.answer("Create one?", "y")
+        self.answer("number to pay from", number)
         self.answer(f"Charge 10 XAF to +{number}?", consent)
 
     def end(self) -> tuple[int, dict[str, Any]]:
@@ -159,34 +159,34 @@ def test_a_whole_trial_makes_one_ordinary_sale_and_reports_no_secret_or_personal
 ):
     user = drive.enroll("ngono@example.org", "Ngono Atangana")
     operator = start(**mail_server.variables(), **sms)
-    operator.answer("another provider", "no address")
-    operator.answer("another provider", OUTSIDE)
-    operator.answer("The code in its subject", "wrong")
+    operator.answer("at a provider other than", "no address")
+    operator.answer("at a provider other than", OUTSIDE)
+    operator.answer("code from the subject line", "wrong")
     code = mail_server.mail_to(OUTSIDE).code
-    operator.answer("The code in its subject", code)
+    operator.answer("code from the subject line", code)
     operator.answer("spam folder?", "n")
-    operator.answer("number for an SMS", "6 70 00 00 01")
-    operator.answer("charges for it", "y")
-    operator.answer("Has an SMS arrived?", "y")
+    operator.answer("number for the test SMS", "6 70 00 00 01")
+    operator.answer("will charge you for it", "y")
+    operator.answer("Has it arrived?", "y")
     operator.answer("both accents?", "y")
     operator.pay(user.email, PAYS_AT_ONCE)
-    operator.answer("by the page?", "y")
+    operator.answer("using the web app?", "y")
     operator.expect("Press Enter when")
     user.upload("Baptism in Kribi.jpg", media_files.jpeg())
     operator.type("\n")
-    operator.answer("upright?", "y")
-    operator.answer("Nextcloud's app?", "y")
+    operator.answer("the right way up?", "y")
+    operator.answer("using the Nextcloud app?", "y")
     operator.expect("Press Enter when")
     key = user.add_key("Phone of Ngono", for_device=True).key
     phone = Android(str(drive.settings["web_public_url"]), user.email, key)
     phone.run(Shot("Wedding.jpg", media_files.jpeg(), (640, 480)))
     operator.type("\n")
-    operator.answer("Media show it?", "y")
-    operator.answer("with Wi-Fi off?", "y")
+    operator.answer("Media tab?", "y")
+    operator.answer("with Wi-Fi turned off?", "y")
     operator.expect("Press Enter when")
     phone.run(Shot("Market.jpg", media_files.jpeg(), (640, 480)))
     operator.type("\n")
-    operator.expect("Not both photos")
+    operator.expect("one of the photos hasn't arrived")
     phone.run(Shot("Beach.jpg", media_files.jpeg(), (640, 480)))
     phone.close()
     operator.type("\n")
@@ -222,13 +222,13 @@ def test_answers_that_differ_from_our_assumptions_are_named(start, campay, mail_
     monkeypatch.setattr(Transaction, "entry", lambda one: entry(one) | {"status": "Paid by Ngono"})
     monkeypatch.setattr(campay.sandbox, "_key", "another-key-than-the-gateway-has")
     operator = start(**mail_server.variables(), **sms, web_public_url="")
-    operator.answer("another provider", OUTSIDE)
-    operator.answer("The code in its subject", "n")
-    operator.answer("number for an SMS", PAYS_AT_ONCE)
-    operator.answer("charges for it", "y")
-    operator.answer("Has an SMS arrived?", "n")
+    operator.answer("at a provider other than", OUTSIDE)
+    operator.answer("code from the subject line", "n")
+    operator.answer("number for the test SMS", PAYS_AT_ONCE)
+    operator.answer("will charge you for it", "y")
+    operator.answer("Has it arrived?", "n")
     operator.pay("differs", PAYS_AT_ONCE)
-    operator.expect("not as assumed: the history has other values in: status")
+    operator.expect("unexpected result: these fields don't match in Campay's history: status")
 
     exit_code, steps = operator.end()
     assert (steps["mail"]["differences"], steps["sms"]["differences"]) == (["mail_lost"], ["sms_lost"])
@@ -239,12 +239,12 @@ def test_answers_that_differ_from_our_assumptions_are_named(start, campay, mail_
 
 def test_declined_questions_send_nothing_and_cost_nothing(start, campay, mail_server, sms, httpserver):
     operator = start(**mail_server.variables(), **sms)
-    operator.answer("another provider", "")
-    operator.answer("number for an SMS", PAYS_AT_ONCE)
-    operator.answer("charges for it", "")
+    operator.answer("at a provider other than", "")
+    operator.answer("number for the test SMS", PAYS_AT_ONCE)
+    operator.answer("will charge you for it", "")
     operator.pay("declines", PAYS_AT_ONCE, consent="")
-    operator.answer("by the page?", "n")
-    operator.answer("Nextcloud's app?", "n")
+    operator.answer("using the web app?", "n")
+    operator.answer("using the Nextcloud app?", "n")
     exit_code, steps = operator.end()
     assert outcomes(steps) == dict.fromkeys(steps, "declined") | {
         "certificate": "no_https",
@@ -274,20 +274,20 @@ def test_leaving_at_the_price_spends_nothing_and_keeps_the_report(start, campay,
 def test_a_mistyped_account_is_not_created_and_the_printed_command_copies_the_report(drive, start, tmp_path):
     user = drive.enroll("marie@example.org")
     operator = start()
-    operator.answer("Try a payment?", "n")
-    operator.answer("by the page?", "y")
-    operator.answer("your own account", "marie")
-    operator.answer("There is no account marie@no-mail.invalid. Create it?", "n")
-    operator.answer("your own account", user.email)
+    operator.answer("Make a test payment?", "n")
+    operator.answer("using the web app?", "y")
+    operator.answer("email address or username", "marie")
+    operator.answer("no account for marie@no-mail.invalid. Create one?", "n")
+    operator.answer("email address or username", user.email)
     operator.expect("Press Enter when")
     user.upload("broken.jpg", media_files.jpeg()[:40])
     operator.type("\n")
-    operator.expect("upright?")
+    operator.expect("the right way up?")
     # The decoder gives up only some time after the upload. This sets its result without waiting for it.
     broken = "SELECT version_id FROM entry WHERE name = 'broken.jpg'"
     drive.change(f"UPDATE media SET state = 'failed' WHERE version_id IN ({broken})")
     operator.type("y\n")
-    operator.answer("Nextcloud's app?", "n")
+    operator.answer("using the Nextcloud app?", "n")
     assert operator.end()[1]["page"]["differences"] == ["no_preview"]
     assert drive.rows("SELECT 1 FROM account WHERE email = 'marie@no-mail.invalid'") == []
 
@@ -302,7 +302,7 @@ def test_a_killed_trials_payment_is_credited_and_the_next_trial_examines_it_for_
     user = drive.enroll("killed@example.org")
     operator = start()
     operator.pay(user.email, NEVER_PAYS)
-    operator.expect("Confirm on your phone")
+    operator.expect("Confirm the payment on your phone")
     operator.process.kill()
     assert operator.end()[1]["payment"]["facts"] == {"is_requested": True}
     (reference,) = campay.sandbox.transactions
@@ -310,10 +310,10 @@ def test_a_killed_trials_payment_is_credited_and_the_next_trial_examines_it_for_
     drive.wait(lambda: payment_states(drive, user.email) == ["completed"])
 
     operator = start(web_public_url="")
-    operator.answer("Try a payment?", "y")
-    operator.answer("your own account", user.email)
-    operator.answer("Pay once more instead?", "")
-    operator.answer("has not called the webhook", "n")
+    operator.answer("Make a test payment?", "y")
+    operator.answer("email address or username", user.email)
+    operator.answer("Make a new payment instead?", "")
+    operator.answer("hasn't called the webhook", "n")
     assert operator.end()[1]["payment"]["differences"] == ["webhook_not_called"]
     assert list(campay.sandbox.transactions) == [reference]
 
@@ -337,7 +337,7 @@ def test_a_drive_that_sells_nothing_skips_the_payment_and_a_refused_mail_fails(d
     admin(drive, "site", "set", "--sells", "no", "--yes")
     try:
         operator = start(**mail_server.variables(), web_public_url="")
-        operator.answer("another provider", OUTSIDE)
+        operator.answer("at a provider other than", OUTSIDE)
         exit_code, steps = operator.end()
     finally:
         admin(drive, "site", "set", "--sells", "yes", "--yes")
@@ -361,16 +361,16 @@ def test_the_certificate_is_tried_from_the_server_and_then_from_the_phone(start,
         page.expect_request("/").respond_with_data("page")
         operator = start(web_public_url=page.url_for("/"), ca_file=str(certificate.file) if is_trusted else "")
         if is_trusted:
-            operator.answer("on your phone, too?", "y")
+            operator.answer("on your phone too?", "y")
             operator.answer("without a warning?", "n")
-        operator.answer("Try a payment?", "n")
-        operator.answer("by the page?", "n")
-        operator.answer("Nextcloud's app?", "n")
+        operator.answer("Make a test payment?", "n")
+        operator.answer("using the web app?", "n")
+        operator.answer("using the Nextcloud app?", "n")
         step = operator.end()[1]["certificate"]
     if is_trusted:
         assert (step["facts"]["is_lets_encrypt"], step["differences"][-1]) == (False, "phone_cannot_open_page")
     else:
-        assert (step["outcome"], "not trusted" in operator.shown) == ("failed", True)
+        assert (step["outcome"], "untrusted certificate" in operator.shown) == ("failed", True)
 
 
 @pytest.fixture
@@ -383,17 +383,17 @@ def forwarder_url(drive: Cluster) -> Iterator[str]:
 @pytest.mark.parametrize("difference", ["", "unlisted_sender", "not_a_receipt"])
 def test_a_forwarded_receipt_is_shown_or_its_loss_is_explained(start, forwarder_url, difference):
     operator = start(web_public_url="")
-    operator.answer("Try a payment?", "n")
-    operator.answer("Try the SMS forwarder?", "y")
-    operator.expect("Press Enter when")
+    operator.answer("Make a test payment?", "n")
+    operator.answer("Test the SMS forwarder?", "y")
+    operator.expect("Press Enter once")
     text = "Pesa imefika" if difference == "not_a_receipt" else Mpesa().receive("ULTABCQZXM", 10)
     forward(forwarder_url, text, "M-PESA KE" if difference == "unlisted_sender" else "MPESA")
     operator.type("\n")
     if difference == "not_a_receipt":
-        operator.answer("No receipt has reached", "n")
+        operator.answer("hasn't received a payment SMS", "n")
     elif not difference:
-        operator.answer("10 KES and the ID ULTABCQZXM?", "y")
-        operator.answer("the same ID?", "y")
+        operator.answer("10 KES and transaction ID ULTABCQZXM?", "y")
+        operator.answer("the same transaction ID?", "y")
     step = operator.end()[1]["forwarder"]
     assert "".join(step["differences"]) == difference
     assert step["facts"] == ({} if difference else {"has_payer_same_id": True})

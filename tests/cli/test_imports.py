@@ -184,7 +184,7 @@ def gateway(start: Start) -> None:
 def node(start: Start) -> None:
     name = f"n{free_port()}"
     where = ["--host", HOST, "--data-dir", str(start.folder / name), "--gateway", f"{HOST}:{free_port()}"]
-    start.until("joins the gateway", "node", name, str(free_port()), "1", *where)
+    start.until("joining the gateway", "node", name, str(free_port()), "1", *where)
 
 
 def demo_cluster(start: Start) -> None:

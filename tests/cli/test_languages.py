@@ -55,9 +55,6 @@ FOR_PROGRAMS = re.compile(r"\s*(sudo |cloudgrpc |import |CREATE |GRANT |#|\[Unit
 UNTRANSLATED = {
     # These are the names of checks, whose labels are translated.
     *findings.LABELS,
-    # This is a step in the mail module's report of a failure.
-    "signing in",
-    "not done within",
     # This is what `setup node` awaits in the output of a node.
     "joined the gateway",
     # This tells the disks of ZFS apart.
@@ -70,8 +67,8 @@ UNTRANSLATED = {
     # This is a command.
     "setup node",
     # These are the name of a temporary account, and an SMS that has both languages.
-    "Check of the drive",
-    "Your drive can send SMS. Votre service a réussi à envoyer un SMS.",
+    "Server check",
+    "Your server can send SMS. Votre service a réussi à envoyer un SMS.",
 }
 
 
@@ -343,6 +340,6 @@ from cloudgrpc.terminal import language
 service_user.HOME = pathlib.Path("home")
 language.select("fr")
 with service_user.as_user():
-    print(language.tr("Go on?"), language.size_words(3 << 29))
+    print(language.tr("Continue?"), language.size_words(3 << 29))
 """
     assert output_of(program, script).split() == ["Continuer", "?", "1,5", "Go"]

@@ -22,10 +22,10 @@ def install(library, content, age_days):
 @pytest.mark.parametrize(
     ("built_age_days", "content", "age_days", "words"),
     [
-        (30, b"first", 1, "the system has no newer libraries"),
-        (30, b"mended", 1, "old: the system has newer versions of libssl.so.3"),
-        (30, b"earlier", 60, "the system has no newer libraries"),
-        (400, b"first", 400, "old: its libraries are over a year old"),
+        (30, b"first", 1, "no newer libraries found on this system"),
+        (30, b"mended", 1, "outdated: the system has newer versions of libssl.so.3"),
+        (30, b"earlier", 60, "no newer libraries found on this system"),
+        (400, b"first", 400, "outdated: the bundled libraries are over a year old"),
     ],
 )
 def test_a_changed_library_needs_a_build_and_doctor_names_an_old_one(

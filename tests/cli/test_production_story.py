@@ -16,4 +16,4 @@ def test_commands_end_with_the_documented_exit_codes(production):
     production.kill_gateway()
     unreachable = production.run(*status)
     assert unreachable.returncode == 10
-    assert "No gateway answers" in unreachable.stderr
+    assert "Can't reach a gateway" in unreachable.stderr

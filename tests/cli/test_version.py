@@ -75,7 +75,7 @@ def test_every_package_has_its_licence_with_a_text() -> None:
         assert len(each.text) > 300, each.name
         assert each.licence, each.name
     assert "Permission is hereby granted" in told["cloudgrpc"].text
-    assert "GNU LESSER GENERAL PUBLIC LICENSE" in told["the text of lgpl-3"].text
+    assert "GNU LESSER GENERAL PUBLIC LICENSE" in told["lgpl-3 (full text)"].text
     assert " GPL-2.0" in told["pillow-heif"].licence  # its wheel contains x265
 
 
@@ -126,7 +126,7 @@ def test_it_tells_the_newest_step_and_the_one_that_the_database_has(
     assert told["schema"]["here"] == "0002_accounts"
     words = version(capsys, "--data-dir", "data")
     assert words.startswith(f"cloudgrpc {__version__}")
-    assert "at step 0002_accounts" in words
+    assert "schema 0002_accounts" in words
 
 
 def test_it_asks_postgres_and_does_not_need_it(

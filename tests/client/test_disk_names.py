@@ -66,8 +66,8 @@ def test_a_disk_that_holds_every_name_gets_all_and_may_delete_all(fs: DriveFileS
 
 def test_no_download_to_a_stick_replaces_another(alice: Person, fs: DriveFileSystem, stick: Path) -> None:
     told = alice.here("download", "-r", "/d", str(stick), exit_code=Exit.NOT_NOW)
-    assert "/d/été.txt was skipped, because this disk cannot tell its name from Été.txt." in told
-    assert "/d/10:30.txt was skipped, because this disk allows no : in a name." in told
+    assert "/d/été.txt was skipped because this disk treats its name as identical to Été.txt." in told
+    assert "/d/10:30.txt was skipped because names on this disk can't contain :" in told
     alice.here("download", "/d/été.txt", str(stick / "d"), exit_code=Exit.NOT_NOW)
     with pytest.raises(NameUnfit):
         fs.drive.download("/d/été.txt", stick / "d")
@@ -98,7 +98,7 @@ def test_a_name_that_gave_way_to_a_local_one_is_not_taken_for_deleted(fs: DriveF
         (stick / name).write_text(name)
     assert len(fs.drive.download_folder("/t", stick).skipped) == len(theirs)
     kept = fs.drive.upload_folder(stick, "/t", delete=True).skipped
-    assert "/t/Report is kept, because this disk cannot tell its name from report" in kept
+    assert "/t/Report was kept because this disk treats its name as identical to report" in kept
     assert fs.cat("/t", recursive=True, on_error="omit") == theirs | {
         "/t/report": b"report",
         "/t/photos/b": b"photos/b",

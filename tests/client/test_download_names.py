@@ -44,7 +44,7 @@ def test_no_name_of_a_server_leads_outside_the_folder(folder: Path, name: str) -
 
 @pytest.mark.parametrize("name", HOSTILE)
 def test_a_hostile_name_is_refused_with_what_to_do(folder: Path, name: str) -> None:
-    with pytest.raises(InvalidField, match="choose an output name"):
+    with pytest.raises(InvalidField, match="specify an output name"):
         destination(folder, name)
 
 
@@ -69,7 +69,7 @@ def test_what_is_not_a_regular_file_is_never_replaced(folder: Path) -> None:
     for name in ("pipe", "inner"):
         with pytest.raises(LocalFile, match=name):
             destination(folder, name)
-    with pytest.raises(LocalFile, match="not a regular file"):
+    with pytest.raises(LocalFile, match="isn't a regular file"):
         destination(Path("/dev/null"), "x")
 
 
@@ -77,8 +77,8 @@ def test_what_is_not_a_regular_file_is_never_replaced(folder: Path) -> None:
 def test_a_local_name_that_the_drive_cannot_hold_is_told_with_its_path(name: str) -> None:
     with pytest.raises(LocalFile, match=r"^/home/") as told:
         check_local_name(Path("/home") / name, name)
-    fault = "is not UTF-8" if name == "\udcff" else "must not contain control characters"
-    assert str(told.value).endswith(f": cannot be uploaded under its name, which {fault}.")
+    fault = "isn't valid UTF-8" if name == "\udcff" else "must not contain control characters"
+    assert str(told.value).endswith(f": can't be uploaded; its name {fault}.")
 
 
 @pytest.mark.parametrize(

@@ -29,7 +29,7 @@ if TYPE_CHECKING:
 pytestmark = pytest.mark.slow
 
 MIB = 1 << 20
-WAITING, BACK = "Waiting for it", "The connection is back."
+WAITING, BACK = "Retrying", "Connection restored."
 
 
 @pytest.fixture
@@ -157,7 +157,7 @@ def test_the_shell_at_a_terminal_says_that_it_waits_and_continues(person: Person
     terminal = person.terminal("upload", "film.bin")
     line.up.wait_held()
     line.drop()
-    terminal.expect_exact("Ctrl-C stops")
+    terminal.expect_exact("press Ctrl-C to stop")
     line.is_down = False
     terminal.expect_exact(BACK)
     assert terminal.left() == Exit.OK
@@ -174,7 +174,7 @@ def test_a_terminal_waits_from_the_start_for_a_distant_gateway_where_it_is_signe
     person.store.remember(distant, SignIn(user.email, user.token))
     line.drop()
     terminal = person.terminal("mkdir", "/new")
-    terminal.expect_exact("Ctrl-C stops")
+    terminal.expect_exact("press Ctrl-C to stop")
     line.is_down = False
     assert terminal.left() == Exit.OK
     assert user.resolve("/new").HasField("folder")
@@ -189,4 +189,4 @@ def test_a_wrong_time_is_refused(person: Person, seconds: str) -> None:
 def test_a_script_gives_up_after_the_time_in_its_environment(person: Person, line: Line) -> None:
     person.environment["CLOUDGRPC_RETRY_S"] = "1"
     line.drop()
-    assert "Waiting for it for up to 1 s." in person.shell("ls", exit_code=Exit.UNAVAILABLE)
+    assert "Retrying for up to 1 s." in person.shell("ls", exit_code=Exit.UNAVAILABLE)

@@ -281,7 +281,7 @@ def test_a_folder_that_is_not_there_is_told_by_its_path(transfers: Transfers, ou
 
 def test_what_is_no_regular_file_is_not_uploaded(transfers: Transfers, output: Path) -> None:
     os.mkfifo(output / "pipe")
-    with pytest.raises(LocalFile, match="not a regular file"):
+    with pytest.raises(LocalFile, match="isn't a regular file"):
         transfers.upload_file(output / "pipe")
 
 

@@ -80,7 +80,7 @@ def links(folder: str) -> set[str]:
 
 
 def test_a_share_arrives_under_the_umask_and_without_its_stray_link(alice: Party, bob: Party, shared: str) -> None:
-    assert "notes.txt is somebody else's link and was skipped" in alice.run("download", "-r", shared, "got")
+    assert "notes.txt is someone else's symlink and was skipped" in alice.run("download", "-r", shared, "got")
     assert (modes("got/gift"), links("got/gift")) == ({0o700}, {"a-chain", "good", "folder"})
     bob.run("download", "-r", "/gift", "own")
     assert (modes("own/gift"), links("own/gift")) == ({0o777}, {"notes.txt", "a-chain", "good", "folder"})
@@ -108,7 +108,7 @@ def test_what_a_guest_puts_into_my_drive_is_foreign(alice: Party, bob: Party, sh
 
 
 def test_a_link_alone_is_refused(alice: Party, shared: str) -> None:
-    assert "is a link to .ssh/id_rsa" in alice.run("download", f"{shared}/notes.txt", exit_code=Exit.USAGE)
+    assert "is a symlink to .ssh/id_rsa" in alice.run("download", f"{shared}/notes.txt", exit_code=Exit.USAGE)
     assert not os.path.lexists("notes.txt")
 
 

@@ -37,5 +37,5 @@ def test_what_is_no_range_is_refused(word: str) -> None:
 
 
 def test_a_range_behind_the_end_is_refused() -> None:
-    with pytest.raises(InvalidField, match="has only 10"):
+    with pytest.raises(InvalidField, match="is only 10 bytes"):
         read_range("10-20").within(10)

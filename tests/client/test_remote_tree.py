@@ -66,7 +66,7 @@ def test_of_two_files_of_one_name_one_comes() -> None:
     tree = tree_into(listing({"top": [file("e\u0301"), file("\u00e9")]}), [folder("top", "top")], TARGET)
     assert len(tree.files) == 1
     assert [type(failure) for failure in tree.failures] == [LocalFile]
-    with pytest.raises(UsageWrong, match="one would replace the other"):
+    with pytest.raises(UsageWrong, match="one would overwrite the other"):
         tree_into(listing({}), [file("a"), file("a")], TARGET)
 
 

@@ -138,9 +138,9 @@ def test_links_that_lead_out_are_not_created(alice: Person, user: User, tmp_path
         file = pb.SmallFile(metadata=metadata, content=target.encode())
         user.cluster.files.UploadFiles(pb.UploadFilesRequest(session_token=user.token, files=[file]))
     for command, folder in (("download -r /top", "top"), ("sync drive:/top synced", "synced")):
-        assert alice.script_here(command).count("is a link and was skipped") == 3
+        assert alice.script_here(command).count("is a symlink and was skipped") == 3
         assert set(facts(folder)) == {".", "self"}
-    assert "is a link to ../x" in alice.here("download", "/top/up", exit_code=Exit.USAGE)
+    assert "is a symlink to ../x" in alice.here("download", "/top/up", exit_code=Exit.USAGE)
 
 
 def test_a_download_changes_no_mode_behind_a_link_or_of_the_chosen_folder(alice: Person) -> None:
@@ -163,7 +163,7 @@ def test_the_same_content_makes_no_new_version(alice: Person, user: User) -> Non
     assert "2 files were already there" in alice.here("upload", "-r", "docs")
     assert user.resolve("/docs/a").file.attributes.mode == 0o600
     assert "2 files were already there" in alice.here("upload", "docs/a", "docs/b", "--to", "/docs")
-    assert "nothing was sent" in alice.here("upload", "docs/a", "/docs")
+    assert "nothing was uploaded" in alice.here("upload", "docs/a", "/docs")
     alice.here("upload", "docs/a", "/docs", "--if-version", "0", exit_code=Exit.CONFLICT)
     write("docs/a", b"y")
     assert ", version 2, ID" in alice.here("upload", "docs/a", "/docs")
@@ -175,7 +175,7 @@ def test_a_script_is_told_what_a_download_replaces_and_can_keep_it(alice: Person
     write("docs/a.txt", b"drive")
     assert "Replacing" not in alice.script_here("upload -r docs", command)
     write("docs/a.txt", b"local")
-    assert "a.txt exists and was skipped" in alice.script_here(f"{command} --skip-existing")
+    assert "Skipped docs/a.txt because it already exists" in alice.script_here(f"{command} --skip-existing")
     alice.script_here(f"{command} --keep-both", f"{command} --keep-both")
     assert contents("docs") == {"a.txt": b"local", "a (2).txt": b"drive"}
     assert "Replacing docs/a.txt" in alice.script_here(command)
@@ -197,7 +197,11 @@ def test_a_terminal_asks_before_it_replaces_or_guesses(alice: Person, user: User
     alice.environment["NO_COLOR"] = "1"
     terminal = alice.terminal()
     for command, answers, end in (
-        ("download -r /docs", {"docs/a exists": "", "docs/b exists": "k", "docs/c exists": "y all"}, "1 skipped"),
+        (
+            "download -r /docs",
+            {"docs/a already exists": "", "docs/b already exists": "k", "docs/c already exists": "y all"},
+            "1 skipped",
+        ),
         ("download a.txt b.txt", {"Your choice": ""}, "Downloaded 1 file"),
         ("upload -r b.txt docs", {"Your choice": "2"}, "Uploaded /docs/b.txt"),
     ):
@@ -252,12 +256,12 @@ def test_names_that_cannot_be_kept_do_not_block_a_sync(alice: Person, user: User
     for name in ("Icon\r", "caf\udce9", "\udce9t\udce9/inner", "e\u0301", "\u00e9"):
         write(f"docs/{name}")
     told = alice.here("sync", "--delete", "docs", "drive:/docs")
-    assert (told.count("was skipped"), told.count("not UTF-8")) == (4, 2)
+    assert (told.count("was skipped"), told.count("isn't valid UTF-8")) == (4, 2)
     assert names(user, "/docs") == {"e\u0301"}
     assert len(json.loads(alice.here("sync", "--json", "--dry-run", "docs", "drive:/docs").encode())["steps"]) == 4
     alice.here("sync", "--delete", "drive:/docs", "docs")
     assert len(contents("docs")) == 5
-    assert "not UTF-8" in alice.here("upload", "docs/caf\udce9", exit_code=Exit.NOT_NOW)
+    assert "isn't valid UTF-8" in alice.here("upload", "docs/caf\udce9", exit_code=Exit.NOT_NOW)
 
 
 def test_what_is_excluded_is_neither_transferred_nor_deleted(alice: Person, user: User) -> None:
@@ -331,7 +335,7 @@ def test_the_last_word_is_the_target_only_if_that_is_clear(alice: Person, user: 
     alice.script_here("upload -r srv media", "upload -r srv media")
     assert names(user, "/media") == {"b"}
     os.chdir("srv")
-    assert "becomes /media/srv" in alice.here("upload", "-r", ".", "--to", "/media")
+    assert "uploaded as /media/srv" in alice.here("upload", "-r", ".", "--to", "/media")
 
 
 @ON_LINUX
@@ -345,7 +349,7 @@ def test_a_pipe_is_uploaded(alice: Person, user: User) -> None:
     user.mkdir("docs")
     alice.shell("upload", "-", "--to", "/docs", "--name", "dump.sql", said="row\n" * 100_000)
     assert stored(user, "/docs/dump.sql") == b"row\n" * 100_000
-    assert "needs a pipe" in alice.here(said="upload -\nls", exit_code=Exit.USAGE)
+    assert "requires piped input" in alice.here(said="upload -\nls", exit_code=Exit.USAGE)
 
 
 def test_a_growing_log_is_kept_as_it_was_at_one_moment(alice: Person, user: User) -> None:

@@ -114,7 +114,7 @@ def test_what_differs_travels_up_and_nothing_else(alice: Person, user: User, pho
     assert steps(alice, str(photos), f"drive:{top}") == expected
     told = alice.here("sync", str(photos), f"drive:{top}")
     assert "Uploaded 3 files" in told
-    assert "2 files are unchanged" in told
+    assert "2 files unchanged" in told
     assert there(user, top) == here(photos)
     assert user.resolve(f"{top}/inner/c.jpg").file.version == 1
     assert user.resolve(f"{top}/a.jpg").file.version == 2, "what was there is not lost"
@@ -177,7 +177,7 @@ def test_a_dry_run_does_nothing(alice: Person, user: User, photos: Path, top: st
     told = alice.here("sync", "--dry-run", str(photos), f"drive:{top}")
     assert f"create    {top}/inner/deep/\n" in told
     assert f"upload    {top}/b.jpg (2.9 KB)\n" in told
-    assert "Would upload 4 files (8.8 KB), create 4 folders; 0 files are unchanged" in told
+    assert "Would upload 4 files (8.8 KB), create 4 folders; 0 files unchanged" in told
     alice.here("ls", top, exit_code=Exit.NOT_FOUND)
 
 
@@ -233,9 +233,9 @@ def test_a_file_in_the_place_of_a_folder_is_told_and_left_alone_unless_deleting(
     (photos / "a.jpg" / "in.txt").write_bytes(b"in a folder now")
     (photos / "b.jpg").write_bytes(b"changed")
     told = alice.here("sync", str(photos), f"drive:{top}", exit_code=Exit.NOT_NOW)
-    assert f"clash     {top}/a.jpg is a file in the target but not in the source" in told
-    assert f"clash     {top}/inner/deep/ is a folder in the target but not in the source" in told
-    assert "1 file is unchanged, 2 left alone\n" in told
+    assert f"conflict  {top}/a.jpg is a file in the target but not in the source" in told
+    assert f"conflict  {top}/inner/deep/ is a folder in the target but not in the source" in told
+    assert "1 file unchanged, 2 skipped due to conflicts\n" in told
     assert there(user, top) == {**PHOTOS, "b.jpg": b"changed"}
     alice.here("sync", "--delete", str(photos), f"drive:{top}")
     assert there(user, top) == here(photos)
@@ -253,12 +253,12 @@ def test_links_that_lead_out_neither_travel_nor_are_replaced(
     (photos / "inner" / "deep").rmdir()
     (photos / "inner" / "deep").symlink_to(elsewhere)
     told = alice.here("sync", "--delete", str(photos), f"drive:{top}")
-    assert "b.jpg is a link and was skipped" in told
+    assert "b.jpg is a symlink and was skipped" in told
     assert there(user, top) == PHOTOS
     told = alice.here("sync", "--delete", f"drive:{top}", str(photos), exit_code=Exit.NOT_NOW)
-    assert f"clash     {photos}/b.jpg is a link or a special file in the target but not in the source" in told
-    assert "2 files are unchanged, 2 left alone\n" in told
-    assert "2 left alone\n" in alice.here("sync", "--dry-run", f"drive:{top}", str(photos))
+    assert f"conflict  {photos}/b.jpg is a symlink or special file in the target but not in the source" in told
+    assert "2 files unchanged, 2 skipped due to conflicts\n" in told
+    assert "2 skipped due to conflicts\n" in alice.here("sync", "--dry-run", f"drive:{top}", str(photos))
     assert json.loads(alice.output("sync", "--dry-run", "--json", f"drive:{top}", str(photos)))["steps"]
     assert here(elsewhere) == {"precious": b"precious"}
     assert (photos / "b.jpg").is_symlink()
@@ -310,4 +310,4 @@ def test_a_sync_to_an_ended_share_leaves_another_of_its_name_alone(
 
 @pytest.mark.parametrize("words", [["a", "b"], ["drive:/a", "drive:/b"], ["drive:/a", "shared:x@y.org/b"]])
 def test_it_must_be_clear_which_side_is_the_drive(alice: Person, words: list[str]) -> None:
-    assert "put drive: before the path in your drive" in alice.here("sync", *words, exit_code=Exit.USAGE)
+    assert "must be in your drive and start with drive:" in alice.here("sync", *words, exit_code=Exit.USAGE)

@@ -114,9 +114,9 @@ def test_every_key_has_its_name_in_the_environment(tmp_path: Path, section: str,
         ({"price_xaf": 0}, "at least 1"),
         ({"price_xaf": 99.5}, "whole number"),
         ({"price_xaf": 1 << 40}, "at most 100000000"),
-        ({"tier_id": "Big One"}, "entry 1: tier_id must be 1 to 32 small letters"),
+        ({"tier_id": "Big One"}, "entry 1: tier_id must be 1 to 32 lowercase letters"),
         ({"name": "\x1b[2J"}, "printable"),
-        ({"tier_id": "second"}, "each needs its own tier_id"),
+        ({"tier_id": "second"}, "must each have a unique tier_id"),
     ],
 )
 def test_a_tier_that_cannot_be_sold_is_refused(tmp_path: Path, tier: dict[str, object], words: str) -> None:
@@ -147,7 +147,7 @@ def test_the_url_of_campay_tells_whether_money_is_real(tmp_path: Path, url: str,
 @pytest.mark.parametrize("host", ["www.campay.net", "127.0.0.1.example.org", "localhost.example.org", "192.168.0.1"])
 def test_money_never_travels_unencrypted_to_another_machine(tmp_path: Path, host: str) -> None:
     told = {"CAMPAY_BASE_URL": f"http://{host}/api"}
-    assert faults_of(tmp_path, environment=told) == ["[campay] base_url: must begin with https://"]
+    assert faults_of(tmp_path, environment=told) == ["[campay] base_url: must start with https://"]
 
 
 def test_an_address_of_campay_holds_no_password_for_it_is_printed(tmp_path: Path) -> None:
@@ -252,7 +252,7 @@ def test_a_secret_and_its_file_together_are_refused(tmp_path: Path) -> None:
     kept.write_text(SECRET)
     environment = {"CLOUDGRPC_CLUSTER_SECRET_FILE": str(kept), "CLOUDGRPC_CLUSTER_SECRET": SECRET}
     (fault,) = faults_of(tmp_path, environment=environment)
-    assert "set only one of them" in fault
+    assert "use one or the other" in fault
 
 
 def test_only_secrets_come_from_files(tmp_path: Path) -> None:

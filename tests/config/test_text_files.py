@@ -36,7 +36,7 @@ def test_settings_and_secrets_are_read(tmp_path: Path, encoding: str, newline: s
 @pytest.mark.parametrize(("value", "encoding"), [("пароль", "cp1251"), ("été", "cp850"), ("a", "utf-16-le")])
 def test_another_encoding_is_refused_with_its_line(tmp_path: Path, value: str, encoding: str) -> None:
     (tmp_path / ".env").write_bytes(b"DB_USER=u\n" + f"DB_PASSWORD={value}".encode(encoding))
-    with pytest.raises(SettingsWrong, match=r"\.env: line 2 is not UTF-8; save"):
+    with pytest.raises(SettingsWrong, match=r"\.env: line 2 isn't valid UTF-8; save"):
         load(environment={}, folder=tmp_path)
 
 
@@ -63,5 +63,5 @@ def test_a_digest_key_keeps_the_mark_that_its_sessions_depend_on(tmp_path: Path)
 @pytest.mark.parametrize(("value", "name"), [('\u00a0"a"', "no-break space"), ("\u201ca\u201d", "left double quot")])
 def test_a_pasted_character_that_breaks_the_settings_is_named(tmp_path: Path, value: str, name: str) -> None:
     (tmp_path / "config.toml").write_text(f"[mail]\nhost ={value}\n", "utf-8")
-    with pytest.raises(SettingsWrong, match=f"line 2.*found a {name}"):
+    with pytest.raises(SettingsWrong, match=f"line 2.*unexpected {name}"):
         load(environment={}, folder=tmp_path)

@@ -29,8 +29,8 @@ def loaded(folder: Path, text: str, name: str = ".env") -> Config:
 @pytest.mark.parametrize(
     ("line", "cause"),
     [
-        ('CLOUDGRPC_SITE_JOIN="closed', "quote is not closed"),
-        ("DB_PASSWORD='hush'hush'", "quote is not closed"),
+        ('CLOUDGRPC_SITE_JOIN="closed', "unclosed quote"),
+        ("DB_PASSWORD='hush'hush'", "unclosed quote"),
         ('OTHER="x\nCLOUDGRPC_SITE_JOIN=closed\nMORE="y"', "hides the settings"),
         ('DB_USER="x\nDB_PASSWORD=hush"', "hides the settings"),
         ("CLOUDGRPC_SITE_JOIN closed", "CLOUDGRPC_SITE_JOIN=VALUE"),
@@ -40,10 +40,10 @@ def loaded(folder: Path, text: str, name: str = ".env") -> Config:
         ("$env:CLOUDGRPC_SITE_JOIN=closed", "CLOUDGRPC_SITE_JOIN=VALUE"),
         ("cloudgrpc_site_join=closed", "CLOUDGRPC_SITE_JOIN=VALUE"),
         ("\u200bCLOUDGRPC_SITE_JOIN=closed", "CLOUDGRPC_SITE_JOIN=VALUE"),
-        ("DB_PASSWORD=a${hush}b", "would vanish"),
-        ("DB_PASSWORD='a${HUSH}b'", "would vanish"),
-        ("DB_PASSWORD=a #hush", "# cuts"),
-        ("CLOUDGRPC_SITE_NAME=Drive #1", "# cuts"),
+        ("DB_PASSWORD=a${hush}b", "would be dropped"),
+        ("DB_PASSWORD='a${HUSH}b'", "would be dropped"),
+        ("DB_PASSWORD=a #hush", "cut off at #"),
+        ("CLOUDGRPC_SITE_NAME=Drive #1", "cut off at #"),
         ('DB_PASSWORD="hush\\now"', "backslash"),
         ('CLOUDGRPC_DATA_FOLDER="C:\\temp"', "backslash"),
     ],
@@ -89,7 +89,7 @@ def test_a_number_with_two_readings_is_refused_from_every_source(tmp_path: Path,
 def test_a_capacity_with_two_readings_is_refused(capsys: pytest.CaptureFixture[str]) -> None:
     with pytest.raises(SystemExit):
         cli.parsed(["node", "node1", "9001", "2.000"])
-    assert "write 2000 or 2" in capsys.readouterr().err
+    assert "use 2000 or 2" in capsys.readouterr().err
 
 
 def test_a_release_reports_a_line_that_it_refuses_to_the_upgrade(
@@ -127,10 +127,10 @@ def test_every_setting_with_a_pattern_has_words_for_it() -> None:
     ("text", "words"),
     [
         ('[site]\njoin = "Closed"', 'must be one of "open", "invitation", "domain", "closed"'),
-        ('[node]\nupkeep_hours = "night"', 'must be two hours of the day, such as "22-6"'),
-        ("[gateway]\nport = 0", "must be a whole number of at least 1 and at most 65535"),
+        ('[node]\nupkeep_hours = "night"', 'must be a range of hours, such as "22-6"'),
+        ("[gateway]\nport = 0", "must be a whole number that is at least 1 and at most 65535"),
         ('[gateway]\nbehind_proxy = "oui"', "must be true or false"),
-        ("[site]\ndomains = [1]", "entry 1 must be a text in quotes"),
+        ("[site]\ndomains = [1]", "entry 1 must be a quoted string"),
     ],
 )
 def test_a_refusal_says_what_the_setting_accepts(tmp_path: Path, text: str, words: str) -> None:

@@ -229,7 +229,7 @@ def test_an_unfinished_copy_of_another_drive_is_left_alone(
     with on_its_way(newest, postgres_database) as (source, _):
         fill(source)
     other = unpacked(KEPT[0], tmp_path / "other")
-    with pytest.raises(DatabaseNotEmpty, match="another drive"), on_its_way(other, postgres_database, anew=True):
+    with pytest.raises(DatabaseNotEmpty, match="another server"), on_its_way(other, postgres_database, anew=True):
         pass
     with on_its_way(newest, postgres_database) as (_, begun):
         assert sum(begun.rows.values()) > 50
@@ -282,22 +282,22 @@ def test_a_gateway_that_waited_for_a_copy_that_was_broken_off_does_not_begin_on_
 
 def test_a_drive_is_never_copied_over(newest: Path, postgres_database: Database, tmp_path: Path) -> None:
     copy(newest, postgres_database)
-    with pytest.raises(DatabaseNotEmpty, match="an earlier copy of this drive with 4 accounts, 2 nodes"):
+    with pytest.raises(DatabaseNotEmpty, match="an earlier copy of this server's database with 4 accounts, 2 nodes"):
         copy(newest, postgres_database)
     other = unpacked(KEPT[0], tmp_path / "other")
-    with pytest.raises(DatabaseNotEmpty, match="a drive with 4 accounts"):
+    with pytest.raises(DatabaseNotEmpty, match="a server's database with 4 accounts"):
         copy(other, postgres_database)
 
 
 @pytest.mark.parametrize(
     ("sql", "table", "reason"),
     [
-        ("UPDATE account SET used_bytes = used_bytes + 1 WHERE email = 'bob@example.org'", "account", "in used_bytes"),
-        ("UPDATE chunk SET is_sealed = NOT is_sealed", "chunk", "differs in is_sealed"),
-        ("DELETE FROM node WHERE node_id = 'node2'", "node", "was not copied"),
-        ("INSERT INTO lease VALUES ('a', 'b', 1)", "lease", "is not in SQLite"),
-        ("INSERT INTO lease VALUES ('~', 'b', 1)", "lease", "is not in SQLite"),
-        ("UPDATE event SET message = message || ' ' WHERE event_id = 3", "event", "differs in message"),
+        ("UPDATE account SET used_bytes = used_bytes + 1 WHERE email = 'bob@example.org'", "account", "for used_bytes"),
+        ("UPDATE chunk SET is_sealed = NOT is_sealed", "chunk", "different values for is_sealed"),
+        ("DELETE FROM node WHERE node_id = 'node2'", "node", "wasn't copied"),
+        ("INSERT INTO lease VALUES ('a', 'b', 1)", "lease", "doesn't exist in SQLite"),
+        ("INSERT INTO lease VALUES ('~', 'b', 1)", "lease", "doesn't exist in SQLite"),
+        ("UPDATE event SET message = message || ' ' WHERE event_id = 3", "event", "different values for message"),
     ],
 )
 def test_a_row_that_is_not_alike_is_found_and_named(
@@ -333,7 +333,7 @@ def test_a_row_that_postgresql_cannot_hold_is_named_and_nothing_of_its_batch_sta
         ((bob,),) = connection.execute("SELECT account_id FROM account WHERE email = 'bob@example.org'")
     with (
         on_its_way(newest, postgres_database) as (source, _),
-        pytest.raises(RowNotCopied, match=f"Row '{bob}' of table account cannot be copied: {reason}"),
+        pytest.raises(RowNotCopied, match=f"copy row '{bob}' in table account: {reason}"),
     ):
         fill(source)
     assert ask(postgres_database, "SELECT COUNT(*) FROM account") == [(0,)]

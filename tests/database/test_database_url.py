@@ -28,12 +28,12 @@ def test_a_place_is_read_as_libpq_reads_it(url: str, place: DatabaseAddress) -> 
 @pytest.mark.parametrize(
     ("url", "reason"),
     [
-        ("", "must begin with postgresql://"),
-        ("drive", "must begin with postgresql://"),
-        ("mysql://ann@db/drive", "must begin with postgresql://"),
-        ("postgresql://ann@db", "database's name"),
-        ("postgresql://ann@db/", "database's name"),
-        ("postgresql://ann@db/a/b", "database's name"),
+        ("", "must start with postgresql://"),
+        ("drive", "must start with postgresql://"),
+        ("mysql://ann@db/drive", "must start with postgresql://"),
+        ("postgresql://ann@db", "database name"),
+        ("postgresql://ann@db/", "database name"),
+        ("postgresql://ann@db/a/b", "database name"),
         ("postgresql://ann@/drive", "?host="),
         ("postgresql://ann@db:99999/drive", "ort"),
         ("postgresql://ann@db:x/drive", "ort"),

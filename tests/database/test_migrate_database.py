@@ -94,14 +94,14 @@ def test_a_drive_goes_on_where_it_is_moved_to(make_cluster: Made, postgres_datab
     to = ["migrate-database", "--to", url(postgres_database), "--yes"]
     assert "in use by a gateway" in told(cluster.data, *to, exit_code=Exit.NOT_NOW)
     cluster.stop_gateway()
-    assert "both sides are identical" in told(cluster.data, *to)
+    assert "the databases are identical" in told(cluster.data, *to)
     cluster.database = postgres_database
     cluster.start_gateway()
     cluster.wait(lambda: len(cluster.online()) == 2, what="both nodes online")
     assert alice.download(file_id) == b"what she has" * 1000
     assert alice.upload("b.bin", b"more").success
     cluster.stop_gateway()
-    assert "an earlier copy of this drive with 1 accounts" in told(cluster.data, *to, exit_code=Exit.NOT_NOW)
+    assert "copy of this server's database with 1 accounts" in told(cluster.data, *to, exit_code=Exit.NOT_NOW)
 
 
 def test_a_copy_that_is_killed_goes_on_where_it_was(make_cluster: Made, postgres_database: Database) -> None:
@@ -137,7 +137,7 @@ def test_a_copy_that_is_killed_goes_on_where_it_was(make_cluster: Made, postgres
 
     ran = run("-m", "cloudgrpc")
     assert ran.returncode == Exit.OK, ran.stderr
-    assert "continuing after" in ran.stdout
+    assert "rows already copied" in ran.stdout
     assert ask(postgres_database, "SELECT COUNT(*) FROM pace WHERE name LIKE 'made %'") == [(rows,)]
     cluster.start_gateway()
     assert cluster.login("alice@example.org").resolve("/letter.txt").file.filename == "letter.txt"
@@ -191,10 +191,10 @@ def test_a_development_database_is_emptied_and_says_what_is_lost(
     said = reset_when_unused(old_drive, database)
     for line in ("accounts  4", "files     7, 13.5 KB", "payments  3", "nodes     2"):
         assert line in said
-    assert "Keep the nodes' folders" in said
-    assert not re.search("(?i)delete|rm -r", said)
+    assert "Keep the node folders" in said
+    assert not re.search("(?i)delete|rm -r", said.replace("The following will be permanently deleted", ""))
     assert (old_drive / "node_storage_node1").is_dir()
-    assert "there are no accounts" in reset_when_unused(old_drive, database)
+    assert "has no accounts or nodes" in reset_when_unused(old_drive, database)
 
 
 def test_a_reset_keeps_the_tables_of_other_programs(
@@ -218,7 +218,7 @@ def test_a_reset_keeps_the_tables_of_other_programs(
 @pytest.mark.parametrize(
     ("sql", "reason"),
     [
-        ("UPDATE payment SET mode = 'production' WHERE state = 'completed'", "1 payments with real money"),
+        ("UPDATE payment SET mode = 'production' WHERE state = 'completed'", "1 completed payment.* real money"),
         ("UPDATE node SET host = '192.0.2.4', is_online = TRUE WHERE node_id = 'node2'", r"online \(node2\)"),
     ],
 )

@@ -120,5 +120,5 @@ def test_query_that_branches_on_an_argument_is_refused(database: Meta) -> None:
     def has_account(email: str) -> Any:
         return Account.select().where(Account.email == (email or "nobody"))
 
-    with pytest.raises(AssertionError, match="cannot branch"):
+    with pytest.raises(AssertionError, match="can't branch"):
         database.read(has_account, "")

@@ -74,7 +74,7 @@ def test_a_gateway_with_a_wrong_password_names_a_cause_on_every_python(server, m
     cluster = make_cluster(start=False)
     cluster.database = replace(server.fresh_database(), user="anna", password="wrong")
     gateway = cluster.start_gateway(ready=False)
-    causes = (WRONG_PASSWORD[server.locale], "check the user, the password")
+    causes = (WRONG_PASSWORD[server.locale], "check the user, password")
     cluster.wait(lambda: any(cause in gateway.err.read_text() for cause in causes), what="a cause")
 
 

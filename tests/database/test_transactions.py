@@ -79,7 +79,7 @@ def test_callers_that_come_together_each_get_their_own_answer_or_error(database:
     answers = database.race(works)
     failures = [answers.pop(11), answers.pop(5)]
     assert answers == [f"good{n:02}" for n in range(20)]
-    assert [str(failure) for failure in failures] == ["bad2 does not exist.", "bad1 does not exist."]
+    assert [str(failure) for failure in failures] == ["bad2 doesn't exist.", "bad1 doesn't exist."]
     assert all(isinstance(failure, Missing) for failure in failures)
     assert database.run(names) == [f"good{n:02}" for n in range(20)]
 
@@ -456,6 +456,6 @@ def test_a_database_whose_machine_is_gone_without_a_word_is_noticed_soon(
 
 def test_an_old_sqlite_is_refused_before_anything_is_written(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(sqlite3, "sqlite_version_info", (3, 34, 1))
-    with pytest.raises(SqliteTooOld, match=r"needs 3\.35\.5 or newer"):
+    with pytest.raises(SqliteTooOld, match=r"requires 3\.35\.5 or later"):
         meta_db.open_database(config.Database(), tmp_path / "data")
     assert not (tmp_path / "data").exists()

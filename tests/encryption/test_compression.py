@@ -179,7 +179,7 @@ def test_the_setting_stops_compression_and_leaves_files_readable_and_their_savin
     assert ada.download(before) == NOTE
     saved = 2 * (len(NOTE) - on_disk(ada, "before"))
     cluster.wait(lambda: admin_json(cluster, "--status")["disk"]["saved_bytes"] == saved, what="the saving")
-    assert f"saves {format_size(saved)}" in admin(cluster, "--status")
+    assert f"{format_size(saved)} saved" in admin(cluster, "--status")
 
 
 @pytest.mark.slow

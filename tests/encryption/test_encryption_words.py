@@ -21,8 +21,8 @@ def status(unsealed: int, size: int, *, encrypts: bool) -> pb.SystemStatusRespon
     ("told", "words"),
     [
         (status(0, 0, encrypts=True), "all data"),
-        (status(600, 3 * GB, encrypts=True), "encrypting earlier data: 40%, 3.0 GB left"),
-        (status(1, 10, encrypts=True), "encrypting earlier data: 99%, 10 B left"),
+        (status(600, 3 * GB, encrypts=True), "encrypting existing data: 40%, 3.0 GB left"),
+        (status(1, 10, encrypts=True), "encrypting existing data: 99%, 10 B left"),
         (status(600, 3 * GB, encrypts=False), "off: 3.0 GB stored unencrypted"),
         (status(0, 0, encrypts=False), "off for new data"),
     ],

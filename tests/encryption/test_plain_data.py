@@ -192,4 +192,4 @@ def test_what_was_stored_plain_is_sealed_while_it_is_read_and_then_the_master_ke
 
 def is_clean(cluster: Cluster) -> bool:
     """Return whether the consistency check finds no unknown files. A crash may leave some until they are deleted."""
-    return "no row names" not in admin(cluster, "check", "--verbose")
+    return "unreferenced file" not in admin(cluster, "check", "--verbose")

@@ -425,7 +425,7 @@ def test_a_file_whose_key_is_damaged_is_listed_without_its_checksum_and_hides_no
     with pytest.raises(KeyDamaged):
         database.read(files.find_file, alice, file_id)
     page_of_check = database.read(consistency.versions, "")
-    assert ["cannot be decrypted" in fault.message for fault in page_of_check.faults] == [True]
+    assert ["can't be decrypted" in fault.message for fault in page_of_check.faults] == [True]
     # A new version can still be uploaded.
     database.put(alice, "a", 20)
     assert file_of(database, alice, file_id).digest == PLAIN

@@ -51,7 +51,7 @@ def test_a_receipt_without_number_period_and_seller_leaves_them_out() -> None:
     facts = {"paid_at": 0, "tier_name": "Plus", "bytes": 1 << 30, "amount_xaf": 2500}
     test = notices.Receipt(number=0, from_at=0, until_at=0, seller="", **facts)
     real = notices.Receipt(number=7, from_at=60_000_000, until_at=120_000_000, seller="Shop", **facts)
-    assert str(test) == "Test · 1970-01-01 00:00 UTC · Plus, 1.0 GB · for ever · 2,500\u00a0FCFA"
+    assert str(test) == "Test · 1970-01-01 00:00 UTC · Plus, 1.0 GB · forever · 2,500\u00a0FCFA"
     assert str(real).startswith("No. 7 · ")
     assert str(real).endswith("00:01 UTC to 1970-01-01 00:02 UTC · 2,500\u00a0FCFA · Shop")
 
@@ -91,6 +91,7 @@ def test_a_payment_that_failed_before_codes_were_stored_gets_its_code(reason: st
 
 def test_a_payment_that_was_flagged_before_codes_were_stored_gets_code_and_facts() -> None:
     flag = reasons.Mismatch(difference=reasons.OtherCurrency(currency="EUR"))
-    payment = Payment(state="processing", attention=str(flag), storage_bytes=1, email="", account_id="")
+    stored = "Campay's record does not match: it is in 'EUR', not in XAF"
+    payment = Payment(state="processing", attention=stored, storage_bytes=1, email="", account_id="")
     found = payment_serializers.full_record(payment)
     assert {"code": found.attention_coded.code, "facts": found.attention_coded.facts} == flag.coded()

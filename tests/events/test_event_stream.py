@@ -89,7 +89,7 @@ def happens(cluster: Cluster, number: int = 1) -> list[str]:
 
 
 def addresses(events: list[pb.SystemEvent]) -> list[str]:
-    return [event.message.split()[-3] for event in events if event.event_type == "code.made"]
+    return [event.message.split()[-1] for event in events if event.event_type == "code.made"]
 
 
 def test_a_follower_is_notified_of_each_new_event_without_polling(gateway: Cluster) -> None:
@@ -99,7 +99,7 @@ def test_a_follower_is_notified_of_each_new_event_without_polling(gateway: Clust
             (address,) = happens(gateway)
             (event,) = stream.take(1)
             assert (event.event_id, event.event_type) == (last + 1, "code.made")
-            assert event.message == f"a sign-in code for {address} was created"
+            assert event.message == f"a sign-in code was created for {address}"
             assert json.loads(event.details)["from"] == "127.0.0.1"
             assert datetime.now(UTC) - datetime.fromisoformat(event.timestamp) < timedelta(minutes=1)
             assert len(event.timestamp) == len("2026-12-31T18:00:00.123456Z")

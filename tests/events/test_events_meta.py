@@ -237,7 +237,7 @@ def test_an_event_tells_who_did_it(database: Meta, start: int) -> None:
     )
     found = {told.message: told for told in follow(database, start)}
     assert {message: told.by for message, told in found.items()} == {
-        "folder /hers was created": alice.email,
+        "the folder /hers was created": alice.email,
         "an operator": "operator night-shift",
         "before operators had names": "operator",
         "the cluster": "",
@@ -245,7 +245,7 @@ def test_an_event_tells_who_did_it(database: Meta, start: int) -> None:
         "another": bob.email,
     }
     assert json.loads(found["another"].details) == {"from": "192.0.2.7", "client": "a test"}
-    made = found["folder /hers was created"]
+    made = found["the folder /hers was created"]
     assert (made.kind, made.account_id, json.loads(made.details)["folder_id"]) == (
         "folder.made",
         alice.account_id,
@@ -261,8 +261,8 @@ def test_the_newest_of_an_account_come_first_also_before_they_have_numbers(datab
         database.run(changes.make_folder, alice, "", name, LIMITS)
     found = database.read(event_lists.newest_about, alice.account_id, 3)
     assert [(told.message, told.number > 0) for told in found[:2]] == [
-        ("folder /b was created", False),
-        ("folder /a was created", False),
+        ("the folder /b was created", False),
+        ("the folder /a was created", False),
     ]
     assert (found[2].kind, found[2].number > 0) == ("session.started", True)
 

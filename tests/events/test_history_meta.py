@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from functools import partial
 from typing import TYPE_CHECKING
 
@@ -116,8 +117,8 @@ def test_what_happened_to_something_tells_its_whole_path(database: Meta, alice: 
         "/outer/inner/c was uploaded",
         "/outer/inner/b was uploaded",
         "/outer/inner/a was uploaded",
-        "folder /outer/inner was created",
-        "folder /outer was created",
+        "the folder /outer/inner was created",
+        "the folder /outer was created",
     ]
 
 
@@ -134,7 +135,7 @@ def test_what_one_did_in_anothers_drive_says_so(database: Meta, alice: Caller, b
     there = f"shared:{alice.email}/outer"
     assert [one.message for one in happenings(database, bob)[:6]] == [
         f"version 1 of {there}/plan was restored",
-        f"folder {there}/inner was created",
+        f"the folder {there}/inner was created",
         f"{there}/plan was uploaded",
         f"{there}/plan was copied to /back",
         f"/plan was copied to {there}/plan",
@@ -142,7 +143,7 @@ def test_what_one_did_in_anothers_drive_says_so(database: Meta, alice: Caller, b
     ]
     assert [one.message for one in happenings(database, alice)[:4]] == [
         "version 1 of /private/outer/plan was restored",
-        "folder /private/outer/inner was created",
+        "the folder /private/outer/inner was created",
         "/private/outer/plan was uploaded",
         "plan was copied to /private/outer/plan",
     ]
@@ -157,12 +158,12 @@ def test_the_end_of_a_share_is_told_in_words_and_in_the_details_as_it_is(
     (made, *_) = happenings(database, alice)
     assert made.details["until"] == rfc3339(until)
     told = made.details["until"][:16].replace("T", " ")
-    assert made.message == f"/private/outer is shared with {bob.email} to read until {told} UTC"
+    assert made.message == f"/private/outer was shared with {bob.email} for viewing until {told} UTC"
     database.run(changes.trash, alice, outer)
     database.sql("UPDATE share SET until_at = 1")
     database.run(sharing.end_expired, 10)
     (ended, *_) = happenings(database, alice)
-    assert ended.message == f"/private/outer is no longer shared with {bob.email}: the share expired"
+    assert ended.message == f"/private/outer is no longer shared with {bob.email} because the share expired"
 
 
 def test_what_the_cluster_did_is_by_nobody(database: Meta, alice: Caller, bob: Caller) -> None:
@@ -226,7 +227,9 @@ def test_events_stored_without_code_and_path_get_them_as_each_reader_may_see_the
     def as_released() -> None:
         for row in list(Event.select()):
             details = {k: v for k, v in json.loads(row.details).items() if k not in {"path", "source", "seen_facts"}}
-            Event.update(code="", details=json.dumps(details)).where(Event.event_id == row.event_id).execute()
+            message = re.sub("^the folder ", "folder ", row.message).replace(" was shared with ", " is shared with ")
+            old_row = Event.update(code="", message=message, details=json.dumps(details))
+            old_row.where(Event.event_id == row.event_id).execute()
 
     def shown() -> list[tuple[str, str | None]]:
         of_people = [(one.code, one.details) for person in (alice, bob) for one in happenings(database, person)]

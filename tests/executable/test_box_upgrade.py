@@ -72,14 +72,14 @@ def test_boxes_upgrade_themselves_between_two_executables_and_keep_that_through_
     server.sh(f"tar -xzf {ARCHIVE.name}")
     server.sh(f"{FOLDER.name}/cloudgrpc setup {drive.world.setup_flags(server)} {SETTINGS}")
     for node_id, box in boxes.items():
-        assert f"{node_id} runs" in box.sh(drive.invite(node_id, "--line"))
+        assert f"{node_id} is running" in box.sh(drive.invite(node_id, "--line"))
         assert running_program(box, node_id).startswith("/opt/cloudgrpc/releases/")
     drive.add_customer()
 
     with drive.uploading():
         server.sh(f"cloudgrpc upgrade {next_archive.name} --yes")
         assert drive.status()["version"] == NEXT
-        assert f"2 of 2 nodes run {NEXT}" in server.sh("timeout 900 cloudgrpc admin node upgrade --wait --yes")
+        assert f"Nodes running {NEXT}: 2 of 2" in server.sh("timeout 900 cloudgrpc admin node upgrade --wait --yes")
         for box in boxes.values():
             box.power_cut()
 

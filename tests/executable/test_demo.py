@@ -95,7 +95,7 @@ def test_its_confined_decoder_reads_a_workbook_and_a_pdf(demo: Demo) -> None:
     words = ["admin", "--data-dir", str(demo.folder / "cloudgrpc-data"), "--gateway", demo.address]
     for statement in (ROOT / "tests/payments/statements/orange_report.xls", demo.folder / "statement.pdf"):
         added = demo.run(*words, "transactions", "add", str(statement))
-        assert "New incoming ones: 1." in added.stdout, added.stderr
+        assert "New incoming transactions: 1." in added.stdout, added.stderr
 
 
 def test_the_dashboard_takes_the_whole_screen_and_gives_it_back(demo: Demo) -> None:

@@ -87,12 +87,12 @@ def test_its_libraries_decode_a_heic_photo_to_the_same_pixels(tmp_path: Path) ->
 @without_x265
 def test_its_licences_have_the_gpl_only_with_exceptions_and_announce_each_part_under_the_lgpl(tmp_path: Path) -> None:
     listed = json.loads(Place(tmp_path, FOLDER / "cloudgrpc").run("version", "--licences", "--json").stdout)
-    licences = {each["name"]: each["licence"] for each in listed if not each["name"].startswith("the text of")}
+    licences = {each["name"]: each["licence"] for each in listed if not each["name"].endswith("(full text)")}
     under_gpl = {name for name, licence in licences.items() if re.search(r"\bGPL", licence)}
     assert under_gpl == {"gcc-runtime", "pyinstaller"}
     assert all("exception" in licences[name] for name in under_gpl)
 
-    notice, _, texts = (FOLDER / "LICENCES.txt").read_text(encoding="utf-8").partition("Software that this program")
+    notice, _, texts = (FOLDER / "LICENCES.txt").read_text(encoding="utf-8").partition("This program includes the")
     under_lgpl = {name for name, licence in licences.items() if "LGPL" in licence}
     assert "libheif" in under_lgpl
     assert [name for name in under_lgpl if name not in notice] == []
@@ -118,7 +118,8 @@ def test_certificates_are_made_and_whom_nobody_vouches_for_is_refused(place: Pla
     with gateway_of(place) as (_, address):
         # The bundled root certificates do not include the new authority. Without them, the reason would differ.
         refused = place.run("shell", "--gateway", address, "--tls", "login", "alice@example.com")
-        assert (refused.returncode, "trusted authority" in refused.stderr) == (Exit.NOT_NOW, True), refused.stderr
+        assert refused.returncode == Exit.NOT_NOW, refused.stderr
+        assert "trusted certificate authority" in refused.stderr
         ca = place.folder / "cloudgrpc-data" / "certs" / "ca.crt"
         trusted = place.run("shell", "--gateway", address, "--ca", str(ca), "ls")
         assert trusted.returncode == Exit.NOT_SIGNED_IN, trusted.stderr

@@ -53,14 +53,14 @@ def run(program: Path, folder: Path, *words: str) -> subprocess.CompletedProcess
 def test_the_self_test_passes_in_an_empty_folder(program: Path, tmp_path: Path) -> None:
     done = run(program, tmp_path, "demo-cluster", "--self-test")
     assert done.returncode == Exit.OK, done.stdout + done.stderr
-    assert "compared every byte again, without" in done.stdout
+    assert "verified every byte again with" in done.stdout
 
 
 def test_a_wrong_setting_names_a_command_that_explains_all_of_them(program: Path, tmp_path: Path) -> None:
     (tmp_path / "config.toml").write_text("[gateway]\nprot = 1\n")
     refused = run(program, tmp_path, "gateway")
     assert refused.returncode == Exit.USAGE
-    assert refused.stderr.endswith("with: cloudgrpc config\n")
+    assert refused.stderr.endswith("run: cloudgrpc config\n")
     assert run(program, tmp_path, "config").stdout == (ROOT / "config.toml").read_text(encoding="utf-8")
 
 

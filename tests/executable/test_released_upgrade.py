@@ -216,7 +216,7 @@ def wait_for_versions(drive, gateway, nodes):
 def check_refusal_of_a_broken_setting(server):
     """Check that the upgrade names a setting which 0.4.0 has skipped, and then remove that setting."""
     server.sh(f"cat >> {DOTENV}", 'CLOUDGRPC_SITE_JOIN="closed\n')
-    assert "quote is not closed" in server.sh(f"sudo cloudgrpc upgrade {ARCHIVE.name} --yes || true")
+    assert "unclosed quote" in server.sh(f"sudo cloudgrpc upgrade {ARCHIVE.name} --yes || true")
     assert server.sh("cloudgrpc --version") == "cloudgrpc 0.4.0\n"
     server.sh(f"sed -i /SITE_JOIN/d {DOTENV}")
 
@@ -230,7 +230,7 @@ def upgrade_server(drive):
 def upgrade_boxes(drive):
     with drive.uploading():
         said = drive.server.sh("timeout 900 cloudgrpc admin node upgrade --wait --yes")
-    assert f"2 of 2 nodes run {__version__}" in said
+    assert f"Nodes running {__version__}: 2 of 2" in said
     # Only the pasted line renews a box's own program and its services.
     drive.boxes["home"].sh(drive.invite("home", "--line"))
     assert __version__ in drive.boxes["home"].sh("cloudgrpc --version")
@@ -267,7 +267,7 @@ def go_back(drive, earlier_names):
     """Export the drive and go back. Return the small and the other files that this has dropped, as it must."""
     drive.server.sh("cloudgrpc export before-going-back --yes")
     said = drive.server.sh("cloudgrpc upgrade --back --yes")
-    assert "LOSE every change" in said
+    assert "LOSE all changes" in said
     assert "work again" not in said
     wait_for_versions(drive, gateway="0.5.0", nodes=__version__)
     drive.sign_in()
@@ -303,7 +303,7 @@ def lose_server_and_recover(drive, code):
     program = unpack(ARCHIVE, drive.server)
     drive.server.sh("base64 -d > recovery.sealed", drive.boxes["shop"].sh(f"base64 {DATA}/*/recovery.sealed"))
     said = drive.server.sh(f"sudo {program} setup --recover recovery.sealed --yes {ACME}", code)
-    assert "The drive is back as of" in said, said
+    assert "was restored to its state on" in said, said
     drive.sign_in()
 
 

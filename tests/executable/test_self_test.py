@@ -26,6 +26,6 @@ def test_the_self_test_passes_in_an_empty_folder_without_any_environment(tmp_pat
     )
     said, _ = process.communicate(timeout=300)
     assert process.returncode == Exit.OK, said
-    assert "compared every byte again" in said
+    assert "verified every byte again" in said
     assert list(tmp_path.iterdir()) == []
     assert list(Path(tempfile.gettempdir()).glob(f"_MEI{process.pid:08x}*")) == []

@@ -224,7 +224,7 @@ def test_an_export_does_not_keep_full_nodes_from_freeing_space(user, out):
 
 def test_the_folder_of_a_running_node_is_refused_as_the_target(user):
     inside = user.cluster.node_folder("node1") / "copy"
-    assert "in the folder of a node" in export_of(user, inside, exit_code=Exit.USAGE)
+    assert "inside a node's folder" in export_of(user, inside, exit_code=Exit.USAGE)
     assert not inside.exists()
 
 
@@ -243,4 +243,4 @@ def test_a_closed_node_folder_is_named_with_the_remedy(calm, out, tmp_path):
     ]
     done = subprocess.run(command, env=calm.environment(), cwd=tmp_path, capture_output=True, text=True, check=False)
     closed.rmdir()
-    assert f"only its owner may read {closed}; put sudo before the command" in done.stderr
+    assert f"only the owner of {closed} can read it; run the command with sudo" in done.stderr

@@ -142,4 +142,4 @@ def test_an_unencrypted_drive_opens_only_with_its_own_kit(make_cluster, calm, tm
     export(cluster, tmp_path / "running")
     export(cluster, tmp_path / "out", "--from", cluster.data, "--kit", tmp_path / "kit")
     assert tree(tmp_path / "running" / HERS) == tree(tmp_path / "out" / HERS) == {"film": FILM}
-    assert "opens with these keys" in export(calm, tmp_path / "other", "--from", cluster.data, exit_code=Exit.NOT_NOW)
+    assert "opened with these keys" in export(calm, tmp_path / "other", "--from", cluster.data, exit_code=Exit.NOT_NOW)

@@ -56,7 +56,7 @@ def test_export_reads_past_a_damaged_segment_and_says_what_may_be_missing(drive,
     assert sorted(tree(tmp_path / "out" / HERS)) == ["film", "one", "three"]
     assert done.returncode == Exit.FAILED
     assert "changes made between" in done.stdout
-    assert "may lack some changes" in done.stdout.splitlines()[-1]
+    assert "may be missing some changes" in done.stdout.splitlines()[-1]
 
 
 def test_export_without_any_readable_backup_saves_the_files_in_the_log(drive, disk, tmp_path):
@@ -111,7 +111,7 @@ def test_a_stale_disk_warns_before_it_sets_a_newer_copys_files_aside(drive, disk
     assert not export(drive, tmp_path / "out", "--from", disk, "--dry-run")["warnings"]
     piece_on(disk, drive, SEGMENTS, -1).unlink()
     (warning,) = export(drive, tmp_path / "out", "--from", disk, "--dry-run")["warnings"]
-    assert "holds a newer copy" in warning
+    assert "contains a newer export" in warning
 
 
 def test_a_damaged_backup_is_replaced_by_the_earlier_one_and_the_log(drive, disk, tmp_path):

@@ -150,7 +150,7 @@ def test_an_export_brings_its_albums_favourites_and_dates_into_another_drive(use
 
 @pytest.mark.parametrize(
     ("capacities_gb", "verdict"),
-    [((0.1, 3), "does not fit on the nodes"), ((3, 0.1), "The rest gets fewer copies")],
+    [((0.1, 3), "isn't enough space on the nodes"), ((3, 0.1), "The rest will have fewer copies")],
     ids=["uploads need the small disk", "uploads go on without it"],
 )
 def test_a_large_disk_does_not_hide_that_its_mirror_is_too_small(make_cluster, tmp_path, capacities_gb, verdict):

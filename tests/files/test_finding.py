@@ -171,12 +171,12 @@ def test_shell_and_library_change_and_list_the_same_favourites(user: User, tmp_p
     person = Person(user.cluster, tmp_path)
     person.is_signed_in_as(user)
     add(user, "a.jpg", folder=user.mkdir("best"))
-    assert "/best/a.jpg is a favourite." in person.here("favourites", "best", "best/*.jpg")
+    assert "/best/a.jpg is in your favourites." in person.here("favourites", "best", "best/*.jpg")
     with Drive(user.cluster.address, key=user.add_key().key) as drive:
         assert [one.path for one in drive.favourites()] == ["/best", "/best/a.jpg"]
         drive.set_favourite("/best", enabled=False)
     assert [one["path"] for one in json.loads(person.here("favourites", "--json"))] == ["/best/a.jpg"]
-    assert "cannot be a favourite" in person.here("favourites", "/", exit_code=Exit.USAGE)
+    assert "can't be added to favourites" in person.here("favourites", "/", exit_code=Exit.USAGE)
     person.here("favourites", "--remove", "best/a.jpg")
     assert person.here("favourites") == ""
 

@@ -203,7 +203,7 @@ def test_poll_of_the_root_leaves_the_event_loop_only_for_many_shares(
 def test_the_check_finds_a_wrong_size(database: Meta, alice: Caller) -> None:
     database.put(alice, "a", 7, parent_id=database.mkdir(alice, "f"))
     database.sql("UPDATE entry SET total_bytes = 9 WHERE kind = 'folder'")
-    assert faults_of(database) == [f"{alice.email}: /f: holds 7 bytes, but its size says 9"]
+    assert faults_of(database) == [f"{alice.email}: /f: contains 7 bytes, but its recorded size is 9"]
 
 
 @pytest.mark.parametrize("engine", ["sqlite", "postgres"])

@@ -149,7 +149,7 @@ def test_a_path_leads_through_folders_to_what_stands_there(database: Meta, alice
 def test_a_path_to_nothing_is_missing_by_as_much_as_was_walked(database: Meta, alice: Caller, path: list[str]) -> None:
     make_folder(database, alice, "outer")
     database.put(alice, "file", 1)
-    with pytest.raises(Missing, match=f"^/{'/'.join(path)} does not exist"):
+    with pytest.raises(Missing, match=f"^/{'/'.join(path)} doesn't exist"):
         database.read(files.resolve, alice, "", path)
 
 

@@ -124,7 +124,7 @@ def test_a_job_with_lost_data_is_given_up_with_a_warning_and_can_be_added_again_
         pass_time(database, DAY_US)
         assert attempt_with(database, DataLost(name="a"))
     assert take(database) is None
-    assert warnings(database) == ["Background jobs were given up in the last 24 hours: 1 video_copy (data_lost)."]
+    assert warnings(database) == ["Some background jobs were aborted in the last 24 hours: 1 video_copy (data_lost)."]
     database.run(queue.add, VIDEO_COPY, SUBJECT)
     assert take(database) is None
 
@@ -249,7 +249,7 @@ def test_the_operator_is_warned_of_a_receipt_that_never_left_but_not_of_a_share(
     database.run(notices.add, "mistyped@example.org", Shared(owner=alice.email, name="a"))
     database.age("notice", "created_at", 31 * DAY_US)
     assert take_mail(database) is None
-    assert warnings(database) == ["Background jobs were given up in the last 24 hours: 1 mail (expired)."]
+    assert warnings(database) == ["Some background jobs were aborted in the last 24 hours: 1 mail (expired)."]
 
 
 def customer_with_sms(database, count=1):
@@ -276,7 +276,7 @@ def test_accounts_take_turns_for_the_days_sms_and_these_use_no_mail_of_the_budge
     database.age("listed_notice", "created_at", 2 * DAY_US)
     pass_time(database, 2 * DAY_US)
     assert database.run(sms.take, 3, UTC) is None
-    assert warnings(database) == ["Background jobs were given up in the last 24 hours: 1 sms (expired)."]
+    assert warnings(database) == ["Some background jobs were aborted in the last 24 hours: 1 sms (expired)."]
 
 
 def test_an_sms_is_not_given_up_while_the_clock_is_in_doubt(database):

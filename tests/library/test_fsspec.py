@@ -113,7 +113,7 @@ class TestDrive(Fixtures):
                 look("/a")
 
     def test_a_gateway_in_a_url_does_not_become_a_folder(self, fs: DriveFileSystem, user: User) -> None:
-        with pytest.raises(ValueError, match="option gateway"):
+        with pytest.raises(ValueError, match="gateway option"):
             fs.touch(f"cloudgrpc://{user.cluster.address}/a")
 
     @pytest.mark.parametrize("compression", ["gzip", "bz2", "xz", "zip"])

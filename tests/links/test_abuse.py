@@ -121,7 +121,7 @@ def test_beyond_the_allowance_visitors_wait_for_more_storage_or_the_next_day(dri
     refusal = fetch(owner.link(file_id).url, **{"Accept-Language": "fr"})
     assert (refusal.status_code, "Revenez dans" in refusal.text) == (429, True)
     assert 3600 < int(refusal.headers["Retry-After"]) <= DAY_S
-    assert told(owner).count("MB sent today; paused until") == 1
+    assert told(owner).count("MB downloaded today. Paused until") == 1
     assert all([requests.get(drop.url), report(link.url), owner.download(file_id)])
     neighbour = someone(drive)
     assert fetch(neighbour.link(neighbour.upload("a", b"a").file_id).url).ok
@@ -174,7 +174,7 @@ def test_a_drive_without_an_allowance_only_counts(user):
     assert fetch(url).ok
     counted(user, 2 * MB)
     assert fetch(url).ok
-    assert "paused" not in told(user)
+    assert "paused" not in told(user).lower()
 
 
 def test_every_page_offers_a_report_which_reaches_the_queue_until_it_is_dismissed(drive, owner):
@@ -184,7 +184,7 @@ def test_every_page_offers_a_report_which_reaches_the_queue_until_it_is_dismisse
     for url in (link.url, f"{link.url}/a.txt", *(other.url for other in others)):
         assert 'href="?report=1' in requests.get(url).text
         assert "<script" not in requests.get(f"{url}?report=1").text
-    assert "Thank you" in report(f"{link.url}/a.txt", "<b>It\r\nasks\0 for\x1b my PIN").text
+    assert "Thanks for your report" in report(f"{link.url}/a.txt", "<b>It\r\nasks\0 for\x1b my PIN").text
     (found,) = queue(owner)["reports"]
     assert (found["name"], found["notes"], found["is_open"]) == ("/Bank", ["<b>It asks for my PIN (/a.txt)"], True)
     assert "reports" in warning_codes(drive)
@@ -232,7 +232,7 @@ def test_an_operator_opens_only_a_reported_link_for_an_hour_and_uses_nothing_up(
     assert [(one.visits, one.downloads, one.sent_bytes) for one in owner.links()] == [(0, 0, 0)]
     link_id, until_at, signature = url.rsplit(".", 2)
     assert not fetch(f"{link_id}.{int(until_at) + 1}.{signature}").ok
-    assert f"{link.link_id} of {owner.email} was handled: review" in admin(drive, "--events", "--type", "link.handled")
+    assert f"{owner.email}'s link {link.link_id}: review" in admin(drive, "--events", "--type", "link.handled")
     drive.advance(3601)
     assert not fetch(url).ok
     decide(owner, "restore", link)
@@ -398,12 +398,12 @@ def test_an_operator_narrows_the_takedown_of_a_folder_to_the_files_that_they_nam
     # The owner's own report of a harmless file does not hide the report of the whole folder.
     report(f"{link.url}/good")
     report(link.url)
-    assert "2 contents" in decide(owner, "take-down", link)
+    assert "(2 unique files)" in decide(owner, "take-down", link)
     assert not can_link(owner, b"a wedding")
 
     mistyped = ["--reason", "PINs", "--file", "kit/bat"]
     assert "kit/bat" in admin(drive, "reports", "take-down", link.link_id, *mistyped, exit_code=Exit.BAD_INPUT)
-    assert "1 content" in decide(owner, "take-down", link, "--file", "kit/bad")
+    assert "(1 unique file)" in decide(owner, "take-down", link, "--file", "kit/bad")
     assert can_link(owner, b"a wedding")
     assert not can_link(owner, BAD)
     assert told(owner).count("/all: It asks for PINs") == 1

@@ -141,7 +141,7 @@ def test_a_folder_of_pictures_is_a_gallery_with_a_card(anna):
     shown = card(url)
     assert (shown["title"], shown["description"]) == (
         "Kribi",
-        "Test Person shares a folder with you · 2 photos, 1 file",
+        "Test Person shared a folder with you · 2 photos, 1 file",
     )
     assert is_upright(requests.get(shown["image"]).content)
     assert (shown["url"], card(last)["url"]) == (url, last)

@@ -85,7 +85,7 @@ def test_a_stranger_sees_name_size_and_owner_in_their_language_and_downloads(own
     for words in ("a.bin", "4,9\u00a0ko", "Test Person partage un fichier", "17 janv. 2099, 18:00 UTC"):
         assert words in page
     assert not [one for one in ("<script", "for the bank", owner.email, file) if one in page]
-    assert "shares a file" in browser.get(link.url).text
+    assert "shared a file" in browser.get(link.url).text
     browser.get(f"{link.url}?lang=fr")
     assert "partage" in browser.get(link.url).text
     assert fetch(link.url).content == DATA
@@ -213,9 +213,9 @@ def test_one_download_is_one_also_for_fifty_at_once_and_can_be_resumed(owner, fi
     assert fetch(link.url, Range="bytes=100-").content == DATA[100:]
     for whole in ({"Range": "bytes=0-"}, {"Range": "bytes=-9999"}, {"Range": "bytes=1-", "If_Range": '"other"'}):
         assert fetch(link.url, **whole).status_code == 410
-    assert "used up" in requests.get(link.url).text
+    assert "reached its download limit" in requests.get(link.url).text
     assert [(one.state, one.downloads) for one in owner.links()] == [("used_up", 1)]
-    assert owner.history()[0].message == "the downloads of a public link to /a.bin are used up"
+    assert owner.history()[0].message == "a public link to /a.bin reached its download limit"
 
 
 def test_a_browser_keeps_its_download_and_nobody_beside_it_gets_a_part_or_a_preview(owner, folder, browser):
@@ -286,7 +286,7 @@ def test_a_password_guards_every_route_until_it_is_changed(owner, folder, browse
     assert {(one.status_code, "photos" in one.text, "Test Person" in one.text) for one in asked} == {
         (403, False, False)
     }
-    assert "Wrong password" in asked[-1].text
+    assert "Incorrect password" in asked[-1].text
     assert "é #1" in browser.post(f"{url}/trip", data={"password": "e\u0301te\u0301 "}).text
     assert browser.get(f"{url}/a.bin?download=1").content == DATA
     owner.change_link(link.link_id, password="new")
@@ -305,7 +305,7 @@ def test_a_drop_box_shows_nothing_and_replaces_nothing(owner, folder):
     assert send(url, "../out").status_code == 400
     large = content(5 << 20)
     files = [("files", ("reçu.pdf", large)), ("files", ("é" * 125 + ".txt", b""))]
-    assert "2 files were sent" in requests.post(url, data={"from": " Jean/Fotso\n"}, files=files).text
+    assert "2 files sent" in requests.post(url, data={"from": " Jean/Fotso\n"}, files=files).text
     assert {one.filename: owner.download(one.file_id) for one in owner.ls(folder).files} == {
         "a.bin": DATA,
         **dict.fromkeys(["a (2).bin", "a (3).bin", "a (4).bin", "trip (2)", "once"], b"x"),
@@ -379,7 +379,7 @@ def test_the_shell_creates_lists_changes_and_ends_links(owner, folder, tmp_path)
     assert made.items() >= expected.items()
     changed = person.here("links", "change", made["link_id"][:8], "--no-password", "--until", "never", "--json")
     assert json.loads(changed) == made | {"has_password": False, "until": None}
-    assert f"a.bin\n  {url}\n  download, no end; 0 visits, 1 download" in person.here("links")
+    assert f"a.bin\n  {url}\n  download, no expiry; 0 visits, 1 download" in person.here("links")
     person.here("links", "end", url)
     person.here("links", "end", "/private/photos")
     person.here("links", "end", url, exit_code=Exit.NOT_FOUND)
@@ -397,9 +397,9 @@ def test_operators_list_links_and_end_one_or_all_of_an_account(owner, file):
     admin(cluster, "links", "end", f"{links[0].url}?download=1", "--yes")
     admin(cluster, "links", "end", links[1].link_id, "--yes")
     assert [fetch(link.url).ok for link in links] == [False, False, True, True]
-    assert admin(cluster, "links", "end", "--user", owner.email, "--yes") == "Ended 2 links.\n"
+    assert admin(cluster, "links", "end", "--user", owner.email, "--yes") == "Disabled 2 links.\n"
     assert [fetch(link.url).ok for link in (links[3], kept)] == [False, True]
-    assert admin(cluster, "--events", "--type", "link.ended").count("a public link to /a.bin was ended") >= 4
+    assert admin(cluster, "--events", "--type", "link.ended").count("a public link to /a.bin was disabled") >= 4
 
 
 @pytest.mark.parametrize("engine", ["sqlite", "postgres"])

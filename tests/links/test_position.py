@@ -147,7 +147,7 @@ def test_every_way_to_download_gives_the_same_copy(user):
 
     archive = zipfile.ZipFile(io.BytesIO(requests.get(f"{link.url}?download=1").content))
     copies = {name.removeprefix("trip/"): archive.read(name) for name in archive.namelist()[1:]}
-    assert (copies.pop("notes.txt"), b"left out" in copies.pop("raw.tif.txt")) == (PLACE, True)
+    assert (copies.pop("notes.txt"), b"wasn't included" in copies.pop("raw.tif.txt")) == (PLACE, True)
     assert copies == {
         "a.jpg": cleaned(picture),
         "disguised.txt": cleaned(picture),
@@ -164,7 +164,7 @@ def test_every_way_to_download_gives_the_same_copy(user):
     assert resumed.content == copies["a.jpg"]
     for way in ("download", "view"):
         assert requests.get(f"{link.url}/raw.tif?{way}=1").status_code == 403
-    assert "cannot be downloaded" in requests.get(f"{link.url}/raw.tif").text
+    assert "be downloaded because its location data" in requests.get(f"{link.url}/raw.tif").text
 
 
 def test_a_limit_counts_the_bytes_of_the_copy(user):

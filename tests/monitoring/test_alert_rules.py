@@ -34,7 +34,9 @@ def subjects(minutes):
 
 def test_the_gravest_problem_leads_the_bell_and_the_reminder_although_another_is_older():
     sent = [message for _, message in messages([[FULL]] * 30 + [[GONE, FULL]] * (DAY + 30))]
-    assert sent[1].summary.startswith("box is offline. Check its power and its line. — Also: The pool is 95% full")
+    assert sent[1].summary.startswith(
+        "box is offline. Check its power and network connection. — Also: The storage pool is 95% full"
+    )
     assert sent[2].subject == "Reminder: box is offline"
 
 
@@ -57,7 +59,7 @@ def test_a_reboot_sends_nothing():
 
 def test_a_node_that_is_gone_for_two_days_gets_a_beginning_two_reminders_and_an_end():
     minutes = [[GONE]] * 30 + [[GONE, MISSING]] * (2 * DAY) + [[]] * 60
-    assert subjects(minutes) == ["box is offline", *["Reminder: box is offline"] * 2, "Over: box is offline"]
+    assert subjects(minutes) == ["box is offline", *["Reminder: box is offline"] * 2, "Resolved: box is offline"]
 
 
 def test_the_advice_to_remove_a_node_comes_with_the_reminder():
@@ -71,8 +73,8 @@ def test_a_line_that_comes_and_goes_sends_one_message():
 
 def test_another_problem_is_told_although_a_node_is_gone():
     (_, _), (_, second) = messages([[GONE]] * 30 + [[GONE, FULL]] * 30)
-    assert second.text.startswith("New:\n- The pool is 95% full")
-    assert "Still open:\n- box is offline." in second.text
+    assert second.text.startswith("New:\n- The storage pool is 95% full")
+    assert "Still unresolved:\n- box is offline." in second.text
 
 
 def test_nodes_are_not_blamed_while_the_database_cannot_record_their_heartbeats():
@@ -86,7 +88,7 @@ def test_nodes_are_not_blamed_while_the_database_cannot_record_their_heartbeats(
 
 def test_a_quiet_drive_reports_once_a_week():
     assert [(minute, one.text) for minute, one in messages([[]] * 8 * DAY)] == [
-        (7 * DAY, "Accounts: 3\n\nNothing needs you.")
+        (7 * DAY, "Accounts: 3\n\nNothing needs your attention.")
     ]
 
 
@@ -98,4 +100,4 @@ def test_a_clock_that_was_ahead_does_not_silence_alerts():
 def test_messages_never_flood_and_the_last_one_leaves_nothing_open(spans):
     sent = messages([seen for seen, length in [*spans, ([], 15)] for _ in range(length)])
     assert all(later - earlier >= 10 for (earlier, _), (later, _) in zip(sent, sent[1:], strict=False))  # noqa: RUF007
-    assert not sent or (sent[-1][1].text.startswith("Over:") and "Still open" not in sent[-1][1].text)
+    assert not sent or (sent[-1][1].text.startswith("Resolved:") and "Still unresolved" not in sent[-1][1].text)

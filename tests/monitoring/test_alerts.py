@@ -57,8 +57,10 @@ def test_a_dead_node_is_told_once_also_across_a_restart_through_a_relay(make_clu
         cluster.kill_gateway()
         cluster.start_gateway()
         cluster.start_node("node1")
-        cluster.wait(lambda: "node1 is offline" in about_node()[-1].part("plain").partition("Over:")[2], what="the end")
-        news = [one.part("plain").partition("Still open:")[0] for one in about_node()]
+        cluster.wait(
+            lambda: "node1 is offline" in about_node()[-1].part("plain").partition("Resolved:")[2], what="the end"
+        )
+        news = [one.part("plain").partition("Still unresolved:")[0] for one in about_node()]
         assert sum("node1 is offline" in text for text in news) == 2
 
 
@@ -80,7 +82,7 @@ def test_failing_mail_and_campay_are_told_by_the_webhook_and_the_watcher_is_ping
     for number in range(3):
         with suppress(grpc.RpcError):
             cluster.auth.SendOTP(pb.SendOTPRequest(email=f"person{number}@example.org"))
-    for words in ("Mail fails, so nobody can sign in", "Campay fails, so nobody can buy"):
+    for words in ("Email isn't working", "Campay isn't working"):
         cluster.wait(lambda words=words: words in "".join(posts(httpserver)), what=words)
     assert {"mail", "campay"} <= set(admin_json(cluster, "--status")["warning_codes"])
     assert "person" not in "".join(posts(httpserver))
@@ -137,12 +139,14 @@ def test_a_filling_disk_is_told_early_and_a_full_one_once_without_a_write(make_c
                 pass
         with suppress(grpc.RpcError):  # until the space that SQLite has taken is used up, too
             cluster.auth.SendOTP(pb.SendOTPRequest(email=f"{os.urandom(8).hex()}@example.org"), timeout=CALL_S)
-        return told("New", "The database fails")
+        return told("New", "The database isn't working")
 
     cluster.wait(is_told_full, 120, "the alert of the full disk")
     assert "disk is full" in "".join(posts(httpserver))
     filler.unlink()
-    cluster.wait(lambda: told("Over", "The database fails") and told("Over", "own disk"), what="the end")
+    cluster.wait(
+        lambda: told("Resolved", "The database isn't working") and told("Resolved", "own disk"), what="the end"
+    )
     assert told("New", "own disk") == 1
 
 
@@ -152,9 +156,11 @@ def test_a_database_that_does_not_answer_is_told(make_cluster, postgres_database
         alerts = {"alerts_webhook_url": httpserver.url_for("/topic"), "alerts_delay_s": 0.3}
         cluster = make_cluster(nodes=0, database=postgres_database, database_host=line.address, **alerts)
         line.drop()
-        cluster.wait(lambda: "The database fails" in "".join(posts(httpserver)), 120, "the alert")
+        cluster.wait(lambda: "The database isn't working" in "".join(posts(httpserver)), 120, "the alert")
         line.is_down = False
-        cluster.wait(lambda: "The database fails" in posts(httpserver)[-1].partition("Over:")[2], 120, "the end")
+        cluster.wait(
+            lambda: "The database isn't working" in posts(httpserver)[-1].partition("Resolved:")[2], 120, "the end"
+        )
 
 
 def test_a_proxy_that_is_down_or_not_trusted_is_told(make_cluster, httpserver, tmp_path):
@@ -167,11 +173,11 @@ def test_a_proxy_that_is_down_or_not_trusted_is_told(make_cluster, httpserver, t
         alerts_webhook_url=httpserver.url_for("/topic"),
         alerts_delay_s=0.3,
     )
-    cluster.wait(lambda: "Nobody can open the drive" in "".join(posts(httpserver)), what="the dead proxy")
+    cluster.wait(lambda: "its proxy isn't running" in "".join(posts(httpserver)), what="the dead proxy")
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     context.load_cert_chain(certificate.file, certificate.key)
     with HTTPServer("127.0.0.1", port, context):
-        cluster.wait(lambda: "Browsers do not trust 127.0.0.1" in "".join(posts(httpserver)), what="the certificate")
+        cluster.wait(lambda: "Browsers don't trust 127.0.0.1" in "".join(posts(httpserver)), what="the certificate")
 
 
 def test_the_status_stops_reporting_a_proxy_as_soon_as_it_runs(make_cluster, tmp_path):

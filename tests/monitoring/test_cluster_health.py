@@ -67,38 +67,38 @@ def test_a_healthy_cluster_has_no_warning() -> None:
 @pytest.mark.parametrize(
     ("facts", "words"),
     [
-        (replace(WELL, lost=1), "1 chunk without any good copy"),
-        (replace(WELL, nodes=[NODE]), "Nothing can be stored: only 1 of the 2 required nodes accept new chunks."),
-        (replace(WELL, restored_at=0), "Restored from a backup on 1970-01-01 00:00 UTC, read-only"),
+        (replace(WELL, lost=1), "1 chunk has no good copies left"),
+        (replace(WELL, nodes=[NODE]), "Nothing can be stored: only 1 of the 2 required nodes can accept new chunks."),
+        (replace(WELL, restored_at=0), "restored from a backup on 1970-01-01 00:00 UTC and is read-only"),
         (replace(WELL, nodes=[NODE, OTHER, AWAY]), "node1 is offline."),
         (
             replace(WELL, nodes=[NODE, OTHER, replace(NODE, takes_chunks=False, problem=problems.MountedReadOnly())]),
-            "node1 takes no new chunks: its file system is mounted read-only.",
+            "node1 isn't accepting new chunks: its file system is mounted read-only.",
         ),
-        (replace(WELL, nodes=[replace(NODE, score=0.4), OTHER]), "node1 is unhealthy: health 0.40."),
+        (replace(WELL, nodes=[replace(NODE, score=0.4), OTHER]), "node1 is unhealthy: low health score (0.40)."),
         (replace(WELL, nodes=[replace(NODE, used_bytes=9 * GB + 1000 * 1000 * 512), OTHER]), "node1 is 95% full."),
-        (replace(WELL, nodes=[replace(NODE, is_collecting=False), OTHER]), "nothing is deleted there"),
+        (replace(WELL, nodes=[replace(NODE, is_collecting=False), OTHER]), "Cleanup is paused on node1"),
         (
             replace(WELL, missing=2, copies_missing=3, bytes_missing=GB),
-            "2 chunks with too few copies: 3 copies (1.0 GB) must be created",
+            "2 chunks don't have enough copies: 3 more (1.0 GB) must be created",
         ),
         (
             replace(WELL, promised_bytes=9 * GB + 1),
-            "The quotas of all accounts add up to 9.0 GB; the limit is 10.0 GB. Add a node",
+            "quotas add up to 9.0 GB, and the limit is 10.0 GB. Add a node",
         ),
         (
             replace(WELL, is_key_unsaved=True),
-            "If the master key is lost, so is every file: cloudgrpc secrets code",
+            "you'll lose every file. To save it, run: cloudgrpc secrets code",
         ),
         (
             replace(WELL, endings=[Ending(Whose.NODE, "node4", 0)]),
-            "The certificate of node4 expires on 1970-01-01 00:00 UTC and was not renewed",
+            "certificate for node4 expires on 1970-01-01 00:00 UTC and hasn't been renewed",
         ),
         (
             replace(WELL, endings=[Ending(Whose.AUTHORITY, "0a1b2c3d", 0)]),
-            "The authority 0a1b2c3d expires on 1970-01-01 00:00 UTC: replace it",
+            "authority 0a1b2c3d expires on 1970-01-01 00:00 UTC. To start replacing it",
         ),
-        (replace(WELL, payments_attention=1), "1 payment waits for an operator"),
+        (replace(WELL, payments_attention=1), "1 payment is waiting for an admin"),
     ],
 )
 def test_each_problem_causes_exactly_one_warning(facts: Facts, words: str) -> None:
@@ -114,9 +114,8 @@ def test_a_draining_node_causes_no_warning() -> None:
 
 def test_warnings_are_listed_with_the_worst_first() -> None:
     bad = replace(WELL, lost=1, missing=1, payments_attention=1, nodes=[AWAY])
-    told = messages(bad)
-    order = ["Data is lost", "Nothing can be stored", "node1 is offline", "too few copies", "wait"]
-    places = [next(place for place, line in enumerate(told) if word in line) for word in order]
+    codes = [concern.code for concern in cluster_health.warnings(bad)]
+    places = [codes.index(code) for code in ("lost", "no_writes", "offline", "missing", "payments")]
     assert places == sorted(places)
 
 

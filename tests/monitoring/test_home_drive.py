@@ -31,9 +31,9 @@ def test_the_bell_and_the_status_tell_a_stopped_node_from_a_dead_disk(make_clust
     cluster.wait(newest_notice, what="the notice of the unsaved key")
     cluster.kill("local2")
     disk.rename(tmp_path / "unplugged")
-    cluster.wait(lambda: "local2 gets no new chunks" in cluster.gateway.tail(), what="failed calls")
+    cluster.wait(lambda: "stopped sending new chunks to local2" in cluster.gateway.tail(), what="failed calls")
     cluster.silence("local2")
-    remedy = "Mount it or a new disk there, then run: sudo cloudgrpc setup"
+    remedy = "Mount that disk or a replacement there, then run: sudo cloudgrpc setup"
     expected = f"The disk at {disk} (local2) is missing or has failed. {remedy}"
     cluster.wait(lambda: newest_notice().startswith(expected), what="the notice of the disk")
     assert admin_json(cluster, "--status")["warnings"][0] == expected
@@ -47,9 +47,7 @@ def test_the_bell_and_the_status_tell_a_stopped_node_from_a_dead_disk(make_clust
 def test_an_idle_node_notices_that_its_disk_opens_no_file(make_cluster):
     cluster = make_cluster(nodes=1)
     (cluster.data / "node_storage_node1/identity.json").unlink()
-    cluster.wait(
-        lambda: "its disk cannot be read" in str(admin_json(cluster, "--status")["warnings"]), what="a warning"
-    )
+    cluster.wait(lambda: "its disk can't be read" in str(admin_json(cluster, "--status")["warnings"]), what="a warning")
 
 
 def test_days_without_power_cause_no_warning_about_proofs_or_mails(make_production):

@@ -302,7 +302,7 @@ def test_status_metrics_and_a_recount_agree_whatever_happened(site: Site, alice:
     bob.begin("resting", 77)
     site.cluster.wait(lambda: agreement(site) == [], what="agreement")
     site.cluster.silence("node2")
-    troubles = ["Nothing can be stored: only 1 of the 2 required nodes accept new chunks."]
+    troubles = ["Nothing can be stored: only 1 of the 2 required nodes can accept new chunks."]
     wait_for_readiness(site, 503, {"ready": False, "troubles": troubles, "version": __version__})
     alice.delete(alice.upload("meanwhile", b"").file_id)
     site.cluster.wait(lambda: agreement(site) == [], what="agreement after a node went")

@@ -25,9 +25,9 @@ pytestmark = pytest.mark.quick
         ),
         (
             ":OPENSSL_internal:CERTIFICATE_VERIFY_FAILED: self-signed certificate",
-            "not signed by this cluster's authority",
+            "isn't signed by this cluster's certificate authority",
         ),
-        (":OPENSSL_internal:TLSV1_ALERT_UNKNOWN_CA: …", "the client does not accept our certificate"),
+        (":OPENSSL_internal:TLSV1_ALERT_UNKNOWN_CA: …", "the client rejected this machine's certificate"),
         (":OPENSSL_internal:NO_SHARED_CIPHER: …", "no shared cipher"),
     ],
 )

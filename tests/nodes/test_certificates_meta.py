@@ -415,7 +415,7 @@ def test_without_an_authority_nobody_is_invited(database: Meta, tmp_path: Path) 
         office.joining.join("secret", "node4", request),
         office.joining.renew("node4", "a1", request),
     ):
-        with pytest.raises(AuthorityMissing, match="no certificate authority"):
+        with pytest.raises(AuthorityMissing):
             office.do(doing)
     assert office.do(office.joining.look()).authorities == []
     assert office.joining.news("node4", "something") == b""

@@ -104,10 +104,10 @@ def test_a_machine_that_is_merely_slow_still_takes_chunks() -> None:
 @pytest.mark.parametrize(
     ("vitals", "words", "is_unwell"),
     [
-        ({"heartbeat_age_s": 14, "silence_s": 14, "error_rate": 0.2}, "its last heartbeat is 14 s old", True),
-        ({"error_rate": 0.75, "latency_s": 1}, "75% of the calls to it failed lately", True),
+        ({"heartbeat_age_s": 14, "silence_s": 14, "error_rate": 0.2}, "its last heartbeat was 14 s ago", True),
+        ({"error_rate": 0.75, "latency_s": 1}, "75% of recent requests to it failed", True),
         ({"free_bytes": 50 << 20}, "almost full: 50.0 MB of 2.0 GB free", False),
-        ({"latency_s": 8, "error_rate": 0.4}, "a small call to it takes 8.0 s", True),
+        ({"latency_s": 8, "error_rate": 0.4}, "it takes 8.0 s to respond to a small request", True),
     ],
 )
 def test_the_reason_is_the_lowest_factor_in_words(vitals: dict[str, Any], words: str, is_unwell: bool) -> None:
@@ -125,7 +125,7 @@ def test_a_draining_node_is_reported_as_draining_whatever_its_score() -> None:
 @pytest.mark.parametrize(("age_s", "words"), [(16, "16 s"), (600, "10 min"), (7200, "2 hours"), (900_000, "10 days")])
 def test_an_offline_node_has_no_score_and_says_since_when(age_s: float, words: str) -> None:
     found = absent(dataclasses.replace(WELL, heartbeat_age_s=age_s))
-    assert (found.score, found.reason) == (0, f"offline: its last heartbeat is {words} old")
+    assert (found.score, found.reason) == (0, f"offline: its last heartbeat was {words} ago")
 
 
 # Error rate and latency of calls

@@ -41,7 +41,7 @@ from cloudgrpc.trust.join_record import JoinRecord, write_joined
 from cloudgrpc.trust.secrets import CLUSTER, shared_secret
 from support.certificates import identity_of_pem
 from support.clients.admin_cli import admin_key
-from support.clients.grpc_user import CALL_S
+from support.clients.grpc_user import CALL_S, refused
 from support.every_rpc import call, cluster_secret
 from support.program import HOST, free_port
 from support.settings import UNHURRIED
@@ -253,13 +253,13 @@ def test_a_code_for_another_node_is_told_before_anything_is_sent(machine: Machin
 def test_a_machine_of_another_cluster_is_left_alone(machine: Machine) -> None:
     private_files.make_folder(machine.certs)
     write_joined(machine.certs, JoinRecord("another", "192.0.2.1", 1, "192.0.2.1", 2))
-    with pytest.raises(FolderForeign, match="another cluster"):
+    with pytest.raises(FolderForeign, match="a node in a different cluster"):
         machine.join(machine.cluster.invite("node3"), "node3")
 
 
 def test_the_folder_of_another_gateway_is_left_alone(machine: Machine) -> None:
     theirs = Authority.create(machine.certs).bundle
-    with pytest.raises(FolderForeign, match="gateway of another cluster"):
+    with pytest.raises(FolderForeign, match="gateway in a different cluster"):
         machine.join(machine.cluster.invite("node3"), "node3")
     assert (machine.certs / "ca.crt").read_bytes() == theirs
     assert not (machine.certs / "node3.crt").exists()
@@ -274,13 +274,13 @@ def test_at_another_machine_than_the_codes_nothing_is_sent(machine: Machine, pla
     code = machine.cluster.invite("node3")
     stranger = TlsCluster(tmp_path / "stranger", nodes=0)
     try:
-        with pytest.raises(JoinCodeElsewhere, match="another authority"):
+        with pytest.raises(JoinCodeElsewhere, match="a different certificate authority"):
             machine.join(changed(stranger_code(stranger), host=HOST, port=machine.cluster.port), "node3")
     finally:
         stranger.close()
-    with pytest.raises(PlaintextExpected) as refused:
+    with pytest.raises(PlaintextExpected) as failure:
         machine.join(changed(code, port=plain.port), "node3")
-    assert "certs init" in refused.value.advice
+    assert "certs init" in failure.value.advice
     assert machine.join(code, "node3")  # the failed attempt did not use up the code
 
 
@@ -313,14 +313,13 @@ def test_a_code_is_read_from_a_file_or_standard_input(
         check=False,
     )
     assert told.returncode == 11
-    assert "for a different node, not for node9" in told.stderr
+    assert "for a different node, not node9" in told.stderr
 
 
 def test_without_an_authority_nobody_is_invited(plain: Cluster) -> None:
     request = pb.InviteNodeRequest(admin_key=admin_key(plain), node_id="node3")
-    with pytest.raises(grpc.RpcError, match="no certificate authority") as refused:
+    with refused("FAILED_PRECONDITION", "authority_missing"):
         plain.admin.InviteNode(request, timeout=CALL_S)
-    assert refused.value.code() is grpc.StatusCode.FAILED_PRECONDITION
     assert refusal(plain, secret="x", node_id="node3", csr=b"x") == ("FAILED_PRECONDITION", "authority_missing")
     assert "certs init" in certs(*at(plain), "list")[0]
     assert "cloudgrpc certs init" in certs(*at(plain), "invite", "node3", exit_code=15)[1]
@@ -345,15 +344,15 @@ def test_a_node_renews_its_own_certificate_until_it_is_revoked(machine: Machine)
     assert identity_of_pem(reply.certificate) == node_identity("node5")
     credentials.accept(reply.certificate, reply.authorities)
     assert credentials.tls.key != before.key
-    with pytest.raises(grpc.RpcError, match="needs the certificate of"):
+    with refused("UNAUTHENTICATED", "identity_wrong"):
         renew(cluster, credentials, "node6")
     key = admin_key(cluster)
     told = cluster.admin.RevokeNode(pb.RevokeNodeRequest(admin_key=key, node_id="node5"), timeout=CALL_S)
     assert credentials.serial in told.serials
-    with pytest.raises(grpc.RpcError, match="was revoked"):
+    with refused("UNAUTHENTICATED", "certificate_revoked"):
         renew(cluster, credentials)
     assert any("node5" in each for each in events(cluster, "certificate.revoked"))
-    with pytest.raises(grpc.RpcError, match="no valid certificate"):
+    with refused("NOT_FOUND", "certificate_unknown"):
         cluster.admin.RevokeNode(pb.RevokeNodeRequest(admin_key=key, node_id="node5"), timeout=CALL_S)
 
 
@@ -361,10 +360,10 @@ def test_a_removed_node_ends_and_says_why_and_one_of_its_name_joins_by_a_new_cod
     cluster, data = machine.cluster, machine.certs.parent
     machine.join(cluster.invite("node9"), "node9")
     node = cluster.start_node("node9", data=data)
-    assert "certificates are revoked" in operate(cluster, "node", "remove", "node9", "--yes")
+    assert "revoked its certificates" in operate(cluster, "node", "remove", "node9", "--yes")
     for _ in range(2):  # once while it runs, and once after a new start
         assert node.wait() == Exit.NOT_NOW
-        assert "An operator removed node node9" in node.err.read_text()
+        assert "An admin removed node node9" in node.err.read_text()
         assert "certs invite" in node.err.read_text().splitlines()[-1]
         node.start()
     assert node.wait() == Exit.NOT_NOW
@@ -440,9 +439,9 @@ def test_an_operator_does_all_of_it_by_the_command(cluster: TlsCluster, machine:
     assert mine["is_good"]
     assert [each["signs"] for each in listed["authorities"]] == [True]
     assert "ask" in certs(*at(cluster), "revoke", "node7", exit_code=2)[1]
-    assert "node7 is refused" in certs(*at(cluster), "revoke", "node7", "--yes")[0]
+    assert "node7 can't connect" in certs(*at(cluster), "revoke", "node7", "--yes")[0]
     assert "revoked" in certs(*at(cluster), "list")[0]
-    assert "no valid certificate" in certs(*at(cluster), "revoke", "node7", "--yes", exit_code=12)[1]
+    assert "doesn't have a valid certificate" in certs(*at(cluster), "revoke", "node7", "--yes", exit_code=12)[1]
     assert certs(*at(cluster), "ca", "show")[0].encode() == cluster.authority.bundle
 
 
@@ -450,7 +449,7 @@ def test_a_code_goes_into_a_file_that_nobody_else_can_read(cluster: TlsCluster, 
     file = tmp_path / "code"
     out, err = certs(*at(cluster), "invite", "node7", "--to", file)
     assert out == ""
-    assert f"The code is in {file}" in err
+    assert f"Saved the code to {file}" in err
     assert file.stat().st_mode & 0o777 == 0o600
     assert decoded(file.read_text()).node_id == "node7"
     before = file.read_bytes()
@@ -465,10 +464,10 @@ def test_init_makes_what_is_missing_once_and_saves_the_secrets(tmp_path: Path) -
 
     assert "--backup" in init(exit_code=2)
     assert not (tmp_path / "fresh").exists()
-    assert "is not a host name" in init("--yes", "--name", "a b", exit_code=14)
+    assert "isn't a valid hostname" in init("--yes", "--name", "a b", exit_code=14)
     assert not (tmp_path / "fresh").exists()
     told = init("--backup", tmp_path / "saved.tar", "--name", "Drive.example.org")
-    assert "If you lose it, all files are lost" in told
+    assert "If you lose this key, you'll lose all files" in told
     assert "drive.example.org" in told
     assert (tmp_path / "saved.tar").stat().st_mode & 0o077 == 0
     made = (tmp_path / "fresh" / FOLDER / "ca.crt").read_bytes()
@@ -496,7 +495,7 @@ def test_a_node_that_is_called_as_the_clusters_own_files_leaves_them_alone(tmp_p
     certify(authority, Credentials(folder, THE_GATEWAY), [])
     before = {path.name: path.read_bytes() for path in folder.iterdir()}
     code = encoded(JoinCode(node_id, "a cluster", HOST, 1, "", b"", "a secret"))
-    with pytest.raises(UsageWrong, match="no node can join as"):
+    with pytest.raises(UsageWrong, match="can't be used as a node ID"):
         asyncio.run(joining.join(config, node_id, code))
     assert joining.load_credentials(config, node_id) is None
     assert {path.name: path.read_bytes() for path in folder.iterdir()} == before

@@ -159,14 +159,14 @@ def test_before_it_has_joined_a_node_refuses_chunks(nodes: Nodes) -> None:
     methods = REQUESTS.keys() - {"RegisterNode", "Heartbeat"}
     for refusal in nodes.refusals(node, methods, with_secret()):
         assert isinstance(refusal, NodeUnavailable)
-        assert "not joined" in str(refusal)
+        assert "hasn't joined" in str(refusal)
 
 
 def test_a_call_meant_for_another_node_is_refused(nodes: Nodes) -> None:
     """Otherwise two copies of a chunk could be on one node, after it took over another node's port."""
     node = nodes.start("node1")
     mistaken = nodes.remote("node2", node.port)
-    with pytest.raises(NodeUnavailable, match="node1 is at its address"):
+    with pytest.raises(NodeUnavailable, match="its address is in use by node node1"):
         mistaken.put(random_chunk())
     assert node.disk.chunk_count == 0
 
@@ -543,8 +543,8 @@ def test_a_node_registers_heartbeats_and_stops_when_asked(tmp_path: Path) -> Non
         out, err = process.communicate(timeout=PATIENCE_S)
     said = gateway.registered[0]
     assert process.returncode == 0
-    assert f"node1 listens on 127.0.0.1:{said.port}, keeps up to 512.0 MB in {tmp_path}/node_storage_node1" in out
-    assert "5.0 GB" in out.partition("joins")[2]
+    assert f"node1 listens on 127.0.0.1:{said.port}, stores up to 512.0 MB in {tmp_path}/node_storage_node1" in out
+    assert "5.0 GB" in out.partition("joining")[2]
     assert (said.node_id, said.host, said.cpu_cores, said.storage_capacity) == ("node1", "127.0.0.1", 3, 1 << 29)
     assert said.cluster_id == ""
     assert gateway.heard[0].instance_id == said.instance_id
@@ -569,7 +569,7 @@ def test_a_node_tells_its_zone_and_why_it_is_read_only(tmp_path: Path) -> None:
         told = gateway.registered[-1]
         assert (told.zone, told.read_only, told.read_only_reason) == (zone, True, "full: 1.0 MB of 524.3 KB used")
         assert gateway.heard[-1].read_only_reason == "full: 1.0 MB of 524.3 KB used"
-        assert "takes no new chunks: full: 1.0 MB of 524.3 KB used" in out
+        assert "not accepting new chunks: full: 1.0 MB of 524.3 KB used" in out
 
 
 def test_a_node_waits_for_its_gateway_and_says_so_once(tmp_path: Path) -> None:
@@ -651,8 +651,8 @@ def test_a_node_of_another_cluster_ends_and_keeps_its_own(tmp_path: Path) -> Non
 @pytest.mark.parametrize(
     ("settings", "words"),
     [
-        ({"node_id": "../evil"}, "node id '../evil' must be"),
-        ({"node_id": "-x"}, "node id '-x' must be"),
+        ({"node_id": "../evil"}, "node ID '../evil' must be"),
+        ({"node_id": "-x"}, "node ID '-x' must be"),
         ({"host": "0.0.0.0"}, "Listening on 0.0.0.0 without TLS"),
         ({"port": 70_000}, "port 70000 must be"),
         ({"more": ["--zone", "room 1"]}, "zone 'room 1' must be 1 to 63 letters, digits,"),

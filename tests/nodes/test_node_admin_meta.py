@@ -172,7 +172,7 @@ def test_a_node_with_any_copy_is_not_removed(database: Meta, alice: Caller, stat
     put(database, alice, "node1", "node2")
     database.sql(f"UPDATE copy SET state = '{state}' WHERE node_id = 'node1'")
     found = database.digest()
-    with pytest.raises(NodeNotEmpty, match="1 copies"):
+    with pytest.raises(NodeNotEmpty, match="stores 1 chunk"):
         remove(database, "node1")
     with pytest.raises(NodeNotOffline):
         remove(database, "node1", is_lost=True)

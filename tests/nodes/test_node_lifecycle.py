@@ -83,7 +83,7 @@ def test_a_node_is_drained_while_people_read_and_write_and_is_then_removed_for_g
         cluster.wait(lambda: traffic.reads > reads + 10 and traffic.writes > writes + 5, what="traffic after it, too")
     assert held_by(cluster, "node1") == 0
     assert not held & {chunk_id for chunk_id, (_, _, nodes) in good_copies(cluster).items() if "node1" in nodes}
-    assert "Removed node1." in admin(cluster, "node", "remove", "node1", "--yes")
+    assert "Removed node1 " in admin(cluster, "node", "remove", "node1", "--yes")
     assert [node["node_id"] for node in nodes_of(cluster)] == ["node2", "node3", "node4"]
     assert cluster.node("node1").wait() == Exit.NOT_NOW
     check_whole(cluster, truth)
@@ -226,7 +226,7 @@ def test_a_disk_that_is_full_takes_nothing_more_says_why_and_takes_again_once_so
 
     def is_full() -> bool:
         truth.can_upload(f"{len(truth.files):03}.bin", rng.randbytes(MIB))
-        return all(re.search("full|room", reason) for reason in reasons(cluster))
+        return all(re.search("full|not enough space", reason) for reason in reasons(cluster))
 
     cluster.wait(is_full, what="both nodes saying that they are full")
     with refused("RESOURCE_EXHAUSTED", "pool_full"):

@@ -149,7 +149,7 @@ def test_why_a_node_is_read_only_is_kept_and_told_once(database: Meta, alice: Ca
     told = last_event(database, "node.read_only")
     assert (told.node_id, told.message) == (
         "node1",
-        "node1 takes no new chunks: a write failed 2 s ago: Input/output error",
+        "node1 isn't accepting new chunks: a write failed 2 s ago: Input/output error",
     )
     beat(database, "node1")
     assert (node(database, "node1").barred, node(database, "node1").read_only_reason) == (None, "")
@@ -161,7 +161,9 @@ def test_a_node_that_comes_back_read_only_says_so_when_it_registers(database: Me
         register(database, "node1", is_read_only=True, read_only_reason="full: 1.0 GB of 1.0 GB used")
     register(database, "new", is_read_only=True, read_only_reason="full: 1.0 GB of 1.0 GB used")
     assert node(database, "node1").barred
-    assert last_event(database, "node.read_only").message == "new takes no new chunks: full: 1.0 GB of 1.0 GB used"
+    assert (
+        last_event(database, "node.read_only").message == "new isn't accepting new chunks: full: 1.0 GB of 1.0 GB used"
+    )
     assert database.events("node.read_only") == 2
     register(database, "node1")
     assert not node(database, "node1").barred

@@ -173,7 +173,7 @@ def test_a_node_that_sends_heartbeats_but_cannot_be_read_is_reported_and_repaire
     status = admin("--status")[1]
     assert status["chunks"]["missing"] == admin("check")[1]["summary"]["missing"] == len(held)
     assert status["pool"]["promisable_bytes"] == for_sale * 2 // 3
-    assert any("node1 sends heartbeats, but no gateway can read" in line for line in status["warnings"])
+    assert any("node1 is sending heartbeats, but no gateway can read" in line for line in status["warnings"])
 
     execute(cluster, f"UPDATE node SET offline_since_at = offline_since_at - {HOUR} WHERE node_id = 'node1'")
     cluster.wait(lambda: all({"node2", "node3"} <= set(cluster.holders(one)) for one in held), what="repair")

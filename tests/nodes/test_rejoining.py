@@ -74,7 +74,7 @@ def test_a_drive_and_its_box_work_again_after_years_off_although_the_gateway_sta
 
         drive.start_node("node1", ready=False)
         drive.start_node("aunt", data=tmp_path / "aunt", ready=False)
-        drive.wait(lambda: "could not be renewed" in drive.node("aunt").tail(), what="a first attempt")
+        drive.wait(lambda: "couldn't renew the certificate" in drive.node("aunt").tail(), what="a first attempt")
         drive.start_gateway()
         drive.wait_joined("node1")
         drive.wait_joined("aunt")

@@ -57,7 +57,7 @@ def test_a_photo_goes_up_and_comes_down_and_the_speeds_of_the_lines_are_reported
     user = cluster.enroll("anna@example.org")
     file_id = user.upload("photo.jpg", PHOTO).file_id
     assert user.download(file_id) == PHOTO
-    assert "failed at chunk" not in cluster.gateway.err.read_text()
+    assert "failed on chunk" not in cluster.gateway.err.read_text()
 
     listed = cluster.run("admin", "--gateway", cluster.address, "--data-dir", str(cluster.data), "--nodes", "--json")
     nodes = json.loads(listed.stdout)
@@ -86,7 +86,7 @@ def test_small_files_pass_a_large_chunk_on_the_same_line(cluster: HomeCluster, i
 def test_a_tunnel_on_the_least_line_is_not_taken_for_silent(cluster: HomeCluster, internet: Internet) -> None:
     cluster.add_node("node1", internet.host(mbit_s=0.5, round_trip_ms=300, nat=True))
     cluster.enroll("anna@example.org").upload("photo.jpg", PHOTO[:1_200_000])
-    assert "failed at chunk" not in cluster.gateway.err.read_text()
+    assert "failed on chunk" not in cluster.gateway.err.read_text()
 
 
 def test_reads_turn_from_a_node_that_became_slow_and_then_avoid_it(cluster: HomeCluster, internet: Internet) -> None:

@@ -39,7 +39,7 @@ if TYPE_CHECKING:
 
 pytestmark = pytest.mark.slow
 
-THROUGH_TUNNELS = "so it serves through tunnels"
+THROUGH_TUNNELS = "so the node will use tunnels"
 
 
 def nowhere() -> str:
@@ -72,7 +72,7 @@ def operate(homes: TlsCluster, *words: str) -> str:
 @pytest.mark.sample
 def test_node_and_operator_are_told_the_way(homes: TlsCluster) -> None:
     wait_said(homes, "home1", THROUGH_TUNNELS)
-    wait_said(homes, "node1", f"the gateway calls it at {HOST}:{homes.node_port('node1')}")
+    wait_said(homes, "node1", f"the gateway connects to it at {HOST}:{homes.node_port('node1')}")
     listed = json.loads(operate(homes, "--nodes", "--json"))
     assert {node["node_id"]: node["way"] for node in listed} == {
         "home1": "tunnel",
@@ -80,7 +80,7 @@ def test_node_and_operator_are_told_the_way(homes: TlsCluster) -> None:
         "node1": "inbound",
     }
     assert [line.split()[2] for line in operate(homes, "--nodes").splitlines()] == [
-        "Way",
+        "Connection",
         "tunnel",
         "tunnel",
         "inbound",
@@ -174,7 +174,7 @@ def test_the_way_follows_a_port_forward_that_ends_and_returns(make_cluster: Call
             truth.upload(f"{number}.bin", os.urandom(100_000))
             assert (router.up.count - before > 100_000) == (way == "inbound")
         truth.check()
-    wait_said(cluster, "home", f"the gateway calls it at {HOST}:{public_port}")
+    wait_said(cluster, "home", f"the gateway connects to it at {HOST}:{public_port}")
 
 
 def test_another_node_at_the_announced_address_is_not_taken_for_it(make_cluster: Callable[..., Cluster]) -> None:

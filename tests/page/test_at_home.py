@@ -48,11 +48,11 @@ def test_a_child_gets_a_link_from_the_console_and_backs_up_a_photo(make_cluster,
     mother = Console(chromium, drive, "phone", base_url=page)
     mother.page.goto("/admin/people")
     mother.enter(admin_key(drive))
-    mother.sees("This drive sends no mail.")
+    mother.sees("This server doesn't send email.")
     mother.press("Sign-in link")
-    mother.answer("Make the link", {"E-mail address, or a user name such as lea": "lea"})
+    mother.answer("Create link", {"Email address or username (for example, lea)": "lea"})
     expect(mother.page.get_by_role("img", name="QR code")).to_be_visible()
-    mother.press("Copy the link")
+    mother.press("Copy link")
     link = pasted(mother)
     assert link.startswith(f"{page}/signin#")
     mother.is_accessible()
@@ -68,12 +68,12 @@ def test_a_child_gets_a_link_from_the_console_and_backs_up_a_photo(make_cluster,
     assert reported.value.ok
     expect(lea.page).to_have_url(f"{page}/")
     preview.press("Open my files")
-    preview.sees("This sign-in link was used")
+    preview.sees("This sign-in link has expired, has already been used")
 
     photo = tmp_path / "IMG_1.jpg"
     photo.write_bytes(jpeg())
     lea.page.goto("/backup")
-    lea.sees("Keep the screen on until the backup is done.")
+    lea.sees("Keep your screen on until the backup finishes.")
     with lea.page.expect_file_chooser() as chooser:
         lea.press("Choose photos")
     chooser.value.set_files(photo)
@@ -85,8 +85,8 @@ def test_a_child_gets_a_link_from_the_console_and_backs_up_a_photo(make_cluster,
     film.write_bytes(random.Random(1).randbytes(5 << 20))
     lea.page.goto("/")
     lea.give(film)
-    lea.menu(film.name, "More options", "Copy a public link")
-    lea.sees("The link is copied.")
+    lea.menu(film.name, "More options", "Copy public link")
+    lea.sees("Link copied.")
     guest = visit(drive, pasted(lea), base_url=page)
     _, saved = guest.download(lambda: guest.page.get_by_role("link", name="Download").click())
     assert saved.read_bytes() == film.read_bytes()
@@ -98,7 +98,7 @@ def test_a_child_gets_a_link_from_the_console_and_backs_up_a_photo(make_cluster,
     lea.press("Share with {name}", name="Papa")
     expect(lea.page.get_by_role("combobox", name="papa@no-mail.invalid")).to_have_value("read")
     lea.page.goto("/connect")
-    lea.field("System").select_option("Android")
+    lea.field("Platform").select_option("Android")
     expect(lea.page.get_by_role("main")).to_contain_text("photos prises hors de chez vous")
 
     # The phone is her only device, so she is warned, and admits a computer first.
@@ -113,22 +113,23 @@ def test_a_child_gets_a_link_from_the_console_and_backs_up_a_photo(make_cluster,
     # A computer has no camera for the QR code, so its user types the code.
     computer = visit(drive, "/", base_url=page)
     computer.sees(
-        "Signed in on another device? Get a code there, under Account. Otherwise ask the operator for a sign-in link."
+        "Already signed in on another device? Go to Account on that device to get a code. Otherwise, ask the admin "
+        "for a sign-in link."
     )
-    computer.field("E-mail address or user name").fill("Lea")
-    computer.press("Enter a link or its code")
+    computer.field("Email address or username").fill("Lea")
+    computer.press("Enter a link or code")
     computer.field("Code").fill(code[:-1])
     computer.press("Open my files")
-    computer.sees("The code is incomplete or mistyped.")
+    computer.sees("This code is incomplete or has a typo.")
     computer.field("Code").fill(code)
     computer.press("Open my files")
     expect(computer.link(film.name)).to_be_visible()
     computer.page.goto("/account")
     computer.page.get_by_role("button", name="Sign out").first.click()
-    expect(computer.field("E-mail address or user name")).to_be_visible()
+    expect(computer.field("Email address or username")).to_be_visible()
 
     lea.page.goto("/account")
-    lea.unfold("Fingerprint or screen lock")
+    lea.unfold("Passkeys")
     expect(lea.page.get_by_text("une adresse qui commence par https")).to_be_visible()
     lea.unfold("History")
     lea.press("Show more")
@@ -137,9 +138,9 @@ def test_a_child_gets_a_link_from_the_console_and_backs_up_a_photo(make_cluster,
 
     # A month after her phone's app has begun to back up, she is still signed in, and the bell reminds her.
     lea.page.goto("/connect")
-    lea.field("System").select_option("Android")
+    lea.field("Platform").select_option("Android")
     with lea.page.expect_response("**/AddAccessKey") as added:
-        lea.press("Show a QR code")
+        lea.press("Show QR code")
     with closing(Android(f"http://{HOST}:{port}", "lea@no-mail.invalid", added.value.json()["key"])) as app:
         app.run(Shot("IMG_2.jpg", jpeg(), (640, 480)))
     drive.pass_time(31 * 86400)
@@ -168,7 +169,7 @@ def test_a_guests_large_file_travels_in_pieces_and_continues_after_a_lost_one(vi
     guest.field("Your name").fill("Jean")
     guest.field("Files").set_input_files(film)
     guest.press("Send")
-    guest.sees("1 file was sent.")
+    guest.sees("1 file sent.")
     assert offsets == [0, 4 << 20, 4 << 20]
     (stored,) = user.ls(folder).files
     assert (stored.filename, user.download(stored.file_id)) == ("Jean - film.bin", film.read_bytes())

@@ -20,11 +20,11 @@ def controls(part):
 def test_an_empty_drive_shows_its_welcome_alone_and_still_leads_to_the_trash(visit, user):
     tab = visit(user, "/", "phone")
     tab.sees("Welcome")
-    assert controls(tab.page.locator("main")) == ["More for this folder", "Back up this phone", "Add files"]
-    tab.press("More for this folder")
+    assert controls(tab.page.locator("main")) == ["Folder options", "Back up this phone", "Add files"]
+    tab.press("Folder options")
     assert controls(tab.page.get_by_role("menu")) == ["Recent", "Favourites", "Trash", "Rewind…"]
     tab.press("Trash", "menuitem")
-    tab.sees("Nothing is in the trash.")
+    tab.sees("Your trash is empty")
 
     # Somebody who has deleted her last file needs no menu to get it back.
     user.delete(user.upload("a.txt", b"mine").file_id)
@@ -51,13 +51,13 @@ def test_an_album_is_a_gallery_whose_menus_begin_with_the_common_actions(visit, 
     items = tab.page.get_by_role("menuitem")
     tab.row("0.jpg").click(button="right")
     expect(items).to_have_text(
-        ["Download", "Share", "Remove from the album", "Add to favourites", "DeleteDel", "More options"]
+        ["Download", "Share", "Remove from album", "Add to favourites", "DeleteDel", "More options"]
     )
     tab.press("More options", "menuitem")
     expect(items).to_have_text(
         [
-            *("Copy a public link", "Add to an album", "Open its folder", "RenameF2", "Move", "Copy"),
-            *("Change the date", "Hide from Photos", "Details and versions", "Select all"),
+            *("Copy public link", "Add to album", "Show in folder", "RenameF2", "Move", "Copy"),
+            *("Change date", "Hide from Photos", "Details and versions", "Select all"),
         ]
     )
     tab.press("Rename", "menuitem")
@@ -69,13 +69,13 @@ def test_an_album_is_a_gallery_whose_menus_begin_with_the_common_actions(visit, 
     tab.page.locator(".preview header").get_by_role("button", name="More").click()
     expect(items).to_have_text(
         [
-            "Copy a public link",
-            "Add to an album",
-            "Remove from the album",
+            "Copy public link",
+            "Add to album",
+            "Remove from album",
             "RenameF2",
             "Move",
             "Copy",
-            "Change the date",
+            "Change date",
             "Hide from Photos",
         ]
     )
@@ -86,9 +86,9 @@ def test_sharing_offers_the_link_first_but_never_hides_who_has_access(visit, use
     user.share(user.mkdir("Club"), "friend@example.org")
     tab = visit(user, "/", "phone")
     tab.menu("Private", "Share")
-    tab.sees("Create a link")
+    tab.sees("Create link")
     ways = [name for name in controls(tab.page.get_by_role("dialog")) if name not in ("Close", "Other apps")]
-    assert ways == ["Send by WhatsApp", "Create a link", "Invite people or request files"]
+    assert ways == ["Send on WhatsApp", "Create link", "Invite people or request files"]
     tab.press("Close")
     tab.menu("Club", "Share")
     tab.sees("friend@example.org")

@@ -25,7 +25,7 @@ from support.tls_cluster import TlsCluster
 
 pytestmark = pytest.mark.slow
 
-HEALTHY = "All files have all their copies."
+HEALTHY = "All files are fully replicated."
 ASKS_BEFORE_LEAVING = "!dispatchEvent(new Event('beforeunload', { cancelable: true }))"
 
 
@@ -53,15 +53,15 @@ def test_a_class_list_is_invited_and_its_unclear_cell_is_offered_for_correction(
     tab = console(shop, "/people", "phone")
     dialog = tab.page.get_by_role("dialog")
     tab.page.get_by_role("button", name="Invite", exact=True).click()
-    dialog.get_by_label("E-mail addresses").fill("Zoé Ndi <zoe@class.example>\nmarie abena@class.example")
+    dialog.get_by_label("Email addresses").fill("Zoé Ndi <zoe@class.example>\nmarie abena@class.example")
     dialog.get_by_role("button", name="Invite").click()
-    expect(dialog.get_by_label("E-mail addresses")).to_have_value("marie abena@class.example")
+    expect(dialog.get_by_label("Email addresses")).to_have_value("marie abena@class.example")
     assert shop.rows("SELECT email FROM invitation") == [("zoe@class.example",)]
 
 
 def test_the_overview_shows_what_compression_saves(pair, console):
     pair.enroll("alice@example.org").upload("zeros", bytes(3 << 20))
-    console(pair).sees("Compression saves 6 MB on the nodes.")
+    console(pair).sees("Compression is saving 6 MB on the nodes.")
 
 
 def test_console_returns_older_database_to_state_on_nodes(make_cluster, console):
@@ -79,13 +79,13 @@ def test_console_returns_older_database_to_state_on_nodes(make_cluster, console)
 
     page = console(cluster).page
     dialog = page.get_by_role("dialog")
-    page.get_by_role("button", name="Continue from here").click()
+    page.get_by_role("button", name="Keep this database").click()
     expect(dialog).to_contain_text("will be deleted from the nodes after 3 d")
     expect(dialog).not_to_contain_text("work again")
     dialog.get_by_role("button", name="Cancel").click()
-    page.get_by_role("button", name="Return to the nodes' state").click()
-    dialog.get_by_role("button", name="Return to the nodes' state").click()
-    expect(page.get_by_role("button", name="Accept writes")).to_be_visible()
+    page.get_by_role("button", name="Restore from nodes").click()
+    dialog.get_by_role("button", name="Restore from nodes").click()
+    expect(page.get_by_role("button", name="Allow writes")).to_be_visible()
     assert sorted(cluster.login(alice.email).names()) == ["a", "b"]
 
 
@@ -93,7 +93,7 @@ def test_warnings_and_the_problem_of_a_node_are_shown_in_both_languages(make_clu
     cluster = make_cluster(nodes=1, web_port=free_port(), node_disk_reserve_mb=1_000_000_000, **CALM)
     tab = console(cluster)
     warnings = tab.page.locator("b")  # the list of events has the same words
-    expect(warnings.filter(has_text=re.compile("node1 takes no new chunks: .* are kept free"))).to_be_visible()
+    expect(warnings.filter(has_text=re.compile("node1 isn't accepting new chunks: .* kept in reserve"))).to_be_visible()
     tab = console(cluster, "", "phone", "fr")
     problem = r"[\d,]+\s[kMGT]o libres sur son disque, pour une réserve de 953,7\sTo"
     expect(tab.page.locator("b", has_text=re.compile(f"accepte plus de blocs.: {problem}"))).to_be_visible()
@@ -108,7 +108,7 @@ def test_jobs_that_were_given_up_are_shown_in_both_languages(make_cluster, conso
         "INSERT INTO job (kind, subject, created_at, reason, given_up_at)"
         " SELECT 'video_copy', 'film', created_at, 'data_lost', created_at FROM cluster"
     )
-    for how, words in ((("desktop", "en"), "were given up"), (("phone", "fr"), "ont été abandonnées")):
+    for how, words in ((("desktop", "en"), "were aborted"), (("phone", "fr"), "ont été abandonnées")):
         tab = console(cluster, "", *how)
         warning = tab.page.locator("b", has_text=words)
         expect(warning).to_contain_text("1 video_copy (data_lost)")
@@ -128,10 +128,10 @@ def test_an_operator_publishes_terms_and_writes_to_all_and_nobody_is_locked_out(
     user = drive.enroll("old@example.org")
     user.mkdir("Photos de mariage")
     operator = console(drive, "/settings", "desktop", "fr")
-    change("Countries of the servers", "Pays", "Cameroun")
+    change("Server countries", "Pays", "Cameroun")
     operator.page.get_by_role("link", name="Version").wait_for()
     her = visit(user, "/", "phone", "fr")
-    her.sees("Read and accept our current terms. Your files stay available.")
+    her.sees("Please read and accept our latest terms. You can still access your files.")
     her.lists("Photos de mariage")
     her.press("Read", "link")
     expect(her.page.locator("main")).to_contain_text("Ce texte est un modèle")
@@ -144,7 +144,7 @@ def test_an_operator_publishes_terms_and_writes_to_all_and_nobody_is_locked_out(
     assert not drive.rows("SELECT version FROM acceptance")
 
     operator.page.goto("/admin/people")
-    operator.press("Write to all")
+    operator.press("Message everyone")
     operator.page.get_by_label("Français").fill("Arrêt dimanche <b>à 8 h.")
     operator.answer("Send")
     her.page.goto("/")
@@ -161,7 +161,7 @@ def test_an_operator_publishes_terms_and_writes_to_all_and_nobody_is_locked_out(
 
 
 def test_a_report_without_script_leads_to_a_takedown_that_the_owner_understands(make_cluster, chromium, console, visit):
-    note, reason = "<img src=x onerror=alert(1)> On me demande mon code MoMo", "Reason, which the person sees"
+    note, reason = "<img src=x onerror=alert(1)> On me demande mon code MoMo", "Reason (shown to the user)"
     cluster = make_cluster(nodes=1, web_port=free_port(), **CALM)
     owner = cluster.enroll("paul@example.cm")
     url = owner.link(owner.upload("gagnez.txt", b"Envoyez votre code").file_id).url
@@ -174,13 +174,13 @@ def test_a_report_without_script_leads_to_a_takedown_that_the_owner_understands(
         expect(visitor.get_by_role("status")).to_contain_text("Merci")
 
         tab = console(cluster, "", "phone", "fr")
-        expect(tab.page.get_by_text("Liens signalés qui attendent un opérateur : 1.")).to_be_visible()
-        tab.press("Decide", "link")
+        expect(tab.page.get_by_text("Liens signalés qui attendent un administrateur : 1.")).to_be_visible()
+        tab.press("Review", "link")
         expect(tab.page.get_by_text(note)).to_be_visible()
         tab.is_accessible()
-        tab.press("Look")
+        tab.press("Review")
         with tab.context.expect_page() as opened:
-            tab.press("Open it. Its files may be harmful.", "link")
+            tab.press("Open link (files may be harmful)", "link")
         expect(opened.value.get_by_role("heading", name="gagnez.txt")).to_be_visible()
         opened.value.close()
         tab.press("Close")
@@ -189,14 +189,14 @@ def test_a_report_without_script_leads_to_a_takedown_that_the_owner_understands(
         visitor.goto(url)
         expect(visitor.get_by_role("heading")).to_have_text("Ce lien ne fonctionne plus")
 
-        visit(owner, "/shared?by=me", "phone", "fr").sees("stopped by an operator")
+        visit(owner, "/shared?by=me", "phone", "fr").sees("disabled by an admin")
         expect(visit(owner, "/notices", "phone", "fr").page.get_by_text("/gagnez.txt : Hameçonnage")).to_be_visible()
 
-        tab.press("Change the blocked files")
-        tab.answer("Change the blocked files", {reason: "Tout", "Block only these files": "/"})
+        tab.press("Edit blocked files")
+        tab.answer("Edit blocked files", {reason: "Tout", "Block only these files": "/"})
         tab.press("Suspend all links")
         tab.answer("Suspend all links", {reason: "Récidive"})
-        for undo in ("Resume the links", "Undo the takedown"):
+        for undo in ("Reactivate links", "Undo takedown"):
             tab.press(undo)
             tab.answer(undo)
         visitor.goto(url)
@@ -222,16 +222,16 @@ def test_the_mouse_alone_brings_a_cluster_from_a_dead_node_back_to_health(pair, 
     tab.is_accessible()
     tab.press("Open node2", "link")
     tab.press("Remove")
-    tab.sees("No file will be lost.")
+    tab.sees("No files will be lost.")
     tab.answer("Remove node2")
-    tab.press("Add a node")
-    tab.answer("Continue", {"Name": "box", "Its address": "0.0.0.0"})
+    tab.press("Add node")
+    tab.answer("Continue", {"Name": "box", "Node address": "0.0.0.0"})
     assert tab.copied("Copy").endswith(" | sudo cloudgrpc setup node --join - --yes --capacity 2")
-    assert tab.copied("Copy this line").startswith("cloudgrpc node box ")
+    assert tab.copied("Copy command").startswith("cloudgrpc node box ")
     tab.press("Close")
-    tab.press("Add a node")
+    tab.press("Add node")
     tab.answer("Continue")
-    command, code = shlex.split(tab.copied("Copy")), tab.copied("Copy the code")
+    command, code = shlex.split(tab.copied("Copy")), tab.copied("Copy code")
     assert command[:3] + command[4:] == ["cloudgrpc", "node", "node3", "2", "--host", "127.0.0.1", "--join", "-"]
     assert code not in tab.page.content()
     tab.sees("Waiting for node3")
@@ -251,25 +251,25 @@ def test_the_mouse_alone_brings_a_cluster_from_a_dead_node_back_to_health(pair, 
     tab.answer("Remove node1")
     pair.silence("node3")
     tab.press("Overview", "link")
-    tab.sees("Some files cannot be read until an offline node is back.")
+    tab.sees("Some files can't be read until an offline node comes back online.")
     tab.press("Open node3", "link")
     tab.press("Remove")
-    tab.sees("1 file exists only on node3")
+    tab.sees("1 file is stored only on node3")
     tab.sees("thesis.pdf")
     expect(tab.page.get_by_role("button", name="Remove node3")).to_be_disabled()
     tab.press("Cancel")
     tab.press("Overview", "link")
     pair.kill_gateway()
-    tab.sees("The state of the cluster is not known.")
+    tab.sees("The cluster's status is unknown.")
 
 
 @pytest.mark.soak
 def test_an_account_is_managed_in_french_on_a_phone(shop, console):
     tab = console(shop, "/people", "phone", "fr")
-    tab.press("Create an account")
-    tab.answer("Create", {"Name": "<b>Aïcha</b>", "E-mail address": "aicha@example.cm"})
+    tab.press("Create account")
+    tab.answer("Create", {"Name": "<b>Aïcha</b>", "Email address": "aicha@example.cm"})
     expect(tab.page.locator("h1")).to_have_text("<b>Aïcha</b>")
-    tab.press("Create a key")
+    tab.press("Create key")
     tab.answer("Create", {"Name": "backup"})
     assert tab.copied("Copy").startswith("cgk_")
     tab.press("Close")
@@ -278,14 +278,15 @@ def test_an_account_is_managed_in_french_on_a_phone(shop, console):
     expect(tab.page.get_by_role("rowheader")).to_have_count(0)
     aicha = shop.login("aicha@example.cm")
     aicha.link(aicha.mkdir("Photos"))
-    tab.press("Change the quota")
-    tab.answer("Change the quota", {"Quota": "+1,5 Go"})
+    tab.press("Change quota")
+    tab.answer("Change quota", {"Quota": "+1,5 Go"})
     assert aicha.quota() == 2560 << 20
-    tab.press("End")
-    tab.answer("End")
+    tab.page.get_by_role("row").get_by_role("button", name=tab.say("Disable link")).tap()
+    tab.answer("Disable link")
     assert not aicha.links()
-    tab.press("Disable")
-    tab.answer("Disable", {"Reason, which the person sees": "impayé"})
+    # The account's button is above that of the link, which may still be listed.
+    tab.page.get_by_role("button", name=tab.say("Disable"), exact=True).first.tap()
+    tab.answer("Disable", {"Reason (shown to the user)": "impayé"})
     with refused("PERMISSION_DENIED", "account_disabled"):
         shop.login("aicha@example.cm")
     tab.press("Enable")
@@ -310,12 +311,12 @@ def test_payments_are_decided_and_exported(shop, console):
     shop.wait(lambda: buyer.payment(odd) and shop.rows("SELECT 1 FROM payment WHERE attention <> ''"))
     console(shop, "/payments", "phone", "fr").page.get_by_text("FCFA au lieu de").first.wait_for()
     tab = console(shop)
-    tab.press("Decide", "link")
-    tab.press("Close the payment")
-    tab.answer("Close the payment", {"Reason, which the person sees": "paid back"})
+    tab.press("Review", "link")
+    tab.press("Close payment")
+    tab.answer("Close payment", {"Reason (shown to the user)": "paid back"})
     tab.press("Details")
-    tab.press("Record a refund")
-    tab.answer("Record a refund", {"Reason, which the person sees": "=1+1"})
+    tab.press("Record refund")
+    tab.answer("Record refund", {"Reason (shown to the user)": "=1+1"})
     assert buyer.quota() == before
     tab.press("Close")
     _, file = tab.download(lambda: tab.press("Download as CSV"))
@@ -344,14 +345,14 @@ def test_a_new_country_proposes_its_currency_and_customers_see_only_that(make_cl
     tab = console(shop, "/settings")
     tab.change("Country and currency")
     tab.field("Country").select_option(label="Senegal")
-    tab.sees("Prices are not converted. Set new ones next: until then, nothing is for sale.")
+    tab.sees("Prices won't be converted. Nothing will be for sale until you set new prices.")
     tab.answer("Save")
     tab.sees("Senegal · XOF · Africa/Dakar")
     tab.sees("Nothing is for sale. Set your prices.")
     tab.change("Prices")
     tab.press("Add")
-    tab.answer("Save", {"Name": "Mois", "Storage in MB": "1024", "Price in XOF": "1500", "ID": "mois"})
-    tab.sees("Mois · 1 GB · for ever · 1,500 XOF")
+    tab.answer("Save", {"Name": "Mois", "Storage (MB)": "1024", "Price (XOF)": "1500", "ID": "mois"})
+    tab.sees("Mois · 1 GB · forever · 1,500 XOF")
 
     user = shop.enroll("awa@example.sn")
     (voucher,) = admin_json(shop, "voucher", "add", "mois", "--yes")
@@ -368,7 +369,7 @@ def test_a_new_country_proposes_its_currency_and_customers_see_only_that(make_cl
 def test_a_voucher_is_sold_redeemed_once_and_appears_in_the_books(make_cluster, console, visit):
     shop = make_cluster(nodes=1, capacity_gb=100, web_port=free_port(), **CALM)  # cash needs no Campay account
     tab = console(shop, "/settings")
-    tab.change("Seller on receipts")
+    tab.change("Seller details on receipts")
     tab.answer("Save", {"Name": "Ndi & <Fils>", "Address": "Rue Joss, Douala", "Tax number": "M0123"})
     tab.change("Blocked domains")
     tab.answer("Save", {"Domains": "spam.example\nmore.example"})
@@ -379,8 +380,8 @@ def test_a_voucher_is_sold_redeemed_once_and_appears_in_the_books(make_cluster, 
     tab.sees("Premium · 2 GB · 7 days · 2,500 XAF")
     tab.press("Vouchers", "link")
     tab.press("Create vouchers")
-    tab.field("Worth").select_option("premium")
-    tab.answer("Create vouchers", {"How many": "40", "Note": "=market"})
+    tab.field("Value").select_option("premium")
+    tab.answer("Create vouchers", {"Quantity": "40", "Note": "=market"})
     _, file = tab.download(lambda: tab.press("Download as CSV"))
     sold, lost, *rest = csv.DictReader(file.read_text(encoding="utf-8-sig").splitlines())
     assert (sold["days"], sold["note"]) == ("7", "'=market")
@@ -388,7 +389,7 @@ def test_a_voucher_is_sold_redeemed_once_and_appears_in_the_books(make_cluster, 
     assert [printed.count(voucher["code"]) for voucher in (sold, lost, *rest)] == [1] * 40
     assert tab.page.evaluate(ASKS_BEFORE_LEAVING)
     tab.press("Close")
-    tab.answer("Hide the codes")
+    tab.answer("Hide codes")
     assert not tab.page.evaluate(ASKS_BEFORE_LEAVING)
     tab.page.get_by_role("row").filter(has_text=lost["voucher_id"]).get_by_role("button").click()
     tab.answer("Revoke")
@@ -400,8 +401,8 @@ def test_a_voucher_is_sold_redeemed_once_and_appears_in_the_books(make_cluster, 
         (lost["code"], "Ce bon n\u2019existe pas"),
         (sold["code"].lower(), "Vous aurez alors"),
     ):
-        drive.field("Code of the voucher").fill(code)
-        drive.press("Check the voucher")
+        drive.field("Voucher code").fill(code)
+        drive.press("Check voucher")
         expect(drive.page.locator("main")).to_contain_text(answer)
     assert not shop.rows("SELECT 1 FROM payment")
     drive.press("Redeem")
@@ -414,7 +415,7 @@ def test_a_voucher_is_sold_redeemed_once_and_appears_in_the_books(make_cluster, 
     expect(tab.page.get_by_role("row").filter(has_text=buyer.email)).to_contain_text("2 GB")
     expect(tab.page.get_by_role("row").nth(1)).to_contain_text("2,500 XAF")
     tab.is_accessible()
-    _, file = tab.download(lambda: tab.press("All payments as CSV"))
+    _, file = tab.download(lambda: tab.press("Export all as CSV"))
     row = next(csv.DictReader(file.read_text(encoding="utf-8-sig").splitlines()))
     period = datetime.fromisoformat(row["valid_until"]) - datetime.fromisoformat(row["valid_from"])
     assert (row["receipt_number"], row["amount_xaf"], period.days) == ("1", "2500", 7)
@@ -424,25 +425,25 @@ def test_a_voucher_is_sold_redeemed_once_and_appears_in_the_books(make_cluster, 
 def test_the_owner_changes_settings_and_a_viewer_sees_them_without_buttons(shop, console):
     tab = console(shop, "/settings")
     tab.change("Prices")
-    tab.answer("Save", {"Price in XAF": "1234"})
-    tab.change("Who may join")
-    tab.field("Who").select_option("domain")
-    tab.answer("Save", {"Domains, if you chose them": "example.org, example.cm"})
+    tab.answer("Save", {"Price (XAF)": "1234"})
+    tab.change("Who can sign up")
+    tab.field("Allow").select_option("domain")
+    tab.answer("Save", {"Allowed domains (if you chose specific domains)": "example.org, example.cm"})
     tab.press("Keys", "link")
-    tab.press("Create a key")
+    tab.press("Create key")
     tab.answer("Create", {"Name": "marie"})
     key = tab.copied("Copy")
     tab.press("Close")
     tab.press("Sign out")
     tab.enter("wrong")
-    tab.sees("The admin key is wrong.")
+    tab.sees("This admin key isn't valid.")
     tab.enter(key)
     tab.press("Settings", "link")
     tab.sees("1,234 XAF")
     tab.sees("invited people · example.")
     expect(tab.page.locator("main button")).to_have_count(0)
-    tab.press("Upkeep", "link")
-    tab.sees("Oldest count of chunks")
+    tab.press("Maintenance", "link")
+    tab.sees("Oldest chunk count")
     tab.press("Check")
     tab.sees("No problems found")
 
@@ -453,10 +454,10 @@ def test_a_distrusted_node_is_shown_and_can_be_limited_and_trusted_again(make_cl
     french = console(cluster, "/nodes/node1", "phone", "fr")
     expect(french.page.get_by_text("non fiable")).to_be_visible()
     tab = console(cluster, "/nodes/node1")
-    tab.sees("Can fail together with")
+    tab.sees("Could fail together with")
     tab.press("Limit")
-    tab.sees("It offers 2 GB.")
-    tab.answer("Limit", {"Capacity in GB": "0.5"})
+    tab.sees("This node provides 2 GB.")
+    tab.answer("Limit", {"Capacity (GB)": "0.5"})
     tab.press("Trust again")
     tab.answer("Trust again")
     changed = "SELECT capacity_bytes, distrusted_at FROM node WHERE node_id = 'node1'"

@@ -60,7 +60,7 @@ def test_the_account_has_the_contact_and_the_guide(visit, drive):
     tab = visit(drive.enroll("aicha@example.cm"), "/account", "phone")
     shows_contact(tab)
     tab.press("Help", "link")
-    tab.sees("Get something back")
+    tab.sees("Recover your files")
     with tab.page.expect_popup() as opened:
         tab.press("Software licences", "link")
     expect(opened.value.locator("body")).to_contain_text("preact (MIT)")
@@ -68,7 +68,7 @@ def test_the_account_has_the_contact_and_the_guide(visit, drive):
 
 def test_a_page_that_sends_people_to_the_operator_has_the_contact(visit, drive):
     tab = visit(drive.enroll("buyer@example.cm"), "/buy", "phone")
-    tab.sees("Ask the operator of this drive for more storage.")
+    tab.sees("Ask the admin for more storage.")
     shows_contact(tab)
 
 

@@ -51,7 +51,7 @@ def test_a_folder_goes_up_through_a_crash_and_comes_back_equal(visit, make_clust
     cluster.wait(lambda: stored() > 100)
     cluster.kill_gateway()
     assert stored() < FILES
-    tab.sees("Uploads wait for the connection")
+    tab.sees("Waiting for connection")
     cluster.start_gateway(ready=False)
     tab.is_accessible()
     tab.sees("{n} files uploaded", n="1,000" if language == "en" else "1\u202f000")
@@ -122,7 +122,7 @@ def test_the_page_works_behind_nginx_and_outlasts_its_bad_gateway(visit, proxied
     (tmp_path / "film.bin").write_bytes(data := content(2 * CHUNK + 1))
     proxied.kill_gateway()
     tab.give(tmp_path / "film.bin")
-    tab.sees("Uploads wait for the connection")
+    tab.sees("Waiting for connection")
     proxied.start_gateway()
     tab.lists("film.bin")
     assert tab.download(lambda: tab.menu("film.bin", "Download"))[1].read_bytes() == data

@@ -192,5 +192,5 @@ def test_the_operators_command_has_failed_previews_made_again(make_cluster):
     cluster.change(
         f"UPDATE media SET taken_at = 0 WHERE version_id IN (SELECT version_id FROM entry WHERE entry_id = '{file_id}')"
     )
-    assert "tried again" in admin(cluster, "retry-previews")
+    assert "queued to retry" in admin(cluster, "retry-previews")
     cluster.wait(lambda: not timeline(user)["a.jpg"].startswith("1970"))

@@ -96,7 +96,7 @@ def test_a_browser_keeps_the_response_only_if_each_thumbnail_names_its_version(u
 
 @pytest.mark.parametrize(
     ("names", "reason"),
-    [([], "1 to 32 times"), (["a"] * 33, "1 to 32 times"), (["a.first"], "must be a number")],
+    [([], "1 and 32 times"), (["a"] * 33, "1 and 32 times"), (["a.first"], "must be a number")],
     ids=["none", "too many", "no version"],
 )
 def test_a_request_beyond_the_limits_is_refused_with_its_reason(user, names, reason):

@@ -77,7 +77,7 @@ def test_a_video_with_a_lost_chunk_costs_less_than_five_times_its_size_in_a_day_
         if cluster.rows("SELECT 1 FROM job WHERE given_up_at IS NOT NULL"):
             break
     status = admin(cluster, "--status", exit_code=Exit.LOST)
-    assert "given up in the last 24 hours: 1 video_copy (data_lost)" in status
+    assert "aborted in the last 24 hours: 1 video_copy (data_lost)" in status
 
 
 def test_a_video_whose_node_is_away_for_a_week_costs_nothing_and_then_gets_its_copy(cluster, film):

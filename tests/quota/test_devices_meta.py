@@ -69,13 +69,13 @@ def test_an_account_far_over_its_quota_is_told_the_excess_and_room_for_photos(da
     ada = database.enroll()
     database.put(ada, "photos", 73)
     set_quota(database, 10)
-    with pytest.raises(QuotaExceeded, match="With 142 B more, everything fits"):
+    with pytest.raises(QuotaExceeded, match="Another 142 B would be enough for everything"):
         database.begin(ada, "next.jpg", 3)
     assert database.read(quota.shortage, ada.account_id, 3).needed_bytes == 142
     refuse(database, connect(database, ada), "next.jpg", 3)
     assert database.read(quota.shortage, ada.account_id).needed_bytes == 142
     assert new_mails(database) == [
-        ("device_refused", "73 B of 10 B used. To add: 142 B. Android could not save next.jpg")
+        ("device_refused", "73 B of 10 B used. You need 142 B more. Android couldn't save next.jpg")
     ]
 
 
@@ -85,7 +85,7 @@ def test_a_nearly_full_drive_is_told_once_until_it_has_had_room_again(database: 
     large = database.put(ada, "b", 19)
     assert new_mails(database) == []
     small = database.put(ada, "c", 1)
-    assert new_mails(database) == [("nearly_full", "90 B of 100 B used. To add: 80 B.")]
+    assert new_mails(database) == [("nearly_full", "90 B of 100 B used. You need 80 B more.")]
     database.run(changes.purge, ada, small)
     assert new_mails(database) == []
     database.put(ada, "c", 2)

@@ -55,12 +55,12 @@ def test_deleted_files_make_room_unless_a_backup_needs_them_and_then_an_operator
     tiny.wait(is_stored, what="room")
     admin(tiny, "backup", tiny.folder / "drive.backup")
     delete_a_minute_ago()
-    tiny.wait(lambda: "8.0 MB  deleted but kept" in admin(tiny, "--status"))
+    tiny.wait(lambda: "8.0 MB  deleted but retained" in admin(tiny, "--status"))
     status = admin(tiny, "--status")
     # The backup and its change log take some kilobytes, too.
     assert re.search(r"8\.[01] of 8\.4 MB, 9[56]%", status)
-    assert re.search(r"The pool is 9[56]% full: add a node, or free 8\.0 MB", status)
-    assert "loses 4.0 MB" in admin(tiny, "reclaim", "--dry-run")
+    assert re.search(r"pool is 9[56]% full: add a node, or free up 8\.0 MB", status)
+    assert "will lose 4.0 MB" in admin(tiny, "reclaim", "--dry-run")
     with refused("RESOURCE_EXHAUSTED", "pool_full"):
         alice.upload("file", content(CHUNK))
     assert "Freed 8.0 MB" in admin(tiny, "reclaim", "--yes")
@@ -76,7 +76,7 @@ def test_a_cluster_with_fewer_copies_than_promised_says_so_until_it_has_them(tin
     status = admin_json(tiny, "--status", exit_code=Exit.MISSING)
     assert status["state"] != "healthy"
     assert status["health"] <= 0.5
-    assert any("only 1 of the 2 promised copies" in line for line in status["warnings"])
+    assert any("only 1 of the 2 expected copies" in line for line in status["warnings"])
     admin(tiny, "node", "undrain", "node2", "--yes")
     tiny.wait(lambda: exit_code_of(tiny, "--status") == Exit.OK)
 

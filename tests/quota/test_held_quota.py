@@ -132,7 +132,7 @@ def test_the_shell_names_the_sender_and_drops_the_upload(calm: Cluster, tmp_path
     assert f"{guest.email}  /common/film" in person.here("uploads")
     assert [one["sender"] for one in json.loads(person.here("uploads", "--json"))] == [guest.email]
     owner.begin("own", 1)
-    assert "1 more" in person.here("uploads", "drop", "--all")
+    assert "from other people: 1." in person.here("uploads", "drop", "--all")
     assert reserved(owner) == SIZE
     person.here("uploads", "drop", upload_id)
     assert reserved(owner) == 0

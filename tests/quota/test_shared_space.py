@@ -94,7 +94,7 @@ def test_a_node_of_setup_outgrows_its_first_capacity(make_cluster):
     node.environment |= {"NODE_IS_LOCAL": "yes", "CAPACITY_GB": "0.1"}
     node.start()
     cluster.wait_joined("node1")
-    assert "keeps up to 102.4 MB" not in node.said
+    assert "up to 102.4 MB" not in node.said
     cluster.enroll("a@example.org")
     assert quotas_mb(cluster) == [pytest.approx(shutil.disk_usage(cluster.data).free * 0.7 / MIB, rel=0.25)]
 

@@ -51,40 +51,43 @@ def test_nothing_is_found_where_all_is_well(database: Meta, alice: Caller) -> No
 
 
 FAULTS = {
-    "used": ("UPDATE account SET used_bytes = used_bytes + 1", "its account says"),
+    "used": ("UPDATE account SET used_bytes = used_bytes + 1", "the recorded usage is"),
     "reserved": ("UPDATE account SET reserved_bytes = reserved_bytes - 1 WHERE reserved_bytes > 0", "reserve 50"),
     "root": ("UPDATE account SET root_id = 'nowhere'", "root folder nowhere"),
-    "no version": ("UPDATE entry SET version_id = 'none' WHERE name = 'empty'", "/empty: its version none"),
+    "no version": ("UPDATE entry SET version_id = 'none' WHERE name = 'empty'", "/empty: refers to version none"),
     "another's version": (
         "UPDATE entry SET version_id = (SELECT version_id FROM entry WHERE name = 'trashed') WHERE name = 'empty'",
-        "does not belong to it",
+        "doesn't belong to it",
     ),
     "a folder's version": ("UPDATE entry SET version_id = 'v' WHERE name = 'twin'", "is a folder but has a version"),
     "in a file": (
         "UPDATE entry SET parent_id = (SELECT entry_id FROM entry WHERE name = 'trashed') WHERE name = 'empty'",
-        "which is not a folder",
+        "which isn't a folder",
     ),
     "adrift": (
         "UPDATE entry SET parent_id = NULL WHERE name = 'empty'",
-        "1 of its files and folders cannot be reached",
+        "1 of its files and folders are unreachable",
     ),
     "in itself": (
         "UPDATE entry SET parent_id = entry_id WHERE name = 'folder'",
-        "2 of its files and folders cannot be reached",
+        "2 of its files and folders are unreachable",
     ),
-    "a gap": ("UPDATE extent SET position = 2 WHERE position = 1", "has 30 bytes"),
-    "too few": ("DELETE FROM extent WHERE length = 20", "its 1 chunks have 10"),
-    "too long": ("UPDATE version SET size_bytes = 6 WHERE size_bytes = 5", "has 6 bytes"),
-    "other length": ("UPDATE chunk SET length = length + 1 WHERE length = 26", "or one is missing"),
-    "aging": ("UPDATE chunk SET unreferenced_at = 1 WHERE length = 21", "a file needs it"),
-    "not as sealed": ("UPDATE chunk SET is_sealed = FALSE WHERE length = 26", "or one is missing"),
-    "no key": ("UPDATE version SET wrapped_key = '' WHERE size_bytes = 30", "are encrypted, but it has no key"),
+    "a gap": ("UPDATE extent SET position = 2 WHERE position = 1", "is 30 bytes"),
+    "too few": ("DELETE FROM extent WHERE length = 20", "its 1 chunks add up to 10"),
+    "too long": ("UPDATE version SET size_bytes = 6 WHERE size_bytes = 5", "is 6 bytes"),
+    "other length": ("UPDATE chunk SET length = length + 1 WHERE length = 26", "or a chunk is missing"),
+    "aging": ("UPDATE chunk SET unreferenced_at = 1 WHERE length = 21", "is used by a file"),
+    "not as sealed": ("UPDATE chunk SET is_sealed = FALSE WHERE length = 26", "or a chunk is missing"),
+    "no key": (
+        "UPDATE version SET wrapped_key = '' WHERE size_bytes = 30",
+        "are encrypted, but the version has no key",
+    ),
     "another's key": (
         "UPDATE version SET wrapped_key = (SELECT MIN(wrapped_key) FROM version) WHERE size_bytes <> 30",
-        "cannot be decrypted",
+        "can't be decrypted",
     ),
-    "the account's key": ("UPDATE account SET wrapped_key = ''", "cannot be decrypted"),
-    "ageless": ("UPDATE chunk SET unreferenced_at = NULL", "it is not marked as unused"),
+    "the account's key": ("UPDATE account SET wrapped_key = ''", "can't be decrypted"),
+    "ageless": ("UPDATE chunk SET unreferenced_at = NULL", "isn't marked as unused"),
 }
 
 
@@ -135,10 +138,10 @@ def test_lost_files_are_named_with_their_owner(database: Meta, alice: Caller) ->
         database.lose(chunk_id, "pool")
     found = database.read(consistency.lost, 100)
     places = {f"{alice.email}: /folder/a.txt", f"{alice.email}: /twin/a.txt", f"{alice.email}: /trashed"}
-    assert {one.removesuffix(" (an older version)") for one in found.some} == places
+    assert {one.removesuffix(" (previous version)") for one in found.some} == places
     assert (found.chunks, found.files) == (3, 3)  # the fourth lost chunk belongs to a permanently deleted file
     assert len(database.read(consistency.lost, 1).some) == 1
-    assert database.read(consistency.files_of, older[0]) == [f"{alice.email}: /folder/a.txt (an older version)"]
+    assert database.read(consistency.files_of, older[0]) == [f"{alice.email}: /folder/a.txt (previous version)"]
     assert database.read(consistency.files_of, lost[1]) == []
 
 

@@ -33,20 +33,20 @@ def test_a_chunk_with_all_its_copies_is_whole() -> None:
 def test_a_copy_without_its_file_is_missing_even_where_others_suffice() -> None:
     assert short(needed(n1="good", n2="good"), n1={"c"}, n2=set()) == (
         Level.MISSING,
-        "1 of 2 copies, n2 has no such file",
+        "1 of 2 copies, missing from n2",
     )
     assert short(needed(n1="good", n2="good", n3="good"), n1={"c"}, n2={"c"}, n3=set()) == (
         Level.MISSING,
-        "2 of 2 copies, n3 has no such file",
+        "2 of 2 copies, missing from n3",
     )
     assert short(needed(n1="good", n2="bad"), n1={"c"}, n2={"c"}) == (Level.MISSING, "1 of 2 copies")
     assert short(needed(n1="good", n2="doomed"), n1={"c"}, n2={"c"}) == (Level.MISSING, "1 of 2 copies")
 
 
 def test_a_chunk_is_lost_only_when_no_node_may_have_it() -> None:
-    assert short(needed(n1="good"), wanted=1, n1=set()) == (Level.LOST, "0 of 1 copies, n1 has no such file")
+    assert short(needed(n1="good"), wanted=1, n1=set()) == (Level.LOST, "0 of 1 copies, missing from n1")
     assert short(needed(n1="bad"), wanted=1, n1={"c"}) == (Level.LOST, "0 of 1 copies")
-    assert short(needed(n1="good"), wanted=1) == (Level.MISSING, "0 of 1 copies, n1 cannot be reached")
+    assert short(needed(n1="good"), wanted=1) == (Level.MISSING, "0 of 1 copies, n1 is unreachable")
 
 
 def test_a_file_is_unknown_when_neither_rows_nor_uploads_name_it() -> None:

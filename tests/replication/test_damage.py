@@ -164,7 +164,7 @@ def test_a_node_that_cannot_list_its_files_does_not_keep_the_others_from_being_l
     missing = next(folder for folder in folders if not any(folder.iterdir()))
     missing.rmdir()
     try:
-        cluster.wait(lambda: f"disk of node {first_asked} failed" in cluster.gateway.err.read_text())
+        cluster.wait(lambda: f"disk on node {first_asked} failed" in cluster.gateway.err.read_text())
         cluster.chunk_files(cluster.holders(chunk_id)[0])[chunk_id].unlink()
         cluster.wait(lambda: whole_copies(cluster, chunk_id) == 2, what="the missing copy made again")
     finally:

@@ -162,7 +162,7 @@ def test_a_node_with_another_secret_is_refused_and_says_so(cluster: Cluster, ali
         "stranger", ready=False, data=cluster.folder / "stranger", cluster_secret="not the secret of this cluster"
     )
     assert stranger.wait() == Exit.NOT_SIGNED_IN
-    assert "does not have this cluster's secret" in last_words(stranger)
+    assert "doesn't have this cluster's secret" in last_words(stranger)
     assert cluster.rows("SELECT 1 FROM node WHERE node_id = 'stranger'") == []
 
 

@@ -50,7 +50,7 @@ def test_one_accepted_disk_is_healthy_and_a_small_sleeping_box_adds_a_copy_and_s
     assert (alone["state"], alone["accepted_risk"], warnings(cluster)) == ("healthy", "disk", set())
     assert alone["health"] > 0.5
     assert alone["pool"]["promisable_bytes"] == alone["pool"]["capacity_bytes"]
-    assert "lost if that disk dies" in admin(cluster, "--status")
+    assert "lost if that disk fails" in admin(cluster, "--status")
     assert obstacles(cluster, anna) == {"no_remote_node"}
 
     join_box(cluster, capacity_gb=0.5)

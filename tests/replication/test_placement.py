@@ -160,7 +160,7 @@ def test_a_node_whose_calls_fail_gets_no_new_chunks_until_they_succeed_again(
                 assert await here.upload(size) == [{"node2", "node3"}]
                 assert tries < 10
             found = await here.health("node1")
-            assert found.reason == "100% of the calls to it failed lately"
+            assert found.reason == "100% of recent requests to it failed"
             assert (found.is_unwell, found.score, found.error_rate) == (True, 0, 1)
             before = tries
             for _ in range(5):
@@ -172,10 +172,10 @@ def test_a_node_whose_calls_fail_gets_no_new_chunks_until_they_succeed_again(
                 assert "node1" not in (await here.upload(size))[0]
                 await here.components.cluster.nodes.probe()
             assert found.latency_s is not None
-            told = [record.getMessage() for record in caplog.records if "healthy" in record.msg or "gets" in record.msg]
+            told = [message for message in caplog.messages if "healthy" in message or "new chunks" in message]
             words = (
                 # 3 of 4 calls, but the weight of failures drops with time.
-                r"node1 gets no new chunks from this gateway: \d\d% of the calls to it failed lately"
+                r"this gateway has stopped sending new chunks to node1: \d\d% of recent requests to it failed"
             )
             assert re.fullmatch(words, told[0])
             assert told[1:] == ["node1 is healthy again"]
@@ -279,7 +279,7 @@ def test_a_pool_with_a_disk_that_is_mounted_read_only_is_not_called_full(meta: M
             reason = "mounted_read_only {}"
             meta.sql(f"UPDATE node SET is_read_only = TRUE, read_only_reason = '{reason}' WHERE node_id = 'broken'")
             here.components.cluster.nodes.forget_view()
-            with pytest.raises(NodesTooFew, match="refuses writes"):
+            with pytest.raises(NodesTooFew, match="can't write to its disk"):
                 await here.upload()
 
     asyncio.run(main())

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import shutil
 from datetime import datetime
 from typing import TYPE_CHECKING, Any
@@ -33,6 +34,10 @@ def filled(cluster: Cluster, files: int) -> Truth:
 
 def proofs(cluster: Cluster, node: str) -> int:
     return int(cluster.rows(f"SELECT proofs FROM node WHERE node_id = '{node}'")[0][0])
+
+
+def failed_reads(cluster: Cluster, node: str) -> int:
+    return len(re.findall(rf"read back chunk \S+ from {node}", cluster.gateway.err.read_text()))
 
 
 def events(cluster: Cluster, kind: str) -> list[str]:
@@ -74,7 +79,7 @@ def test_a_node_that_is_frozen_or_whose_files_are_deleted_meanwhile_fails_no_pro
     cluster.start_gateway(cluster_node_timeout_s=2, drive_upload_lease_s=1, upkeep_grace_s=1.5)
     cluster.wait(lambda: proofs(cluster, "node1") >= min(before + 3, 288), 120, "some proofs")
     cluster.pause("node1")
-    cluster.wait(lambda: "back from node1" in cluster.gateway.err.read_text(), what="a proof without an answer")
+    cluster.wait(lambda: failed_reads(cluster, "node1"), what="a proof without an answer")
     cluster.resume("node1")
     for path in sorted(truth.files)[1:]:
         truth.delete(path)
@@ -96,7 +101,7 @@ def test_a_node_that_stays_online_but_never_delivers_a_chunk_is_distrusted_and_u
         path.mkdir()  # so that reading fails, and the node does not admit that the chunk is missing
     cluster.start_gateway(upkeep_inventory_s=3600)
     cluster.wait(lambda: distrusted(cluster), 120, "node1 distrusted")
-    assert cluster.gateway.err.read_text().count("back from node1") >= 2 * MAX_STALLS
+    assert failed_reads(cluster, "node1") >= 2 * MAX_STALLS
 
     cluster.stop_gateway()
     cluster.stop("node1")  # it has become read-only, because repair could not write over those folders
@@ -143,7 +148,7 @@ def test_proofs_keep_to_the_hours_and_the_rate_of_a_node_and_a_long_gap_is_repor
     cluster.wait(lambda: proofs(cluster, "node1") >= 20 and proofs(cluster, "metered"), 120, "some proofs")
     assert (proofs(cluster, "asleep"), proofs(cluster, "metered")) == (0, 1)
     cluster.change("UPDATE node SET proved_at = 1 WHERE node_id = 'asleep'")
-    assert "No chunk could be read back from asleep" in str(admin_json(cluster, "--status"))
+    assert "days since a chunk was successfully read back from asleep" in str(admin_json(cluster, "--status"))
     assert "asleep" in admin(cluster, "--nodes")
 
 

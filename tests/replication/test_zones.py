@@ -53,7 +53,7 @@ def test_copies_go_to_both_zones_and_to_no_node_that_fell_silent(make_cluster: C
     cluster.pause("node1")
     cluster.wait(lambda: seen(cluster)["node1"].reason, what="node1 unwell")
     silent = seen(cluster)["node1"]
-    assert "its last heartbeat is" in silent.reason
+    assert "its last heartbeat was" in silent.reason
     assert silent.health_score < 0.3
     for nodes in holders(cluster, alice, *"ijkl"):
         assert nodes in (["node2", "node3"], ["node2", "node4"])
@@ -80,7 +80,7 @@ def test_chunks_with_both_copies_on_one_machine_are_reported_and_move_apart(
     assert health()[0] <= 0.5
     assert health()[1] == {"together"}
     doctor = cluster.run("doctor", "--data-dir", str(cluster.data), gateway_port=cluster.port)
-    assert "note copies 6 chunks with several copies on one machine" in " ".join(doctor.stdout.split())
+    assert "note copies 6 chunks have multiple copies on the same machine" in " ".join(doctor.stdout.split())
 
     cluster.stop("other")
     cluster.start_node("other")

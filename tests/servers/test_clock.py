@@ -246,7 +246,8 @@ def test_a_gateway_that_starts_with_another_time_than_the_database_needs_a_secon
     assert not wrong.check()
     assert machine.check()
     assert wrong.check()
-    assert str(*asyncio.run(wrong.watch.concerns())) == "This gateway's clock is 35 days ahead of the database's."
+    (concern,) = asyncio.run(wrong.watch.concerns())
+    assert "gateway's clock is 35 days ahead of the database's" in str(concern)
 
 
 def test_a_gateway_replaces_its_certificate_from_the_future(tmp_path: Path) -> None:

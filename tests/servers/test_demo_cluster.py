@@ -182,7 +182,7 @@ def test_it_shows_the_code_that_a_person_needs_and_keeps_it_out_of_the_logs(demo
 @pytest.mark.usefixtures("alice")
 def test_it_shows_the_other_mails_too(demo: Demo) -> None:
     assert demo.shell("share", "bob@example.com", "kept.txt", "--notify").returncode == Exit.OK
-    wait(lambda: "It opens with your e-mail address." in demo.screen, "the mail", demo)
+    wait(lambda: "Sign in with your email address to open it." in demo.screen, "the mail", demo)
     assert "alice@example.com" in demo.screen.partition("Mail for bob@example.com")[2]
 
 
@@ -200,9 +200,9 @@ def test_a_child_that_is_killed_is_named_with_its_last_words_and_started_again(d
     killed, log = demo.child(name), demo.data / "logs" / f"{name}.log"
     said_before = log.read_text()
     killed.kill()
-    wait(lambda: f"Restarting {name}." in demo.screen, f"{name} started again", demo)
+    wait(lambda: f"Restarting {name}" in demo.screen, f"{name} started again", demo)
     obituary = re.search(
-        rf"^{name} stopped \(killed by SIGKILL\)\. The end of its log, (\S+):\n((?:    .*\n)*)",
+        rf"^{name} stopped \(killed by SIGKILL\)\. Last lines of (\S+):\n((?:    .*\n)*)",
         demo.screen,
         re.MULTILINE,
     )
@@ -244,7 +244,7 @@ def test_ctrl_c_ends_every_child_and_the_files_are_there_at_the_next_start(demo:
 
 @pytest.mark.usefixtures("alice")
 def test_a_node_that_an_operator_removed_is_told_of_once_and_left_alone(demo: Demo) -> None:
-    told = "node2 was removed by an operator and stays stopped.\nTo add it"
+    told = "node2 was removed by an admin and won't be restarted.\nTo add it"
     with closing(sqlite3.connect(demo.data / "metadata.sqlite3", timeout=10)) as metadata:
         metadata.execute("INSERT INTO removed_node SELECT instance_id, node_id, 1 FROM node WHERE node_id = 'node2'")
         metadata.execute("DELETE FROM copy WHERE node_id = 'node2'")
@@ -281,7 +281,7 @@ def test_with_tls_its_nodes_join_and_one_that_was_removed_joins_anew_once_its_fo
         assert certificates(demo) == ["good"]
         done = demo.run("admin", "--data-dir", str(demo.data), "node", "remove", "node1", "--yes")
         assert done.returncode == Exit.OK, done.stderr
-        wait(lambda: "node1 was removed by an operator" in demo.screen, "the removal told", demo)
+        wait(lambda: "node1 was removed by an admin" in demo.screen, "the removal told", demo)
         demo.stop()
         assert not list((demo.data / "certs").glob("*.code"))
         shutil.rmtree(demo.data / "node_storage_node1")

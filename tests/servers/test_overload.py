@@ -176,8 +176,8 @@ def test_a_standing_queue_refuses_files_but_not_sign_in_or_payment_and_clients_w
             waiting = thread.submit(session.call, gateway.files.ListFiles, listing)
             after_waits(lambda: reports)
         assert isinstance(waiting.result(CALL_S), pb.ListFilesResponse)
-    cluster.wait(lambda: "more work than it can do" in str(cluster.admin.GetSystemStatus(status)))
-    assert "too busy" in reports[0]
+    cluster.wait(lambda: "overloaded" in {one.kind for one in cluster.admin.GetSystemStatus(status).concerns})
+    assert "is overloaded" in reports[0]
     made = sum(change.exception(CALL_S) is None for change in changes)
     assert cluster.rows("SELECT count(*) FROM entry WHERE parent_id IS NOT NULL") == [(made,)]
     metrics = http.get(f"http://{HOST}:{metrics_port}/metrics", timeout=CALL_S).text

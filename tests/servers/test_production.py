@@ -134,13 +134,13 @@ def test_each_step_takes_its_line_off_the_checklist(site, run, problems):
 
 
 def test_the_public_address_is_tried_from_outside(site, problems):
-    assert "not trusted" in problems(site, tls_ca_file="")["tls"]
+    assert "untrusted certificate" in problems(site, tls_ca_file="")["tls"]
     assert "rate limit" in problems(site, gateway_behind_proxy=False)["tls"]
     with SandboxServer() as sandbox:
         campay = sandbox.variables()
-        assert "checks signatures" in problems(site, status="ok", **campay)["webhook"]
+        assert "verifies signatures" in problems(site, status="ok", **campay)["webhook"]
         found = problems(site, f"--production --webhook {site.url}/", **campay)
-    assert "answers with 200" in found["webhook"]
+    assert "returned 200" in found["webhook"]
     assert "sandbox mode" in found["payments"]
 
 
@@ -153,7 +153,7 @@ def test_a_page_port_of_another_program_is_found(site, problems):
 
 def test_the_checklist_ends_with_what_is_left_and_creates_nothing(run, postgres_database, tmp_path):
     code, out = run("doctor --production", **postgres_database.environment)
-    left = [tuple(line.split()[:2]) for line in out.partition("Left to do:\n")[2].splitlines()]
+    left = [tuple(line.split()[:2]) for line in out.partition("Still to do:\n")[2].splitlines()]
     assert code == 1
     assert {("must", "tls"), ("must", "monitoring"), ("must", "cluster"), ("should", "replica")} <= {*left}
     assert left == sorted(left, key=lambda line: line[0])
@@ -193,8 +193,8 @@ def home_nodes(**sizes):
         ({"a1": 99}, "note", "one copy"),
         ({"a1": 99, "a2": 99}, "note", "no spare node"),
         ({"a1": 99, "a2": 99, "box": 10}, "ok", "without a1 and a2"),
-        ({"a1": 99, "a2": 99, "box": 9}, "wrong", "would not fit"),
-        ({"a1": 9, "a2": 9, "a3": 9}, "wrong", "would not fit"),
+        ({"a1": 99, "a2": 99, "box": 9}, "wrong", "no room for"),
+        ({"a1": 9, "a2": 9, "a3": 9}, "wrong", "no room for"),
     ],
 )
 def test_a_drive_with_accepted_copies_needs_no_spare_node_but_space(sizes, status, words):

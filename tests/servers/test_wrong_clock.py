@@ -54,12 +54,14 @@ def test_a_clock_that_was_ahead_destroys_nothing_and_holds_nothing_back(
     wait_rounds(cluster, 3)
     assert cluster.rows(trash) == [("trashed",)]
     cluster.wait(lambda: not admin_json(cluster, "clock")["confirmed"])
-    assert "! The time is unconfirmed" in admin(cluster, "--status")
+    assert "! Expired items aren't being deleted" in admin(cluster, "--status")
     recent = admin(cluster, "--events", "--since", "1h")
-    assert "jumped 35 days ahead" in recent
-    assert "enrolled" not in recent
+    assert "jumped forward 35 days" in recent
+    assert "signed up" not in recent
     settings = config.load(environment=cluster.environment(data_folder=cluster.data), folder=cluster.logs)
-    assert any(one.status == "wrong" and "jumped 35 days" in one.words for one in checks_database.look(settings))
+    assert any(
+        one.status == "wrong" and "jumped forward 35 days" in one.words for one in checks_database.look(settings)
+    )
 
     again = cluster.login(alice.email)
     SessionStore(config_folder()).remember(cluster.address, SignIn(again.email, again.token))

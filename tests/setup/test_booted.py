@@ -51,14 +51,14 @@ def test_acknowledged_files_outlive_upgrades_and_power_cuts(booted_world):
 
         # An upgrade needs no mail server.
         server.host.inside.sh("nft -f -", REFUSE_PORT.format(port=booted_world.mail.port))
-        assert "earlier settings" not in server.sh("sudo /opt/venv/cloudgrpc upgrade --yes")
+        assert "previous settings" not in server.sh("sudo /opt/venv/cloudgrpc upgrade --yes")
         assert server.sh("systemctl show -p OOMPolicy cloudgrpc-gateway") == "OOMPolicy=continue\n"
         server.sh("systemctl kill -s KILL caddy")
         drive.wait(drive.put)
         assert versions(drive) == [__version__] * 3
 
         server.sh(f"cloudgrpc setup node --yes; mv {server.pack('9.0')} /opt/cloudgrpc/current/offered")
-        assert "1 of 1 nodes run 9.0" in server.sh("cloudgrpc admin node upgrade node2 --yes --wait")
+        assert "Nodes running 9.0: 1 of 1" in server.sh("cloudgrpc admin node upgrade node2 --yes --wait")
         drive.wait(drive.put)
         server.power_cut()
 
@@ -96,7 +96,7 @@ def test_a_drive_on_postgresql_with_two_gateways_moves_with_every_file(booted_wo
         world.names[DOMAIN] = new.host
         world.publish_names()
         command = re.search(r"cloudgrpc setup --recover .*", steps)[0]
-        assert "The drive has moved here" in new.sh(f"sudo {command} --yes {ACME}")
+        assert "The move to this server is complete" in new.sh(f"sudo {command} --yes {ACME}")
         drive.server = new
         old.sh("cloudgrpc uninstall --yes")
         world.burn(old)

@@ -81,13 +81,13 @@ def add_a_box_at_a_relatives(home):
     """Name the router, forward the ports that `setup` lists, and run the printed line on the box."""
     server, world = home.server, home.world
     closing_words = server.sh(f"cloudgrpc setup --address-for-boxes {ROUTER_NAME} --yes")
-    for port in re.search(r"TCP ports ([\d, ]+) of", closing_words)[1].split(", "):
+    for port in re.search(r"TCP ports ([\d, ]+)\.", closing_words)[1].split(", "):
         server.host.forward_port(int(port), int(port))
     world.names[ROUTER_NAME] = server.host
     box = home.box()
     # The archive stands for the one that she has downloaded, which `setup` offers to boxes.
     server.sh(f"mv {server.pack(__version__)} /opt/cloudgrpc/current/offered")
-    assert "aunt runs" in box.sh(home.invite("aunt", "--line"))
+    assert "aunt is running" in box.sh(home.invite("aunt", "--line"))
     # The relative pulls the plug at once, to put the box on its shelf.
     box.power_cut()
 
@@ -144,7 +144,7 @@ def test_the_nightly_export_fills_only_its_own_disk(booted_world):
     server.sh("cloudgrpc export by-hand --yes")
     assert server.sh("find by-hand -name first -printf %u") == "marie"
 
-    assert "disk of its own" in server.sh(f"cloudgrpc setup --export-to {FIRST_DISK}/copy --yes || true")
+    assert "isn't on a separate disk" in server.sh(f"cloudgrpc setup --export-to {FIRST_DISK}/copy --yes || true")
     server.sh(f"cloudgrpc setup --export-to '{copy}' --yes")
     record = "cat /var/lib/cloudgrpc/cloudgrpc-data/nightly-export.json"
     at_first = server.sh(record)

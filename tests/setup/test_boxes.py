@@ -69,12 +69,12 @@ def test_a_drive_installed_by_pip_gives_a_raspberry_pi_its_program_and_upgrades(
     server.sh(f"{PIP}; python3 -m venv /opt/cloudgrpc; /opt/cloudgrpc/bin/pip install {name}; rm {name}")
     ending = server.sh(f"/opt/cloudgrpc/bin/cloudgrpc setup {drive.world.setup_flags(server)} {QUICK}")
     pi.sh(f"{PIP}; cat > /usr/local/bin/uname; chmod 755 /usr/local/bin/uname", "#!/bin/sh\necho aarch64\n")
-    assert "node1 runs" in pi.sh(re.search(r"wget .*--yes", ending)[0])
+    assert "node1 is running" in pi.sh(re.search(r"wget .*--yes", ending)[0])
     drive.wait_for_node("node1", version=__version__, upgrade="allowed")
 
     offer(server, "9.0")
     server.put(f"{OFFERED}/cloudgrpc-9.0-py3-none-any.whl", wheel("9.0"))
-    assert "1 of 1 nodes run 9.0" in upgrade(drive, "--wait")
+    assert "Nodes running 9.0: 1 of 1" in upgrade(drive, "--wait")
 
 
 @pytest.mark.release
@@ -86,16 +86,16 @@ def test_boxes_behind_nat_are_upgraded_in_turn_and_go_back_from_every_failure(dr
 
     # None of these uses the code up.
     assert "did NOT match" in home.sh(re.sub(r"[0-9a-f]{64}", "0" * 64, line), exit_code=1)
-    assert "cannot reach /srv/pi/disk" in home.sh(
+    assert "can't access /srv/pi/disk" in home.sh(
         f"mkdir -m 750 pi pi/disk; {line} --folder /srv/pi/disk", exit_code=15
     )
     code = re.search(r"join1-\S+", line)[0]
     assert join_code.decoded(code).cluster_place == (DOMAIN, 50052)
     closed = join_code.encoded(msgspec.structs.replace(join_code.decoded(code), cluster_place=(DOMAIN, 50059)))
-    assert "cannot reach port 50059" in home.sh(line.replace(code, closed), exit_code=15)
+    assert f"can't reach {DOMAIN} on port 50059" in home.sh(line.replace(code, closed), exit_code=15)
     home.sh(f"test ! -e {HOME}")
-    assert "home runs" in home.sh(line)
-    assert "shop runs" in shop.sh(drive.invite("shop", "--line"))
+    assert "home is running" in home.sh(line)
+    assert "shop is running" in shop.sh(drive.invite("shop", "--line"))
 
     server.sh("cloudgrpc admin user add alice@example.org Alice --yes")
     key = server.sh("cloudgrpc admin access-key add alice@example.org phone 2>/dev/null").strip()
@@ -105,8 +105,8 @@ def test_boxes_behind_nat_are_upgraded_in_turn_and_go_back_from_every_failure(dr
     home.sh(f"mkdir -p {HOME}/upgrades; mount -t tmpfs -o size=1m tmpfs {HOME}/upgrades")
     offer(server, "9.0", AS_A_NODE + "print('no such library', file=sys.stderr); sys.exit(15)")
     words = upgrade(drive, "--wait", exit_code=1)
-    assert re.search(r"home .* failed: it needs 600 MB free", words)
-    assert re.search(r"shop .* failed: .* exit code 15: no such library", words)
+    assert re.search(r"home .* failed: 600 MB of free space is required", words)
+    assert re.search(r"shop .* failed: .* exited with code 15: no such library", words)
     home.sh(f"umount -l {HOME}/upgrades; chown cloudgrpc {HOME}/upgrades")
 
     offer(server, "9.1", AS_A_NODE + "import time; open('hangs', 'w'); time.sleep(3000)")
@@ -120,16 +120,18 @@ def test_boxes_behind_nat_are_upgraded_in_turn_and_go_back_from_every_failure(dr
     home.sh(
         "kill -9 -$(cat /run/cloudgrpc-node@home.service.pid); sleep 1; systemctl restart cloudgrpc-node@home.service"
     )
-    drive.wait_for_node("home", version=__version__, upgrade="failed", upgrade_reason="it restarted during the trial")
+    drive.wait_for_node(
+        "home", version=__version__, upgrade="failed", upgrade_reason="it restarted while the upgrade was being tested"
+    )
     drive.wait_for_node("shop", version=__version__, upgrade="failed")
-    assert "did not reach the gateway" in drive.nodes()["shop"]["upgrade_reason"]
+    assert "didn't reach the gateway" in drive.nodes()["shop"]["upgrade_reason"]
     shop.sh("cloudgrpc setup node --yes --upgrades no --set cluster.heartbeat_s=5 --set cluster.offline_after_s=15")
     drive.wait_for_node("shop", upgrade="refused")
 
     offer(server, "9.2", "open('/dev/shm/ran-as-%d' % os.geteuid(), 'a').close()")
     words = upgrade(drive, "--wait")
-    assert "1 of 2 nodes run 9.2" in words
-    assert re.search(r"shop .*: its holder refuses", words)
+    assert "Nodes running 9.2: 1 of 2" in words
+    assert re.search(r"shop .*: its owner doesn't allow upgrades", words)
     assert __version__ in home.sh(
         "cloudgrpc --version; cloudgrpc doctor >/dev/null || true; test ! -e /dev/shm/ran-as-0"
     )

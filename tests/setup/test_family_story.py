@@ -128,8 +128,8 @@ def come_back_after_five_weeks_with_a_new_laptop(family):
 
     def enter_code(laptop):
         laptop.page.goto("/")
-        laptop.field("E-mail address or user name").fill(OPERATOR)
-        laptop.press("Enter a link or its code")
+        laptop.field("Email address or username").fill(OPERATOR)
+        laptop.press("Enter a link or code")
         laptop.field("Code").fill(code)
         laptop.press("Open my files")
         laptop.link("photo-0.jpg").wait_for()
@@ -147,7 +147,7 @@ def stay_off_for_a_year_with_a_box(family):
         family.home.forward_port(port, port)
     server.sh(f"sudo cloudgrpc setup --yes --address-for-boxes {ROUTER_NAME}")
     line = server.sh("sudo cloudgrpc certs invite aunt --line 2>/dev/null")
-    assert "aunt runs" in box.sh(f"cd {LOGIN_HOME}; {line}")
+    assert "aunt is running" in box.sh(f"cd {LOGIN_HOME}; {line}")
     family.wait_until_well(node_count=3)
 
     # Neither machine may renew a certificate while only one of them is a year ahead.
@@ -197,14 +197,14 @@ def replace_a_dead_disk_by_a_larger(family):
 
 def add_a_third_disk(family):
     family.server.add_disks(THIRD_DISK, size_gb=2 * DISK_GB)
-    family.type("sudo cloudgrpc setup", {"Further disks": THIRD_DISK})
+    family.type("sudo cloudgrpc setup", {"Additional disks": THIRD_DISK})
     family.wait_until_well(node_count=3)
     family.wait(lambda: quotas(family)["lea"] > 7 * GB)
 
 
 def upgrade_for_a_mended_library_while_the_disk_fills(family):
     server = family.server
-    assert "installed already" in family.type(UPGRADE)
+    assert "already installed" in family.type(UPGRADE)
     server.sh(MEND_SQLITE)
     assert "libsqlite3" in server.sh("sudo cloudgrpc doctor || true")
 
@@ -214,11 +214,11 @@ def upgrade_for_a_mended_library_while_the_disk_fills(family):
     family.wait(lambda: "cloudgrpc-upgrade" not in server.sh("ls /etc/systemd/system"))
     assert server.sh("readlink /opt/cloudgrpc/current") == earlier
     status = server.sh("sudo cloudgrpc admin --status || true")
-    assert "disk of /var/lib/cloudgrpc" in status, status
+    assert "disk that contains /var/lib/cloudgrpc" in status, status
     server.sh("rm /srv/filler*")
     family.check_photos()
 
-    assert "Every service of this machine runs" in family.type(UPGRADE)
+    assert "All services on this machine are running" in family.type(UPGRADE)
     assert "libsqlite3" not in server.sh("sudo cloudgrpc doctor || true")
 
 
@@ -233,7 +233,7 @@ def recover_from_two_disks_and_the_sheet(family, code):
     family.server.take_disks(old)
     family.server.sh(SKIP_FFMPEG)
     line = f"sudo {DISKS[0]}/cloudgrpc-program/cloudgrpc setup --recover"
-    family.type(line, {"Recovery code": code.lower().replace("  ", " ")})
+    family.type(line, {"code from your recovery sheet": code.lower().replace("  ", " ")})
     family.check_photos()
     family.store_photo()
 

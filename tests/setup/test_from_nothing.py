@@ -29,30 +29,30 @@ def answer_questions(world, server):
     words = server.command(f"sudo cloudgrpc setup {ACME} {QUICK}")
     with closing(pexpect.spawn(words[0], words[1:], encoding="utf-8", timeout=300, dimensions=(50, 400))) as screen:
         for question, answer in [
-            ("Do you sell storage", "yes"),
-            ("Host name of the drive", "typo.example.org"),
-            ("has no address yet", f"https://{DOMAIN}/"),
-            ("Name of the drive", 'Le "Grenier" à Kribi'),
-            ("Your e-mail address", OPERATOR),
-            ("Country in which you sell", ""),
+            ("Do you want to sell storage", "yes"),
+            ("Server domain", "typo.example.org"),
+            ("doesn't resolve to an IP address yet", f"https://{DOMAIN}/"),
+            ("Site name", 'Le "Grenier" à Kribi'),
+            ("Your email address", OPERATOR),
+            ("Country you sell in", ""),
             (r"Currency.*\[XAF\]", ""),
             ("Time zone", ""),
             ("Mail server", f"127.0.0.1:{world.mail.port}"),
-            ("User on", USER),
+            ("Username for", USER),
             ("Password", "wrong"),
             (rf"Sender address.*\[{USER}\]", ""),
-            ("no mail could be sent: signing in", ""),
-            ("User on", ""),
+            ("couldn't send email: signing in", ""),
+            ("Username for", ""),
             ("Password", PASSWORD),
             ("Sender address", ""),
-            ("The code in it", None),
-            ("Mails a day", "280"),
-            ("Webhook that", ""),
-            ("Address of a watcher", ""),
+            ("subject line", None),
+            ("Maximum emails per day", "280"),
+            ("Webhook URL", ""),
+            ("URL of a monitoring service", ""),
             ("Campay", ""),
-            ("Countries of your servers", ""),
+            ("Countries where your servers", ""),
             ("PostgreSQL", ""),
-            (f"serve it at https://{DOMAIN}.*Go on", "y"),
+            (f"available at https://{DOMAIN}.*Continue", "y"),
         ]:
             screen.expect(question)
             screen.sendline(world.mail.received[0].code if answer is None else answer)
@@ -90,15 +90,15 @@ def test_a_drive_is_set_up_tells_of_a_dead_node_and_outlives_its_server(world):
     assert "copied: 1 of 1" in server.sh("cloudgrpc admin import old --to alice@example.org --yes")
 
     before = server.sh("cat /run/starts; sha256sum /var/lib/cloudgrpc/cloudgrpc-data/*/*.key")
-    assert "No file needs a change" in server.sh("cloudgrpc setup --yes")
+    assert "No files need to be changed" in server.sh("cloudgrpc setup --yes")
     assert server.sh("cat /run/starts; sha256sum /var/lib/cloudgrpc/cloudgrpc-data/*/*.key") == before
 
     boxes[1].sh("systemctl kill cloudgrpc-node@node2.service")
     wait(server, lambda: world.news("New"))
     boxes[1].sh("systemctl start cloudgrpc-node@node2.service")
-    wait(server, lambda: world.news("Over"))
+    wait(server, lambda: world.news("Resolved"))
     server.sh("cloudgrpc admin backups --now")
-    assert (len(world.news("New")), len(world.news("Over"))) == (1, 1)
+    assert (len(world.news("New")), len(world.news("Resolved"))) == (1, 1)
     checks = json.loads(server.sh("cloudgrpc doctor --production --json", exit_code=1))["checks"]
     assert [one["check"] for one in checks if one["standing"] == "wrong"] == ["spare space"]  # for a third node
     assert [one["standing"] for one in checks if one["check"] == "backup"] == ["ok"]
@@ -123,7 +123,7 @@ def test_flags_set_up_postgresql_and_a_wrong_answer_changes_nothing(world):
     server = world.machine(world.rented)
     mail = f"--mail-server 127.0.0.1:{world.mail.port} --mail-user {USER} --mail-password-file password"
     command = f"sudo cloudgrpc setup --yes --domain {DOMAIN} --email {OPERATOR} {mail} {ACME}"
-    assert "no mail could be sent" in server.sh(f"echo wrong > password; {command}", exit_code=15)
+    assert "couldn't send email" in server.sh(f"echo wrong > password; {command}", exit_code=15)
     server.sh("cat > password", PASSWORD)
     assert "127.0.0.1" in server.sh(f"{command} --postgres postgresql://a@127.0.0.1:1/b", exit_code=15)
     details = server.sh(f"{command} --dry-run")
@@ -135,7 +135,7 @@ def test_flags_set_up_postgresql_and_a_wrong_answer_changes_nothing(world):
     assert server.sh("grep -c gateway /run/starts") == f"{gateways.fitting()}\n"
     assert "50052, 50053, 50054 for nodes" in server.sh("cloudgrpc setup --yes --set gateway.processes=3")
     code = server.sh("cloudgrpc certs invite home 2>/dev/null")
-    assert "home runs" in world.machine(world.internet.host(nat=True)).sh("sudo cloudgrpc setup node --yes", code)
+    assert "home is running" in world.machine(world.internet.host(nat=True)).sh("sudo cloudgrpc setup node --yes", code)
     wait(server, lambda: "all 3 gateways" in server.sh("cloudgrpc doctor || true"))  # each has the node's tunnels
     assert "stop cloudgrpc-gateway@3" in server.sh("cloudgrpc setup --yes --set gateway.processes=2")
     server.sh("curl -s 127.0.0.3:9090/healthz", exit_code=7)
@@ -165,7 +165,7 @@ def test_the_manuals_way_by_hand_works_as_written_and_setup_takes_it_over(world)
 
     assert "<html" in world.customer.sh(f"curl -fsS --retry 7 https://{DOMAIN}/")
     code = server.sh("cd /var/lib/cloudgrpc; runuser -u cloudgrpc -- /opt/venv/cloudgrpc certs invite box 2>/dev/null")
-    assert "box runs" in world.customer.sh("mkdir disk; sudo cloudgrpc setup node --yes --folder /srv/disk", code)
+    assert "box is running" in world.customer.sh("mkdir disk; sudo cloudgrpc setup node --yes --folder /srv/disk", code)
     replace_disk = "systemctl stop cloudgrpc-node@box.service; rm -r disk/*"
     world.customer.sh(f"{replace_disk}; cloudgrpc setup node --yes; test -f disk/*/identity.json")
 

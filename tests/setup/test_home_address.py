@@ -71,15 +71,15 @@ def test_setup_fails_until_the_drive_stores_a_file_and_then_outlives_a_new_addre
         # The node starts, but must leave more space free than its disk has.
         failure = server.sh(f"{setup} --set node.disk_reserve_mb=1000000000", exit_code=15)
         assert "the disk at /srv/disk can't store files: Node local1 is full" in failure
-        assert "is running" not in failure
-        assert "setup has not finished" in server.sh("sudo cloudgrpc doctor", exit_code=1)
+        assert "is running at" not in failure
+        assert "setup run hasn't finished" in server.sh("sudo cloudgrpc doctor", exit_code=1)
         assert "can't store files" in server.sh(setup, exit_code=15)
         assert "stored and read back" in server.sh(f"{setup} --set node.disk_reserve_mb=1")
-        assert "setup has not finished" not in server.sh("sudo cloudgrpc doctor || true")
+        assert "setup run hasn't finished" not in server.sh("sudo cloudgrpc doctor || true")
 
         # The only disk is replaced, so there is nothing to copy to the new one.
         server.sh("systemctl stop cloudgrpc-node@local1.service; rm -r disk/node_storage_local1")
-        assert "no other disk in this machine has your earlier files" in server.sh(setup)
+        assert "no other disk in this machine has your existing files" in server.sh(setup)
 
         # This join code names the address on the home network.
         code = server.sh("sudo cloudgrpc certs invite local1 2>/dev/null")

@@ -101,7 +101,7 @@ def test_only_an_address_of_a_private_network_gets_plain_http(typed, url):
 
 @pytest.mark.parametrize("typed", ["http://drive.example.org", "http://8.8.8.8"])
 def test_plain_http_on_the_internet_is_refused(typed):
-    with pytest.raises(SetupFailed, match="not on a home network"):
+    with pytest.raises(SetupFailed, match="isn't on a home network"):
         address.home_url(typed)
 
 
@@ -140,10 +140,10 @@ def test_a_private_name_keeps_https_on_a_drive_that_sells_or_has_it_already(sell
 
 
 def test_a_tunnel_without_its_name_is_refused():
-    with pytest.raises(SetupFailed, match="--tunnel needs --domain"):
+    with pytest.raises(SetupFailed, match="--tunnel requires --domain"):
         after_address("[site]\nsells = false\n", domain="nas.local", tunnel="yes")
 
 
 def test_a_drive_that_sells_is_refused_the_home_network():
-    with pytest.raises(SetupFailed, match="needs a public name"):
+    with pytest.raises(SetupFailed, match="requires a public domain"):
         after_address("", domain="192.168.1.20")

@@ -88,5 +88,5 @@ def test_disk_at_another_nodes_folder_is_not_taken_for_a_new_one(tmp_path, mount
         (tmp_path / name).mkdir(parents=True)
         (tmp_path / name / "identity.json").touch()
     stores = [tmp_path / "disk1/node_storage_local1", tmp_path / "disk2/node_storage_local2"]
-    with pytest.raises(SetupFailed, match=r"the disk at .* belongs at") if is_swapped else nullcontext():
+    with pytest.raises(SetupFailed, match=r"the disk at .* should be mounted at") if is_swapped else nullcontext():
         local_nodes.check_not_swapped(stores)

@@ -47,7 +47,7 @@ def rent(tmp_path):
 def test_a_blocked_port_is_named_and_an_open_one_is_used(rent, port, security):
     server, relay, _ = rent(port, security)
     shown = server.sh(f"{BY_FLAGS} {USER} --mails-per-day 280")
-    assert "cannot be reached on port 465" in shown
+    assert f"Can't reach {RELAY} on port 465" in shown
     assert f"[mail] port = {port}" in shown
     assert f"[mail] security = {json.dumps(security)}" in shown
     assert "[limits] codes_per_day = 280" in shown
@@ -57,9 +57,9 @@ def test_a_blocked_port_is_named_and_an_open_one_is_used(rent, port, security):
 def test_a_relays_login_is_no_sender_and_silent_ports_are_all_named(rent):
     server, _, far = rent(465, "ssl")
     assert "--mail-sender" in server.sh(f"{BY_FLAGS} 7a1b@smtp-brevo.com", exit_code=15)
-    assert "above 0" in server.sh(f"{BY_FLAGS} {USER} --mails-per-day 0", exit_code=15)
+    assert "greater than 0" in server.sh(f"{BY_FLAGS} {USER} --mails-per-day 0", exit_code=15)
     far.close_inbound()
-    assert "ports 465, 587, 2525, 2465, 2587; ask your hosting company" in server.sh(f"{BY_FLAGS} {USER}", exit_code=15)
+    assert "ports 465, 587, 2525, 2465, 2587; ask your hosting" in server.sh(f"{BY_FLAGS} {USER}", exit_code=15)
 
 
 def test_setup_goes_on_only_with_the_code_of_the_last_test_mail(rent):
@@ -68,22 +68,22 @@ def test_setup_goes_on_only_with_the_code_of_the_last_test_mail(rent):
     with closing(pexpect.spawn(words[0], words[1:], encoding="utf-8", timeout=100, dimensions=(50, 400))) as screen:
         for question, answer in [
             ("Sender address", ""),
-            ("The code in it", "-"),
-            ("accepted but lost.*Mail server", ""),
-            ("User on", ""),
+            ("subject line", "-"),
+            ("accepted but not delivered.*Mail server", ""),
+            ("Username for", ""),
             ("Password", ""),
             ("Sender address", "drive@example.org"),
-            ("The code in it", ""),
-            ("not the code.*The code in it", None),
-            (r"Mails a day.*\[450\]", "280"),
-            ("Webhook that", ""),
-            ("Address of a watcher", ""),
+            ("subject line", ""),
+            ("code doesn't match.*subject line", None),
+            (r"Maximum emails per day.*\[450\]", "280"),
+            ("Webhook URL", ""),
+            ("URL of a monitoring service", ""),
             ("Campay", ""),
-            ("Countries of your servers", "Cameroun"),
+            ("Countries where your servers", "Cameroun"),
             ("legal name", "Ndi SARL"),
             ("postal address", "BP 7, Kribi"),
             ("address for customers", "no address"),
-            (r"contact_email.*Countries of your servers.*\[Cameroun\]", ""),
+            (r"contact_email.*Countries where your servers.*\[Cameroun\]", ""),
             ("legal name", ""),
             ("postal address", ""),
             ("address for customers", "aide@example.org"),
@@ -134,7 +134,7 @@ def test_broken_mail_only_warns_while_its_settings_stay_as_they_are(rent, fault)
     shown = server.sh(f"{SETUP} --yes")
     assert "Warning: " in shown
     assert "This will" in shown
-    assert "cannot go on" in server.sh(f"{SETUP} --yes --set mail.password=mistyped", exit_code=15)
+    assert "Setup can't continue" in server.sh(f"{SETUP} --yes --set mail.password=mistyped", exit_code=15)
 
 
 def test_the_webhook_and_the_watcher_are_tried_and_their_addresses_stay_hidden(rent):

@@ -62,7 +62,7 @@ class Household(Family):
         for device, folder in zip(("/dev/sdb", "/dev/sdc"), folders, strict=False):
             self.server.connect_disk(device, self.disks[folder])
             self.server.sh(re.sub(r"/dev/sd[XY]", device, next(line for line in mounting if folder in line)))
-        return self.converse(command, {"Recovery code": self.code} | (answers or {}))
+        return self.converse(command, {"code from your recovery sheet": self.code} | (answers or {}))
 
     def mounts_at_boot(self, folder):
         """Return whether /etc/fstab is valid, and names the disk that is at this folder. A container ignores it."""
@@ -105,7 +105,7 @@ def set_up(family):
     lines = [line for line in shown.rstrip().split("\n") if BLACK_ON_WHITE not in line]
     print(f"The first setup has shown {len(lines)} lines.")
     assert len(lines) <= MAX_FIRST_LINES
-    assert len(re.search(r"(?s)This will.*?\n(.*?)Go on", shown)[1].splitlines()) <= MAX_PLAN_LINES
+    assert len(re.search(r"(?s)This will.*?\n(.*?)Continue\?", shown)[1].splitlines()) <= MAX_PLAN_LINES
     assert len(questions) == 5
     assert manual_text("setup --recover").splitlines()[-1] in shown, "the sheet names the program on the disk"
     family.code = re.search(sheet.CODE, shown)[0].lower().replace("  ", " ")
@@ -122,7 +122,7 @@ def replace_dead_disk(family):
     family.prepare_disk("/dev/sdd", DISK2)
     questions, shown = family.converse("sudo cloudgrpc setup")
     assert len(questions) == 1
-    assert f"The new disk at {DISK2} works" in shown
+    assert f"The new disk at {DISK2} is working" in shown
     family.check_two_copies()
 
 
@@ -184,7 +184,7 @@ def recover_with_a_damaged_inode(family):
 
     family.server.sh(manual_text("umount --lazy"))
     family.prepare_disk("/dev/sdd", DISK2)
-    assert "nightly copy" not in family.type("sudo cloudgrpc setup")
+    assert "nightly export" not in family.type("sudo cloudgrpc setup")
     family.check_two_copies()
 
 
@@ -193,9 +193,9 @@ def recover_from_one_disk(family):
     family.server.connect_disk("/dev/sde", family.disks[PASSPORT])
     # This stands for a Debian with a desktop, which can mount NTFS before `setup` has run.
     family.server.sh(f"apt-get -qq update; apt-get -qq install ntfs-3g; mount --mkdir /dev/sde '{PASSPORT}'")
-    questions, shown = family.recover([DISK1], {"lost for good": "y"})
-    assert sum("disk lost for good" in question for question in questions) == 1
-    assert "The drive is back as of" in shown
+    questions, shown = family.recover([DISK1], {"permanently lost": "y"})
+    assert sum("disk permanently lost" in question for question in questions) == 1
+    assert "was restored to its state on" in shown
     assert "ONE copy" in shown
     assert "A test file was stored and read back" in shown
     # The phone still has its access key from before both recoveries.

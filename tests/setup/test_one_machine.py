@@ -61,11 +61,11 @@ def test_five_answers_give_a_drive_that_outlives_a_late_disk_and_a_dead_one(boot
         server,
         f"{QUICK} --set upkeep.repair_delay_s=5",
         [
-            (r"Do you sell storage.*\[no\]", ""),
-            (rf"Address of the drive.*\[{PAGE}\]", ""),
-            ("Your e-mail address", OPERATOR),
-            (rf"Disks for the files.*\[{', '.join(DISKS)}\]", ""),
-            ("Go on", "y"),
+            (r"Do you want to sell storage.*\[no\]", ""),
+            (rf"Server address.*\[{PAGE}\]", ""),
+            ("Email address for your account", OPERATOR),
+            (rf"Disks to store files on.*\[{', '.join(DISKS)}\]", ""),
+            (r"Continue\?", "y"),
         ],
     )
     assert f"running at {PAGE}" in ending
@@ -76,7 +76,7 @@ def test_five_answers_give_a_drive_that_outlives_a_late_disk_and_a_dead_one(boot
     server.sh(f"head -c 9000000 /dev/urandom > photo; {curl} -T photo {PAGE}/dav/photo")
     assert all(server.sh(f"find {disk}/node_storage_* -size +1M") for disk in DISKS)
     starts = server.sh("systemctl show -p MainPID 'cloudgrpc-*'")
-    assert "No file needs a change" in server.sh("cloudgrpc setup --yes")
+    assert "No files need to be changed" in server.sh("cloudgrpc setup --yes")
     assert server.sh("systemctl show -p MainPID 'cloudgrpc-*'") == starts
     assert "No problems found" in server.sh("cloudgrpc doctor")
     server.sh("cloudgrpc admin backups --now; cloudgrpc admin backup /tmp/backup")
@@ -85,7 +85,7 @@ def test_five_answers_give_a_drive_that_outlives_a_late_disk_and_a_dead_one(boot
     late = server.unplug_disk(DISKS[0])
     server.reboot()
     wait(server, lambda: "waiting for the disk" in server.sh("journalctl -b -u cloudgrpc-node@local1"))
-    assert "local1 waits for its disk" in server.sh("cloudgrpc setup --yes")
+    assert "local1 is waiting for its disk" in server.sh("cloudgrpc setup --yes")
     assert not server.sh(f"ls -A {DISKS[0]}")
     server.plug_disk(DISKS[0], late)
     wait(server, lambda: online(server) == ["local1", "local2"])
@@ -98,10 +98,10 @@ def test_five_answers_give_a_drive_that_outlives_a_late_disk_and_a_dead_one(boot
     server.sh(f"cloudgrpc setup --yes --address-for-boxes {home.address}")
     server.sh(f"mv {server.pack('9.0')} /opt/cloudgrpc/current/offered")
     box = booted_world.machine(booted_world.internet.host(nat=True))
-    assert "aunt runs" in box.sh(server.sh("cloudgrpc certs invite aunt --line 2>/dev/null"))
+    assert "aunt is running" in box.sh(server.sh("cloudgrpc certs invite aunt --line 2>/dev/null"))
     assert box.sh(f"curl -so /dev/null -w '%{{http_code}}' http://{home.address}:50050/") == "404"
     server.break_disk(DISKS[1])
-    assert "local2 cannot be written" in server.sh("cloudgrpc doctor", exit_code=1)
+    assert re.search(r"can't write to \S+local2:", server.sh("cloudgrpc doctor", exit_code=1))
     wait(server, lambda: int(box.sh("du -sm /var/lib/cloudgrpc/cloudgrpc-data/node_storage_aunt").split()[0]) >= 12)
     server.sh(f"for name in photo second; do {curl} {PAGE}/dav/$name | cmp - $name; done")
 
@@ -110,19 +110,23 @@ def test_a_setup_that_broke_off_twice_is_finished_by_running_it_again(booted_wor
     server = booted_world.machine(booted_world.internet.host(nat=True))
     server.add_disks(*DISKS)
     disks = ", ".join(DISKS)
-    first = [("Do you sell storage", ""), ("Address of the drive", ""), ("Your e-mail address", OPERATOR)]
-    choice = (rf"Disks for the files.*\[{disks}\]", disks)
+    first = [
+        ("Do you want to sell storage", ""),
+        ("Server address", ""),
+        ("Email address for your account|Your email address", OPERATOR),
+    ]
+    choice = (rf"Disks to store files on.*\[{disks}\]", disks)
 
     # This folder lets the first step after the settings fail.
     obstacle = "/etc/systemd/system/.cloudgrpc-gateway.service.new"
     server.sh(f"mkdir {obstacle}")
-    in_memory = ("Disks for the files", "/dev/shm")
+    in_memory = ("Disks to store files on", "/dev/shm")
     refused = (rf"(?s)in memory.*{choice[0]}", disks)
-    converse(server, QUICK, [*first, in_memory, refused, ("Go on", "y")], fails=True)
+    converse(server, QUICK, [*first, in_memory, refused, (r"Continue\?", "y")], fails=True)
 
     # The second node then joins, but cannot be started.
     server.sh(f"rmdir {obstacle}; systemctl mask cloudgrpc-node@local2")
-    assert "masked" in converse(server, "", [*first, choice, ("Go on", "y")], fails=True)
+    assert "masked" in converse(server, "", [*first, choice, (r"Continue\?", "y")], fails=True)
 
     server.sh("systemctl unmask cloudgrpc-node@local2")
     ending = server.sh(f"cloudgrpc setup --yes --disks {','.join(DISKS)}")
@@ -144,7 +148,7 @@ def test_a_drive_at_home_moves_with_its_disks_and_then_gets_a_tunnel(booted_worl
     assert "#" not in ending.rpartition("is running at")[2]
     curl = add_person(old)
     customer.sh(f"head -c 9000000 /dev/urandom > photo; {curl} -T photo http://{world.rented.address}/dav/photo")
-    assert "Every service" in old.sh(f"cloudgrpc upgrade --yes {old.pack('9.0')}")
+    assert "All services" in old.sh(f"cloudgrpc upgrade --yes {old.pack('9.0')}")
     old.sh("cloudgrpc uninstall --yes; sudo cloudgrpc setup --yes")
     wait(old, lambda: online(old) == ["local1", "local2"])
 
@@ -159,7 +163,7 @@ def test_a_drive_at_home_moves_with_its_disks_and_then_gets_a_tunnel(booted_worl
     new.sh("cloudgrpc admin check; cloudgrpc certs invite later")
 
     ending = new.sh("cloudgrpc setup --yes --domain https://drive.example.net --tunnel yes")
-    assert "deliver to:  http://localhost:80" in ending
+    assert "tunnel or VPN to:  http://localhost:80" in ending
     wait(new, lambda: online(new) == ["local1", "local2"])
     forged = "-H 'X-Forwarded-For: 203.0.113.7'"
     customer.sh(f"{curl} {forged} -X DELETE {page}/dav/again")

@@ -45,7 +45,7 @@ def test_a_recovery_beside_a_running_server_warns_of_later_files_and_stays_read_
     world.publish_names()
     box.sh("systemctl restart cloudgrpc-node@home.service")  # or it would stay for five minutes
     ending = new.sh(f"base64 -d > kit; sudo cloudgrpc setup --recover kit --yes {ACME}", kit)
-    assert "Opening the drive here loses them" in ending
+    assert "those files will be lost" in ending
     keys = new.sh("cloudgrpc admin access-key list alice@example.org")
     assert "phone" in keys
     assert "stolen" not in keys

@@ -36,5 +36,5 @@ def test_a_wrong_answer_is_refused(answers):
 
 
 def test_earlier_prices_are_not_carried_into_another_currency():
-    with pytest.raises(SetupFailed, match="needs new prices"):
+    with pytest.raises(SetupFailed, match="requires new prices"):
         changes(OWN_PRICES, country="KE")

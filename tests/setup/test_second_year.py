@@ -60,7 +60,7 @@ class Year(Drive):
 def fail_to_upgrade(drive):
     server = drive.server
     broken = server.release("broken", flaw=ENDS_AFTER_MIGRATING)
-    assert "runs cloudgrpc 0.3.0 again" in server.sh(f"{broken} upgrade --yes", exit_code=15)
+    assert "rolled back to cloudgrpc 0.3.0" in server.sh(f"{broken} upgrade --yes", exit_code=15)
     drive.wait(lambda: drive.status()["can_write"])  # or the next trial would not check files
     server.power_cut(*drive.interrupt_upgrade())
     drive.wait_for_guard()
@@ -70,7 +70,7 @@ def upgrade_by_hand(drive):
     server = drive.server
     server.sh(f"tar -xzf {server.pack(__version__)} --strip-components=1; ./cloudgrpc upgrade --yes")
     words = server.sh("cloudgrpc admin node upgrade --wait --yes")
-    assert re.search(r"farm2 \(old, \w+\): cannot be upgraded from the server", words)
+    assert re.search(r"farm2 \(old, \w+\): can't be upgraded from the server", words)
     for box in drive.boxes.values():
         box.sh(words.splitlines()[-1])
     drive.wait_for_nodes(version=__version__, upgrade="allowed")
@@ -79,12 +79,12 @@ def upgrade_by_hand(drive):
 def upgrade_from_the_server(drive):
     server = drive.server
     server.sh(f"sudo cloudgrpc upgrade {server.pack(NEXT)} --yes")
-    assert f"4 of 4 nodes run {NEXT}" in server.sh("sudo cloudgrpc admin node upgrade --wait --yes")
+    assert f"Nodes running {NEXT}: 4 of 4" in server.sh("sudo cloudgrpc admin node upgrade --wait --yes")
 
 
 def rename(drive):
     drive.point(drive.world.rented, NEW)
-    assert f"also answers at {DOMAIN}" in drive.server.sh(f"cloudgrpc setup --domain {NEW} --yes")
+    assert f"still available at {DOMAIN}" in drive.server.sh(f"cloudgrpc setup --domain {NEW} --yes")
     drive.wait_for_new_name("home")
     drive.wait_for_new_name("farm")
 
@@ -101,7 +101,7 @@ def move(drive):
     command = f"./{re.search(r'cloudgrpc setup --recover .*', steps)[0]} --yes {ACME}"
     assert "points to another machine" in new.sh(f"{command} --dry-run")
     drive.point(new.host, NEW, DOMAIN)
-    assert "The drive has moved here" in new.sh(command)
+    assert "The move to this server is complete" in new.sh(command)
     old.sh("cloudgrpc uninstall --yes")
     drive.server = new
 

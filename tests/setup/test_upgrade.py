@@ -79,12 +79,12 @@ def test_going_back_to_a_released_drive_names_the_loss_and_keeps_the_keys(world,
     server.sh("cloudgrpc admin access-key end alice@example.org phone --yes")
     later = drive.names() - names
     if engine == "postgres":
-        assert "KEEP it" in server.sh("cloudgrpc move --yes")  # it has nodes
+        assert "KEEP this server" in server.sh("cloudgrpc move --yes")  # it has nodes
         assert "is moving" in server.sh("cloudgrpc upgrade --back --yes", exit_code=15)
         server.sh("cloudgrpc move --cancel --yes")
     said = server.sh("cloudgrpc upgrade --back --yes")
     assert f"uploaded files: {len(later)};" in said
-    assert "ended links, shares and accounts work again" in said
+    assert "disabled links, removed shares and closed accounts will work again" in said
     assert drive.names() == names
     drive.stored = stored
     check(drive, ITS_STATE)
@@ -112,9 +112,11 @@ def test_several_gateways_survive_a_killed_upgrade_and_go_back_without_a_loss_if
     installed("pg_ctlcluster")
     drive = open_drive(world, flags="--postgres local --set gateway.processes=2")
     server = drive.server
-    assert "installed already" in server.sh("cloudgrpc upgrade --yes")
-    assert "no earlier release" in server.sh("cloudgrpc upgrade --back --yes", exit_code=15)
-    assert "cannot be installed" in server.sh("echo > bad.tar.gz; cloudgrpc upgrade bad.tar.gz --yes", exit_code=15)
+    assert "already installed" in server.sh("cloudgrpc upgrade --yes")
+    assert "no previous release" in server.sh("cloudgrpc upgrade --back --yes", exit_code=15)
+    assert "couldn't install the release" in server.sh(
+        "echo > bad.tar.gz; cloudgrpc upgrade bad.tar.gz --yes", exit_code=15
+    )
     first = server.sh("readlink /opt/cloudgrpc/current")
 
     with drive.uploading():
@@ -122,7 +124,7 @@ def test_several_gateways_survive_a_killed_upgrade_and_go_back_without_a_loss_if
         drive.wait_for_guard()
         drive.wait(lambda: drive.status()["can_write"])  # or the next trial would not check files
         said = server.sh(f"cloudgrpc upgrade {server.release('broken', flaw=STORES_NOTHING)} --yes", exit_code=15)
-        assert "does not store a file" in said
+        assert "couldn't store and read back" in said
         assert server.sh("readlink /opt/cloudgrpc/current") == first
 
         server.sh("mkdir next; cp /opt/venv/cloudgrpc next; tar -czf cloudgrpc-9-linux-x.tar.gz next; rm /run/starts")
@@ -149,7 +151,7 @@ def test_a_drive_is_upgraded_on_a_bad_day_and_regains_what_going_back_has_droppe
         drive.customer.sh(f"curl -s -H 'Sec-Fetch-Site: same-origin' {send_code}")
     drive.wait(lambda: drive.status()["can_write"])
 
-    assert "only its page" not in server.sh("sudo /opt/venv/cloudgrpc upgrade --yes")
+    assert "only the web app" not in server.sh("sudo /opt/venv/cloudgrpc upgrade --yes")
     assert server.sh(f"ls {HOME}/before-upgrade").split() == ["0018_bad_days.backup"]
     check(drive, NEW_STATE)
 
@@ -175,12 +177,12 @@ def test_an_upgrade_does_not_go_back_for_a_box_that_has_just_died_or_for_full_no
     next_release = server.release("next")
     server.sh("systemctl disable cloudgrpc-node@two.service")  # or the upgrade would start it again
     server.sh("systemctl kill cloudgrpc-node@two.service")  # the gateway still counts it as online
-    assert "only its page is checked" in server.sh(f"{next_release} upgrade --yes")
+    assert "only the web app will be checked" in server.sh(f"{next_release} upgrade --yes")
 
     server.sh("systemctl enable cloudgrpc-node@two.service; systemctl start cloudgrpc-node@two.service")
     drive.wait(lambda: drive.status()["can_write"])
     server.sh("cloudgrpc admin node limit two 1KB --yes")
-    assert "Every service of this machine runs" in server.sh("cloudgrpc upgrade --back --yes")
+    assert "All services on this machine are running" in server.sh("cloudgrpc upgrade --back --yes")
 
 
 @pytest.mark.release
@@ -192,7 +194,7 @@ def test_an_upgrade_goes_back_on_a_disk_that_root_has_filled_and_names_that_disk
     server.sh(f"{FILL_DISK}; kill -9 {hanging_check}")
     drive.wait(lambda: "is full" in server.sh("cat /run/upgrade.log"))
     said = server.sh("cat /run/upgrade.log")
-    assert f"The disk of {HOME} is full" in said
+    assert f"The disk containing {HOME} is full" in said
     drive.wait_for_guard()
 
     server.sh("rm /srv/disk/filler*; systemctl restart cloudgrpc-gateway.service")
@@ -202,7 +204,7 @@ def test_an_upgrade_goes_back_on_a_disk_that_root_has_filled_and_names_that_disk
     assert not server.sh("find /srv/disk -name '*.reserve'")
 
     server.sh(f"systemctl stop cloudgrpc-gateway.service; {FILL_DISK}")
-    assert f"The disk of {HOME} is full" in server.sh("cloudgrpc admin --status", exit_code=10)
+    assert f"The disk containing {HOME} is full" in server.sh("cloudgrpc admin --status", exit_code=10)
     server.sh("rm /srv/disk/filler*; cloudgrpc setup --yes")
     check(drive, NEW_STATE)
 
@@ -217,7 +219,7 @@ def test_an_uninstalled_drive_comes_back_with_its_files_but_not_with_its_nodes_a
     server.sh("! curl -s 127.0.0.1:9090/healthz; test ! -e /opt/cloudgrpc/releases")
     server.sh(f"sudo cloudgrpc setup node --yes; cloudgrpc upgrade {server.release('next')} --yes")
     assert "gateway" not in server.sh("find /etc/systemd/system"), "a former server may serve as a box"
-    assert "no way back from a migration" in server.sh("sudo /opt/venv/cloudgrpc setup --yes")
+    assert "irreversible if the migration succeeds" in server.sh("sudo /opt/venv/cloudgrpc setup --yes")
     check(drive, NEW_STATE)
 
 
@@ -238,6 +240,8 @@ def test_upgrade_from_0_6_0_repairs_fstab_and_offers_a_recovery_code(world):
     assert r"My\040Passport" in server.sh("sudo /opt/venv/cloudgrpc upgrade --dry-run")
     assert line in server.sh("cat /etc/fstab")
 
-    _, shown = type_at_terminal(server, "sudo /opt/venv/cloudgrpc upgrade", {"Go on": "y", "no recovery code": "y"})
-    assert "The recovery code is confirmed" in shown
+    _, shown = type_at_terminal(
+        server, "sudo /opt/venv/cloudgrpc upgrade", {"Continue?": "y", "don't have a recovery code": "y"}
+    )
+    assert "Recovery code confirmed" in shown
     assert server.sh("findmnt --fstab -no TARGET UUID=1234") == "/media/anna/My Passport\n"

@@ -90,7 +90,7 @@ def test_the_join_line_refuses_a_32_bit_system_on_a_64_bit_kernel(
     put_on_path(tmp_path, "getconf", "echo 32", monkeypatch)
     ran = run_to_end(["sh", str(ROOT / "cloudgrpc/setup/files/box.sh"), "--fetch"], cwd=tmp_path, text=True)
     assert ran.returncode == 1
-    assert ran.stderr.startswith("error: CloudGrpc needs a 64-bit system, and this one has 32 bits.")
+    assert ran.stderr.startswith("error: CloudGrpc needs a 64-bit system, but this one is 32-bit.")
     assert not (tmp_path / "unpacked").exists()
 
 

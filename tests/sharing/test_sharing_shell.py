@@ -72,8 +72,8 @@ def test_a_share_is_told_to_both_with_the_path_to_type(alice: Person, hers: User
         "shares",
         "shares plan",
     )
-    assert f"Shared /our trip/ with {his.email} for reading and writing until 2099-12-31 18:00\nToken " in said
-    assert f"Shared /plan with {his.email} read-only\nToken " in said
+    assert f"Shared /our trip/ with {his.email} (can edit) until 2099-12-31 18:00\nToken " in said
+    assert f"Shared /plan with {his.email} (can view)\nToken " in said
     assert re.search(rf"\n{his.email}  write   2099-12-31 18:00  /our trip/\n", said)
     assert len(re.findall(rf"\n{his.email}  read    -+ +/plan\n", said)) == 2  # in both lists
     said = bob.script("shared", f"ls 'shared:{hers.email}/our trip'", f"stat 'shared:{hers.email}/our trip/map.pdf'")
@@ -117,22 +117,22 @@ def test_who_may_use_a_file_through_the_folders_above_it_is_told(alice: Person, 
     ]
     assert facts[0]["shared_with"][1]["until"] == "2099-12-31T18:00:00.000Z"
     told = alice.here("stat", paths[0])
-    assert f"{his.email} may read\n" in told
-    assert f"{his.email} may read and write, through /{name[0]}\n" in told
-    assert re.search(rf"{his.email} may read, until 2099-12-31 ..:.., through /{name[0]}/trip\n", told)
+    assert f"{his.email} can view\n" in told
+    assert f"{his.email} can edit, inherited from /{name[0]}\n" in told
+    assert re.search(rf"{his.email} can view, until 2099-12-31 ..:.., inherited from /{name[0]}/trip\n", told)
 
 
 def test_a_token_is_opened_by_whom_it_was_given_to_alone(alice: Person, hers: User, bob: Person, his: User) -> None:
     hers.mkdir("trip")
     token = token_in(alice.here("share", his.email, "trip"))
     said = bob.here("shared", "open", token)
-    assert f"It is shared:{hers.email}/trip/, shared with you read-only" in said
+    assert f"shared:{hers.email}/trip/ is shared with you (can view)" in said
     assert json.loads(bob.here("shared", "open", token, "--json"))["path"] == f"shared:{hers.email}/trip"
     alice.here("shared", "open", token, exit_code=Exit.NOT_FOUND)
     for word in ("f" * 32, "no token"):
         told = bob.here("shared", "open", word, exit_code=Exit.NOT_FOUND)
-        assert f"Share {word} does not exist." in told
-        assert "cloudgrpc shell shared (from others)" in told
+        assert f"Share {word} doesn't exist." in told
+        assert "cloudgrpc shell shared (shared with you)" in told
 
 
 def test_a_share_ends_by_its_owner_by_its_token_and_by_its_guest(
@@ -143,14 +143,14 @@ def test_a_share_ends_by_its_owner_by_its_token_and_by_its_guest(
     alice.script_here(*(f"share {his.email} {name}" for name in ("a", "b", "c", "d")))
     tokens = {share["path"]: share["token"] for share in json.loads(alice.here("shares", "--json"))}
     said = alice.script_here(f"unshare {his.email} a", f"unshare {tokens['/b']}")
-    assert f"{his.email} can no longer use /a" in said
+    assert f"Stopped sharing /a with {his.email}" in said
     said = bob.script_here(f"unshare shared:{hers.email}/c", f"unshare {tokens['/d']}", "shared")
     assert f"shared:{hers.email}/c is no longer shared with you." in said
-    assert "Nobody shares anything with you." in said
-    assert "You do not share anything." in alice.here("shares")
+    assert "Nothing is shared with you." in said
+    assert "You aren't sharing anything." in alice.here("shares")
     told = alice.here("unshare", his.email, "a", exit_code=Exit.NOT_FOUND)
-    assert f"/a is not shared with {his.email}." in told
-    assert "List shares with: cloudgrpc shell shares (yours)" in told
+    assert f"/a isn't shared with {his.email}." in told
+    assert "List shares with: cloudgrpc shell shares (shared by you)" in told
     alice.here("unshare", his.email, exit_code=Exit.USAGE)
     alice.here("unshare", his.email, "/", exit_code=Exit.USAGE)
     alice.here("unshare", tokens["/b"], exit_code=Exit.NOT_FOUND)
@@ -168,14 +168,14 @@ def test_a_guest_leaves_only_the_whole_of_what_was_shared(alice: Person, hers: U
 @pytest.mark.parametrize(
     ("words", "exit_code", "told"),
     [
-        (["bob@example.org", "/"], Exit.USAGE, "share the files and folders in it"),
-        (["bob@example.org", "shared:"], Exit.USAGE, "share the files and folders in it"),
-        (["bob@example.org", "missing"], Exit.NOT_FOUND, "does not exist"),
+        (["bob@example.org", "/"], Exit.USAGE, "share the files and folders inside it"),
+        (["bob@example.org", "shared:"], Exit.USAGE, "share the files and folders inside it"),
+        (["bob@example.org", "missing"], Exit.NOT_FOUND, "doesn't exist"),
         (["plan", "bob@example.org"], Exit.BAD_INPUT, "WHO"),
-        (["bob@", "plan"], Exit.BAD_INPUT, "bob@ is not an e-mail address."),
+        (["bob@", "plan"], Exit.BAD_INPUT, "bob@ isn't a valid email address."),
         (["bob\udcff@example.org", "plan"], Exit.BAD_INPUT, "WHO"),
         (["bob@example.org", "plan", "--until", "2020-01-01"], Exit.USAGE, "in the past"),
-        (["bob@example.org", "plan", "--until", "soon"], Exit.USAGE, "write it as 2026-12-31"),
+        (["bob@example.org", "plan", "--until", "soon"], Exit.USAGE, "such as 2026-12-31"),
     ],
 )
 def test_what_cannot_be_shared_is_told_and_nothing_is(
@@ -190,7 +190,7 @@ def test_what_cannot_be_shared_is_told_and_nothing_is(
 def test_who_shares_with_themselves_is_told_in_words(alice: Person, hers: User) -> None:
     hers.upload("plan", b"x")
     assert alice.here("share", hers.email.upper(), "plan", exit_code=Exit.BAD_INPUT).startswith(
-        f"{hers.email.upper()} is your own address.\n"
+        f"{hers.email.upper()} is your own email address.\n"
     )
     assert "share_with_email" not in alice.here("share", "bob@", "plan", exit_code=Exit.BAD_INPUT)
 
@@ -222,7 +222,7 @@ def test_a_reader_may_copy_but_change_nothing_and_not_share_on(
     ):
         bob.here(*words, exit_code=Exit.NOT_ALLOWED)
     told = bob.here("cp", "--replace", f"{trip}/map", f"shared:{hers.email}/alone", exit_code=Exit.USAGE)
-    assert "shared without its folder" in told
+    assert "shared without its parent folder" in told
     assert hers.names(folder) == ["map"]
     assert f"Copied {trip}/ to /mine/ (1 file, 1 folder, 1 B)" in bob.here("cp", "-r", trip, "mine")
     assert his.names(his.ls().folders[0].folder_id) == ["map"]
@@ -251,7 +251,7 @@ def test_a_list_is_shared_with_and_what_is_unclear_fails_the_command(alice: Pers
     hers.mkdir("class")
     alice.here("share", '"Ndi, A." <a@example.org>, b@example.org', "class")
     said = alice.shell("share", "-", "class", said="Eto\tc@example.org\ncarl@gmail\n", exit_code=Exit.BAD_INPUT)
-    assert "No address was found in: carl@gmail" in said
+    assert "No email address found in: carl@gmail" in said
     assert sorted(one.shared_with_email for one in hers.shares()) == [f"{name}@example.org" for name in "abc"]
 
 
@@ -277,10 +277,10 @@ def test_a_member_joins_by_a_link_restores_a_deletion_and_reads_the_history(
 ) -> None:
     hers.upload("map", b"x", folder=hers.mkdir("trip"))
     url, trip = json.loads(alice.here("link", "trip", "--join-write", "--json"))["url"], f"shared:{hers.email}/trip"
-    assert f"{trip}/ for reading and writing" in bob.here("shared", "join", url)
+    assert f"{trip}/ (can edit)" in bob.here("shared", "join", url)
     bob.here("rm", f"{trip}/map")
     bob.here("trash", "rm", "map", exit_code=Exit.NOT_ALLOWED)
-    assert "shared folders stays" in bob.here("trash", "empty")
+    assert "shared folders are still in the trash" in bob.here("trash", "empty")
     assert f"Restored {trip}/map" in bob.here("restore", f"{trip}/map")
     events = json.loads(bob.here("history", trip, "--json"))
     assert [(one["message"], one["by"]) for one in events[1:]] == [
@@ -295,14 +295,14 @@ def test_a_member_joins_by_a_link_restores_a_deletion_and_reads_the_history(
 def test_a_guest_answers_waiting_shares_and_removes_an_ended_one(hers: User, bob: Person, his: User) -> None:
     folder, who = hers.mkdir("trip"), hers.email
     hers.share(folder, his.email)
-    assert f"shared:{who}/trip/\nWaiting for your answer: {who}\n" in bob.script("shared")
-    assert "Nobody shares" in bob.script(f"shared decline {who}", "shared")
-    assert f"is blocked.\n{who}\n" in bob.script(f"shared block {who}", "shared blocked")
+    assert f"shared:{who}/trip/\nPending shares from: {who}\n" in bob.script("shared")
+    assert "Nothing is shared" in bob.script(f"shared decline {who}", "shared")
+    assert f"Blocked {who}.\n{who}\n" in bob.script(f"shared block {who}", "shared blocked")
     token = hers.share(folder, his.email)
-    assert "Waiting" not in bob.script(f"shared unblock {who}", f"shared accept {who}", "shared")
+    assert "Pending" not in bob.script(f"shared unblock {who}", f"shared accept {who}", "shared")
     hers.unshare(token)
     assert f"shared:{who}/trip/" in bob.script("shared ended")
-    assert "keep no ended share" in bob.script(f"unshare shared:{who}/trip", "shared ended")
+    assert "don't have copies of anything" in bob.script(f"unshare shared:{who}/trip", "shared ended")
 
 
 def test_two_shares_of_one_name_are_told_apart(alice: Person, hers: User, bob: Person, his: User) -> None:

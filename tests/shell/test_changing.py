@@ -80,8 +80,8 @@ def test_folders_are_made_where_one_is_and_with_all_on_the_way(alice: Person, he
 def test_a_folder_that_cannot_be_made_keeps_no_other_from_being_made(alice: Person, hers: User) -> None:
     hers.upload("file", b"x")
     said = alice.here("mkdir", "/no/parent", "good", "/file/in-a-file", exit_code=Exit.NOT_FOUND)
-    assert "/no does not exist" in said
-    assert "2 of 3 could not be created." in said
+    assert "/no doesn't exist" in said
+    assert "2 of 3 couldn't be created." in said
     assert alice.here("mkdir", "good", exit_code=Exit.EXISTS).startswith("/good already exists.\n")
     alice.here("mkdir", "-p", "file", exit_code=Exit.USAGE)
     alice.here("mkdir", "-p", "/", "good/", "good/.")
@@ -136,7 +136,7 @@ def test_a_move_replaces_nothing_and_says_what_is_in_the_way(alice: Person, hers
     before = paths(hers)
     for words in (["a", "b"], ["a", "folder"], ["a", "/folder/a"]):
         assert "already exists" in alice.here("mv", *words, exit_code=Exit.EXISTS)
-    assert "a folder is needed" in alice.here("mv", "a", "folder", "b", exit_code=Exit.USAGE)
+    assert "is a file, not a folder" in alice.here("mv", "a", "folder", "b", exit_code=Exit.USAGE)
     alice.here("mv", "a", "b", "missing", exit_code=Exit.NOT_FOUND)
     alice.here("mv", "a", "missing/", exit_code=Exit.NOT_FOUND)
     alice.here("mv", "folder", "folder/inside", exit_code=Exit.NOT_NOW)
@@ -144,7 +144,7 @@ def test_a_move_replaces_nothing_and_says_what_is_in_the_way(alice: Person, hers
     assert paths(hers) == before
     said = alice.here("mv", "missing", "b", "*.none", "folder", exit_code=Exit.NOT_FOUND)
     assert "Moved /b to /folder/b" in said
-    assert "2 of 3 could not be moved." in said
+    assert "2 of 3 couldn't be moved." in said
 
 
 def test_what_is_named_by_its_id_is_moved_by_it(alice: Person, hers: User) -> None:
@@ -217,7 +217,7 @@ def test_a_copy_replaces_a_file_only_when_told_so_and_as_its_next_version(alice:
     hers.upload("a", b"other", folder=folder)
     for target in ("b", "folder", old):
         told = alice.here("cp", "a", target, exit_code=Exit.EXISTS)
-        assert "--replace makes" in told
+        assert "Add --replace" in told
     assert "add -r" in alice.here("cp", "folder", "elsewhere", exit_code=Exit.USAGE)
     alice.here("cp", "-r", "folder", "folder/in-itself", exit_code=Exit.NOT_NOW)
     assert hers.download(old) == b"old"
@@ -244,9 +244,9 @@ def test_files_and_folders_go_to_the_trash_and_the_rest_goes_on(alice: Person, h
     hers.mkdir("empty")
     said = alice.here("rm", "*.tmp", "missing", "full", "empty", "/", exit_code=Exit.NOT_FOUND)
     assert "Moved /a.tmp to the trash\nMoved /b.tmp to the trash\nMoved /empty/ to the trash" in said
-    assert "Folder full is not empty." in said
-    assert "the root folder cannot be" in said
-    assert "3 of 6 could not be deleted." in said
+    assert "folder full isn't empty." in said
+    assert "the root folder can't be" in said
+    assert "3 of 6 couldn't be deleted." in said
     assert "rm -r PATH" in alice.here("rm", "full", exit_code=Exit.NOT_NOW)
     assert paths(hers) == ["/full/", "/full/c", "/keep"]
     alice.script_here("rm -r full", "restore full", "rm --permanent -r full", "delete keep --permanent")
@@ -297,7 +297,7 @@ def test_at_a_prompt_it_is_told_how_to_bring_something_back(alice: Person, hers:
         ("rm plain", "restore /plain"),
     ):
         prompt.give(words)
-        prompt.expect(r"You can restore it until \d{4}-\d\d-\d\d \d\d:\d\d with: (restore [^\r\x1b]+)")
+        prompt.expect(r"To restore it before \d{4}-\d\d-\d\d \d\d:\d\d, run: (restore [^\r\x1b]+)")
         assert isinstance(prompt.match, re.Match)
         assert prompt.match[1] == told
         prompt.give(told)

@@ -77,7 +77,7 @@ def test_ls_takes_the_usual_letters_and_counts_folders(alice: Person) -> None:
 
 def test_an_operator_is_refused_and_creates_nothing(alice: Person, hers: User) -> None:
     for rest in (" && cd a", "&&cd a", "; cd a", " || b", " | less", " > out", " 2>/dev/null", " &"):
-        assert "does not support" in alice.here(said=f"mkdir a{rest}", exit_code=Exit.USAGE)
+        assert "doesn't support" in alice.here(said=f"mkdir a{rest}", exit_code=Exit.USAGE)
     assert not hers.ls().folders
     alice.script_here(r"""mkdir '&&' "a | b" \> R&D a;b ~""")
     assert {each.folder_name for each in hers.ls().folders} == {"&&", "a | b", ">", "R&D", "a;b", "~"}
@@ -89,7 +89,7 @@ def test_the_local_folder_can_be_seen_and_changed(alice: Person, hers: User) -> 
     assert {str(folder), str(alice.folder)} <= set(told.splitlines())
     assert hers.names() == ["new"]
     assert "No such file" in alice.here(said="lcd nowhere", exit_code=Exit.NOT_NOW)
-    assert "with lcd" in alice.here(said="!cd home", exit_code=Exit.USAGE)
+    assert "use lcd" in alice.here(said="!cd home", exit_code=Exit.USAGE)
     assert "exit code 3" in alice.here(said="!exit 3\nrm new", exit_code=Exit.FAILED)
     assert hers.names() == ["new"]
 
@@ -145,7 +145,7 @@ def test_login_enrolls_with_the_same_code_and_the_gateway_is_remembered(person: 
     terminal.expect("not signed in>")
     terminal.sendline(f"login {email}")
     terminal.expect("Code: ")
-    assert "sends no mail" in str(terminal.before)
+    assert "doesn't send email" in str(terminal.before)
     assert "account" not in str(terminal.before)
     terminal.sendline(person.codes(email)[0])
     for name in ("x" * 201, "Ada Ndi"):
@@ -166,7 +166,7 @@ def test_the_last_sign_in_yields_to_settings_and_never_redirects_a_script(person
     # This command names the chosen gateway without calling it.
     assert "127.0.0.1:50051" in sh(person, "gateways forget", Exit.NOT_FOUND, GRPC_SERVER_PORT="50051").stderr
     person.store.remember("127.0.0.1:50051", SignIn("a@example.org", "token"))
-    assert "Forgot 127.0.0.1:50051" in sh(person, "gateways forget").stdout
+    assert "Removed 127.0.0.1:50051" in sh(person, "gateways forget").stdout
 
 
 def test_a_wrong_port_is_not_taken_for_a_missing_sign_in(alice: Person, capsys: pytest.CaptureFixture[str]) -> None:
@@ -174,7 +174,7 @@ def test_a_wrong_port_is_not_taken_for_a_missing_sign_in(alice: Person, capsys: 
         for words in (["ls"], ["login", "a@example.org"]):
             with Gateway(f"{HOST}:{port}") as gateway:
                 Shell(gateway, alice.store).run(words)
-            assert f"No gateway answers at {HOST}:{port}" in capsys.readouterr().err
+            assert f"Can't reach a gateway at {HOST}:{port}" in capsys.readouterr().err
 
 
 def test_a_gateway_that_gave_up_tls_can_be_forgotten(alice: Person, hers: User) -> None:
@@ -183,18 +183,18 @@ def test_a_gateway_that_gave_up_tls_can_be_forgotten(alice: Person, hers: User) 
     listed = json.loads(alice.here("gateways", "--json"))
     assert listed == [{"address": address, "tls": "system", "email": hers.email, "is_last": False}]
     sh(alice, sh(alice, "ls", Exit.NOT_NOW).stderr.partition("run: cloudgrpc ")[2])
-    assert "remembers no gateway" in alice.here("gateways")
+    assert "No gateways are saved" in alice.here("gateways")
     sh(alice, "ls", Exit.NOT_SIGNED_IN)
 
 
 def test_a_disabled_account_is_told_so_without_a_new_code(alice: Person, hers: User) -> None:
     admin(alice.cluster, "user", "disable", hers.email, "--yes")
-    assert "operator disabled this account" in alice.here("ls", exit_code=Exit.NOT_SIGNED_IN)
+    assert "admin disabled this account" in alice.here("ls", exit_code=Exit.NOT_SIGNED_IN)
     terminal = alice.terminal("ls")
-    terminal.expect("Contact the operator")
+    terminal.expect("Contact the admin")
     assert terminal.left() == Exit.NOT_SIGNED_IN
     admin(alice.cluster, "user", "enable", hers.email, "--yes")
-    assert "Sign in with" in alice.here("ls", exit_code=Exit.NOT_SIGNED_IN)
+    assert "To sign in, run" in alice.here("ls", exit_code=Exit.NOT_SIGNED_IN)
 
 
 # Output
@@ -210,7 +210,7 @@ def test_a_disabled_account_is_told_so_without_a_new_code(alice: Person, hers: U
 )
 def test_output_that_cannot_be_written_is_one_plain_error(alice: Person, hers: User, line: str, reason: str) -> None:
     hers.upload("a", bytes(100_000))
-    assert sh(alice, line, Exit.FAILED).stderr.splitlines()[:-1] == [f"The output could not be written: {reason}."]
+    assert sh(alice, line, Exit.FAILED).stderr.splitlines()[:-1] == [f"Couldn't write the output: {reason}."]
 
 
 def test_a_narrow_locale_gets_escapes_that_json_understands(alice: Person, hers: User) -> None:

@@ -188,7 +188,7 @@ def test_text_is_passed_on_wherever_it_is_cut(text: str, length: int) -> None:
 @pytest.mark.parametrize("data", [b"a\x1b[2Jb", b"\xff\xfe", b"a\0b", "\u009b2J".encode()])
 def test_what_could_steer_a_terminal_is_not_passed_on(data: bytes) -> None:
     passed: list[bytes] = []
-    with pytest.raises(UsageWrong, match="not plain text"):
+    with pytest.raises(UsageWrong, match="isn't plain text"):
         passed += checked(iter([b"fine\n", data]), "x")
 
 

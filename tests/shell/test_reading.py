@@ -120,7 +120,7 @@ def test_a_script_keeps_its_current_folder_from_line_to_line(alice: Person) -> N
 
 def test_a_script_that_fails_names_its_line(alice: Person) -> None:
     said = alice.here(said="# look\n\ncd photos\nls nowhere\npwd\n", exit_code=Exit.NOT_FOUND)
-    assert "line 4: /photos/nowhere does not exist." in said
+    assert "line 4: /photos/nowhere doesn't exist." in said
     assert "/photos\n" not in said
     assert "cat.jpg is a file" in alice.here("cd", "/photos/cat.jpg", exit_code=Exit.USAGE)
 
@@ -158,10 +158,10 @@ def test_wildcards_name_what_fits_and_a_name_of_their_very_letters_goes_first(al
     assert "photos/cat.jpg\n" in said
     assert "photos/2026/beach.jpg\n" in said
     assert "grüße\nodd\n" in said
-    assert said.endswith("/many/0001:\nThe folder is empty.\n\n/many/0002:\nThe folder is empty.\n")
+    assert said.endswith("/many/0001:\nThis folder is empty.\n\n/many/0002:\nThis folder is empty.\n")
     drive.alice.upload("[n]otes.txt", b"brackets")
     assert alice.shell("cat", "[n]otes.txt") == "brackets"
-    assert "Nothing matches nothing*." in alice.shell("ls", "nothing*", exit_code=Exit.NOT_FOUND)
+    assert "No files or folders match nothing*." in alice.shell("ls", "nothing*", exit_code=Exit.NOT_FOUND)
 
 
 def test_everything_about_a_thing_is_told_by_path_and_by_id(alice: Person, drive: Drive) -> None:
@@ -174,15 +174,15 @@ def test_everything_about_a_thing_is_told_by_path_and_by_id(alice: Person, drive
         "Checksum +blake3:[0-9a-f]{64}",
     ):
         assert re.search(f"^{line}$", said, re.MULTILINE)
-    assert re.search(rf"^Path +/photos\n(.*\n)*Shared with +{BOB} may read$", said, re.MULTILINE)
-    assert re.search(rf"^Shared with +{BOB} may read, through /photos$", said, re.MULTILINE)
+    assert re.search(rf"^Path +/photos\n(.*\n)*Shared with +{BOB} can view$", said, re.MULTILINE)
+    assert re.search(rf"^Shared with +{BOB} can view, inherited from /photos$", said, re.MULTILINE)
 
 
 def test_what_is_missing_does_not_keep_the_others_from_being_told(alice: Person) -> None:
     said = alice.here("stat", "nowhere", "/notes.txt", exit_code=Exit.NOT_FOUND)
-    assert "/nowhere does not exist." in said
+    assert "/nowhere doesn't exist." in said
     assert "Path         /notes.txt" in said
-    assert "1 of 2 could not be found." in said
+    assert "1 of 2 couldn't be found." in said
 
 
 def test_what_is_shared_is_entered_listed_and_searched_like_ones_own(bob: Person) -> None:
@@ -197,7 +197,7 @@ def test_what_is_shared_is_entered_listed_and_searched_like_ones_own(bob: Person
     assert f"shared:{ALICE}/photos/cat.jpg\nmeow!" in said
     assert "└── beach.jpg" in said
     said = bob.shell("ls", f"shared:{ALICE}/nothing", exit_code=Exit.NOT_FOUND)
-    assert f"shared:{ALICE}/nothing does not exist" in said
+    assert f"shared:{ALICE}/nothing doesn't exist" in said
     bob.shell("ls", "shared:carol@example.org", exit_code=Exit.NOT_FOUND)
 
 
@@ -233,7 +233,7 @@ def test_sums_and_storage_add_up(alice: Person) -> None:
     assert storage["used_bytes"] == sum(storage[part] for part in parts)
     assert storage["version_bytes"] == len("meow")
     assert sum(storage["by_type"].values()) == storage["used_bytes"]
-    assert "older versions" in alice.here("storage")
+    assert "previous versions" in alice.here("storage")
 
 
 def test_history_tells_the_newest_first_and_as_many_as_requested(alice: Person, bob: Person) -> None:
@@ -247,7 +247,7 @@ def test_history_tells_the_newest_first_and_as_many_as_requested(alice: Person, 
 def test_content_is_piped_byte_for_byte_and_kept_from_a_terminal_if_it_is_no_text(alice: Person) -> None:
     assert alice.output("cat", "/photos/2026/beach.jpg", "/notes.txt") == b"\xff" * 5000 + "grüße\n".encode()
     terminal = alice.terminal("cat", "/photos/2026/beach.jpg")
-    terminal.expect("is not plain text")
+    terminal.expect("isn't plain text")
     assert terminal.left() == Exit.USAGE
     terminal = alice.terminal("cat", "/notes.txt")
     terminal.expect("grüße")
@@ -290,10 +290,10 @@ def test_tab_shows_what_can_come_next(alice: Person, bob: Person) -> None:
     screen.wait("cat.jpg")
     screen.type("\x03", "photos>")
     screen.terminal.send("sha\t")
-    screen.wait("List what others share with you.")
+    screen.wait("List items shared with you.")
     screen.type("\x03", "photos>")
     screen.terminal.send("ls -\t")
-    screen.wait("also list all folders below")
+    screen.wait("also list all subfolders")
     screen.type("\x03", "photos>")
     assert screen.terminal.leave() == Exit.OK
 
@@ -301,7 +301,7 @@ def test_tab_shows_what_can_come_next(alice: Person, bob: Person) -> None:
 def test_lines_are_kept_between_runs_in_a_private_file_but_not_what_is_no_command(alice: Person) -> None:
     screen = Screen(alice.terminal())
     screen.wait(f"{ALICE} />")
-    for line, told in (("pwd", "\n/\n"), ("123456", "no command 123456"), (" ls /photos", "2026/")):
+    for line, told in (("pwd", "\n/\n"), ("123456", "Unknown command 123456"), (" ls /photos", "2026/")):
         screen.type(line, line)
         screen.enter(told)
     assert screen.terminal.leave() == Exit.OK
@@ -323,7 +323,7 @@ def test_tab_is_silent_where_the_gateway_is_away(alice: Person) -> None:
         screen.type("ls pho\t", "ls pho")
         screen.type("tos", "ls photos")
         assert len(screen.text.splitlines()) == 3  # the greeting and the prompt; completion printed nothing
-        screen.enter("No gateway answers")
+        screen.enter("Can't reach a gateway")
         assert screen.terminal.leave() == Exit.OK
     finally:
         alice.cluster.start_gateway()

@@ -38,7 +38,7 @@ def alice(shared_cluster: Cluster, tmp_path_factory: pytest.TempPathFactory) -> 
     """A signed-in user. All tests here share her drive, and each uses a folder of its own."""
     person = Person(shared_cluster, tmp_path_factory.mktemp("alice"))
     told = person.sign_in("enroll", EMAIL, "Alice", "Ndi", attempts=2)
-    assert "The code has 6 digits" in told
+    assert "The code must be 6 digits" in told
     assert "Attempts left: 3" in told
     assert f"signed in as {EMAIL}" in told
     return person
@@ -56,20 +56,20 @@ def test_a_session_is_kept_between_runs_in_a_private_file(alice: Person) -> None
 
 
 def test_a_stranger_is_told_how_to_sign_in(stranger: Person) -> None:
-    assert "Sign in with: cloudgrpc shell login" in stranger.shell("ls", exit_code=Exit.NOT_SIGNED_IN)
+    assert "To sign in, run: cloudgrpc shell login" in stranger.shell("ls", exit_code=Exit.NOT_SIGNED_IN)
 
 
 def test_leaving_at_the_code_changes_nothing(stranger: Person) -> None:
     told = stranger.shell("enroll", "leaves@example.org", "Someone", exit_code=Exit.NOT_SIGNED_IN)
-    assert "cancelled before a code was accepted" in told
+    assert "cancelled before a valid code was entered" in told
 
 
 def test_logout_ends_the_session_and_login_remembers_nothing_of_it(stranger: Person) -> None:
     stranger.sign_in("enroll", "bob@example.org", "Bob")
-    assert "bob@example.org is signed out" in stranger.shell("logout")
+    assert "Signed out of bob@example.org" in stranger.shell("logout")
     stranger.shell("whoami", exit_code=Exit.NOT_SIGNED_IN)
     assert "signed in as bob@example.org" in stranger.sign_in("login", "bob@example.org")
-    assert "already enrolled" in stranger_enrolls_again(stranger)
+    assert "already has an account" in stranger_enrolls_again(stranger)
 
 
 def stranger_enrolls_again(person: Person) -> str:
@@ -98,7 +98,7 @@ def test_a_folder_is_uploaded_with_all_it_holds_but_links(alice: Person) -> None
     os.mkfifo(alice.folder / "tree" / "pipe")
     told = alice.script("mkdir trees", "upload -r tree /trees")
     assert "Uploaded 20 files" in told
-    assert "passwd is a link and was skipped" in told
+    assert "passwd is a symlink and was skipped" in told
     assert "pipe is not a regular file and was skipped" in told
     told = alice.script("upload -r tree --to /trees", "ls /trees/tree/inner")
     assert "Uploaded 0 files to /trees; 20 files were already there" in told
@@ -111,7 +111,7 @@ def test_what_cannot_be_uploaded_is_named_and_the_rest_goes_on(alice: Person) ->
     alice.write("partly/bad\nname.txt", b"bad")
     told = alice.shell("upload", "-r", "partly", exit_code=Exit.NOT_NOW)
     assert "Uploaded 1 file" in told
-    assert "name.txt: cannot be uploaded under its name" in told
+    assert "name.txt: can't be uploaded; its name" in told
     assert "1 file or folder is missing" in told
 
 
@@ -130,28 +130,28 @@ def test_a_file_goes_to_the_trash_first_and_then_for_good(alice: Person) -> None
     said = alice.script(
         "mkdir trash", "upload gone.txt trash", "delete trash/gone.txt", "ls trash", "ls trash --deleted"
     )
-    assert said.count("The folder is empty.") == 1
+    assert said.count("This folder is empty.") == 1
     assert "gone.txt  (in the trash)" in said
     alice.shell("delete", "trash/gone.txt", exit_code=Exit.NOT_FOUND)
     file_id = re.findall("/gone.txt .*ID ([0-9a-f]{32})", said)[0]
     said = alice.script(f"delete --permanent {file_id}", "ls trash --deleted", "storage")
     assert "Permanently deleted" in said
-    assert "The folder is empty." in said
+    assert "This folder is empty." in said
     assert "used" in said
 
 
 @pytest.mark.parametrize(
     ("words", "exit_code", "told"),
     [
-        (["frobnicate"], Exit.USAGE, "There is no command frobnicate"),
+        (["frobnicate"], Exit.USAGE, "Unknown command frobnicate"),
         (["upload"], Exit.USAGE, "required: PATH"),
         (["upload", "missing.txt"], Exit.NOT_NOW, "missing.txt: No such file"),
-        (["download", "/missing"], Exit.NOT_FOUND, "/missing does not exist"),
-        (["download", "0" * 32], Exit.NOT_FOUND, "does not exist"),
-        (["mkdir", "/no/parent"], Exit.NOT_FOUND, "/no does not exist"),
+        (["download", "/missing"], Exit.NOT_FOUND, "/missing doesn't exist"),
+        (["download", "0" * 32], Exit.NOT_FOUND, "doesn't exist"),
+        (["mkdir", "/no/parent"], Exit.NOT_FOUND, "/no doesn't exist"),
         (["mkdir", "/.."], Exit.BAD_INPUT, ".."),
         (["delete", "/"], Exit.USAGE, "root folder"),
-        (["shell", "true"], Exit.USAGE, "There is no command shell"),
+        (["shell", "true"], Exit.USAGE, "Unknown command shell"),
     ],
 )
 def test_what_goes_wrong_is_told_in_two_lines_with_its_exit_code(
@@ -163,7 +163,7 @@ def test_what_goes_wrong_is_told_in_two_lines_with_its_exit_code(
 
 
 def test_a_gateway_that_is_not_there_is_told_with_what_to_start(alice: Person) -> None:
-    assert "needs HOST:PORT" in alice.shell("--gateway", "nonsense", "ls", exit_code=Exit.USAGE)
+    assert "must be HOST:PORT" in alice.shell("--gateway", "nonsense", "ls", exit_code=Exit.USAGE)
     assert "demo-cluster" in alice.shell("--gateway", "127.0.0.1:1", "login", "a@b.org", exit_code=Exit.UNAVAILABLE)
 
 
@@ -215,7 +215,7 @@ def test_a_person_at_the_prompt_signs_in_works_and_leaves(stranger: Person) -> N
     terminal = stranger.terminal()
     terminal.expect("not signed in>")
     terminal.sendline("ls /")
-    terminal.expect("Sign in with: login")
+    terminal.expect("To sign in, run: login")
     terminal.sendline('enroll carol@example.org "Carol Che"')
     terminal.expect("Code: ")
     terminal.sendline(stranger.codes()[seen])

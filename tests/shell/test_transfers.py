@@ -89,7 +89,7 @@ def test_ctrl_c_tells_what_is_kept_and_what_to_type_and_that_goes_on(alice: Pers
     assert kept["size"] == len(FILM)
     stored = kept["stored_bytes"]
     assert 0 < stored <= 6 * CHUNK_BYTES
-    assert re.search(r"Interrupted; [\d.]+ MB of film one.bin \(36.0 MB\) is kept until 2\d{3}-", told)
+    assert re.search(r"Interrupted; [\d.]+ MB of film one.bin \(36.0 MB\) will be kept until 2\d{3}-", told)
     assert "Resume with: cloudgrpc shell upload --resume 'film one.bin' /films" in told
     assert "film one.bin" not in alice.here("ls", "/films")
     assert "film one.bin" in alice.here("uploads")
@@ -172,9 +172,9 @@ def test_an_upload_that_broke_off_is_told_of_and_can_be_dropped(alice: Person, l
     (kept,) = unfinished(alice)
     assert "Discarded the upload of broken.bin" in alice.here("uploads", "drop", kept["id"])
     told = alice.here("uploads", "drop", kept["id"], exit_code=Exit.NOT_FOUND)
-    assert "does not exist" in told
+    assert "doesn't exist" in told
     assert told.endswith("with: cloudgrpc shell uploads\n")
-    assert alice.here("uploads") == alice.here("uploads", "drop", "--all") == "You have no unfinished uploads.\n"
+    assert alice.here("uploads") == alice.here("uploads", "drop", "--all") == "You don't have any unfinished uploads.\n"
     alice.here("uploads", "drop", exit_code=Exit.USAGE)
     # The reserved storage is free again at once.
     assert alice.cluster.used_bytes("alice@example.org")[1] == 0
@@ -185,7 +185,7 @@ def test_resuming_what_never_began_says_so(alice: Person, here: Path) -> None:
     (here / "inner" / "small.txt").write_bytes(b"x")
     for command in (["upload", str(here / "inner" / "small.txt")], ["upload", "-r", str(here / "inner")]):
         told = alice.here(*command, "--resume")
-        assert "There was no upload to resume, so the whole file was sent.\n" in told
+        assert "no upload to resume, so the whole file was uploaded" in told
         assert "Uploaded" in told
         told = alice.here(*command, "--resume")
         assert "no upload to resume" not in told
@@ -198,7 +198,7 @@ def test_who_uploads_to_a_folder_that_is_not_there_is_told_how_to_make_it(alice:
     for words in ([str(plan), "/no pe/deeper"], [str(plan), "--to", "/no pe/deeper"]):
         told = alice.here("upload", *words, exit_code=Exit.NOT_FOUND)
         assert "/no pe/deeper" in told.splitlines()[0]
-        assert told.endswith("Create the folder with: cloudgrpc shell mkdir -p '/no pe/deeper'\n")
+        assert told.endswith("cloudgrpc shell mkdir -p '/no pe/deeper'\n")
     for word in ("f" * 32, "shared:nobody@example.org"):
         assert "mkdir" not in alice.here("upload", str(plan), "--to", word, exit_code=Exit.NOT_FOUND)
     alice.script_here("mkdir -p '/no pe/deeper'", f"upload {plan} '/no pe/deeper'")
@@ -223,7 +223,7 @@ def test_resuming_many_leaves_out_what_is_there(alice: Person, line: Line) -> No
     told = alice.shell("--gateway", line.address, "upload", "-r", "--resume", "many", "--to", "/many")
     assert "Uploaded 0 files" in told
     assert "21 files were already there" in told
-    assert "/many/many/film.bin already has this content" in alice.here(
+    assert "/many/many/film.bin already has the same content" in alice.here(
         "upload", "--resume", str(alice.folder / "many" / "film.bin"), "/many/many"
     )
     alice.write("many/inner/3.txt", b"changed")
@@ -242,7 +242,7 @@ def test_a_download_goes_on_after_ctrl_c(alice: Person, user: User, line: Line, 
     alice.cluster.wait(lambda: part.exists() and part.stat().st_size >= 3 * CHUNK_BYTES, what="some of it")
     told = ended(process, line)
     size = part.stat().st_size
-    assert "is kept on this computer" in told
+    assert "saved on this computer" in told
     assert f"Resume with: cloudgrpc shell download /down.bin '{target}'" in told
     line.down.count = 0
     told = alice.shell("--gateway", line.address, "download", "/down.bin", str(target))
@@ -263,7 +263,7 @@ def test_only_some_bytes_come_down(alice: Person, user: User, here: Path) -> Non
     assert alice.output("download", "/range.bin", "--range", f"{start}-", "-") == FILM[start:]
     assert alice.output("download", "/range.bin", "-o", "-") == FILM
     told = alice.here("download", "/range.bin", "--range", f"{len(FILM)}-", "-o", str(here), exit_code=Exit.BAD_INPUT)
-    assert "the file has only" in told
+    assert f"the file is only {len(FILM)} bytes" in told
     alice.here("download", "/range.bin", "--range", "9-5", exit_code=Exit.USAGE)
     assert {path.name for path in here.iterdir()} == {"range.bin.5-14", "tail"}
 
@@ -345,7 +345,7 @@ def test_nothing_comes_down_through_a_link_or_over_a_folder(alice: Person, user:
     (target / "inner").symlink_to(elsewhere)
     (target / "linked.txt").symlink_to(elsewhere / "precious")
     told = alice.here("download", "-r", "/trap", str(target.parent), exit_code=Exit.NOT_NOW)
-    assert "inner: is a link" in told
+    assert "inner: is a symlink" in told
     assert "folder.txt: is a folder" in told
     assert "2 files or folders are missing" in told
     assert (target / "good.txt").read_bytes() == b"good"

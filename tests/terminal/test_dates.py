@@ -52,7 +52,7 @@ def test_a_moment_is_meant_in_the_zone_of_this_computer(word: str, moment: str) 
     "word", ["", "soon", "7", "d", "-1d", "1y", "2026-13-01", "18:00", "99-1-1", "\u0667d", "999999w"]
 )
 def test_what_is_no_moment_is_refused_with_words_that_would_be(word: str) -> None:
-    with pytest.raises(UsageWrong, match="is not a time; write it as 2026-12-31"):
+    with pytest.raises(UsageWrong, match=r"isn't a valid time.* 2026-12-31"):
         end(word, NOW)
 
 
@@ -89,6 +89,6 @@ def test_tomorrow_follows_the_local_day() -> None:
 
 
 def test_a_script_must_say_which_of_two_days_it_means() -> None:
-    with pytest.raises(UsageWrong, match="write '1 February 2027' or '2 January 2027'"):
+    with pytest.raises(UsageWrong, match="'1 February 2027' or '2 January 2027'"):
         end("01/02/2027", NOW)
     assert end("1 February 2027", NOW) == end("01.02.2027", NOW) < end("02/02/2027", NOW)

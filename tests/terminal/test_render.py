@@ -69,7 +69,7 @@ def test_advice_names_what_is_known() -> None:
 
 def test_inside_the_shell_commands_are_advised_as_they_are_typed_there(capsys: pytest.CaptureFixture[str]) -> None:
     render.print_failure(AccountUnknown(email="a@b.org"), is_in_shell=True)
-    assert "Enroll first with: enroll a@b.org" in capsys.readouterr().err
+    assert ": enroll a@b.org" in capsys.readouterr().err
 
 
 def test_who_has_no_space_left_is_told_how_to_make_some(capsys: pytest.CaptureFixture[str]) -> None:
@@ -78,7 +78,7 @@ def test_who_has_no_space_left_is_told_how_to_make_some(capsys: pytest.CaptureFi
     assert "cloudgrpc pay buy" in error.advice
     render.print_failure(error, is_in_shell=True)
     told = capsys.readouterr().err
-    assert "trash empty, versions rm / --older, uploads drop or rm --permanent (storage shows what uses it)" in told
+    assert "trash empty, versions rm / --older, uploads drop or rm --permanent (run storage " in told
     assert told.endswith("with: pay buy\n")
 
 

@@ -19,7 +19,7 @@ def test_english_and_french_spellings_are_one_size(word: str) -> None:
 
 
 def test_a_script_must_say_which_of_two_sizes_it_means() -> None:
-    with pytest.raises(argparse.ArgumentTypeError, match=r"write '1\.5MB' or '1500MB'"):
+    with pytest.raises(argparse.ArgumentTypeError, match=r"'1\.5MB' or '1500MB'"):
         size("1,500 MB")
 
 

@@ -115,7 +115,7 @@ def test_wrong_bytes_of_a_node_are_not_delivered_and_the_node_finds_them(user: U
 
     with connected(user) as (transfers, _):
         cluster.wait(is_found)
-    assert f"failed at chunk {chunk_id}" in cluster.gateway.err.read_text()
+    assert f"failed on chunk {chunk_id}" in cluster.gateway.err.read_text()
 
 
 @pytest.mark.parametrize(

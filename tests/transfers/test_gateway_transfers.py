@@ -355,7 +355,7 @@ def test_a_chunk_that_is_given_up_before_its_first_step_gives_its_space_back(gat
     async def work() -> None:
         def messages() -> Iterator[memoryview]:
             yield from cut(FILM[:CHUNK_BYTES])
-            raise InvalidField(field="metadata", reason="must come only once")
+            raise InvalidField(field="metadata", reason="must be sent only once")
 
         for _ in range(CHUNKS_OF_ONE + 1):
             with pytest.raises(InvalidField):

@@ -62,7 +62,7 @@ def test_a_count_selects_among_three_plural_forms(folder):
 @pytest.mark.parametrize(
     ("translation", "fault"),
     [
-        ("", "is not translated"),
+        ("", "isn't translated"),
         ("Witaj {imie}", "unknown placeholder {imie}"),
         ("Witaj {name:>999}", "unknown placeholder"),
         ("Witaj {name} {name.__class__}", "brace outside"),

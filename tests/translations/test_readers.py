@@ -50,4 +50,4 @@ def test_an_sms_cannot_be_written_in_a_script_that_its_alphabet_lacks():
 def test_terms_template_is_not_changed_by_accident():
     """Follow the instructions in `earlier_terms` before you update this digest."""
     site = SiteSettings(contact_email="a@b.cm", server_countries="X")
-    assert terms.of(site, Config()).version == "34c64b63fd68"
+    assert terms.of(site, Config()).version == "b07676d89727"

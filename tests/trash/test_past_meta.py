@@ -26,14 +26,14 @@ def test_refusals_add_up_the_trash_once_until_the_drive_changes(
     for one in ids:
         database.run(changes.trash, ada, one)
     database.run(auto_free.choose, ada, is_on=is_on)
-    with pytest.raises(QuotaExceeded, match="trash holds 30 B"):
+    with pytest.raises(QuotaExceeded, match="trash is using 30 B"):
         database.begin(ada, "large", 31)
-    with caplog.at_level(logging.DEBUG, "peewee"), pytest.raises(QuotaExceeded, match="trash holds 30 B"):
+    with caplog.at_level(logging.DEBUG, "peewee"), pytest.raises(QuotaExceeded, match="trash is using 30 B"):
         database.begin(ada, "larger", 32)
     assert "SELECT" in caplog.text
     assert 'SUM("t1"."size_bytes")' not in caplog.text
     database.run(trash.restore, ada, ids[0], RestoreTarget(None), LIMITS)
-    with pytest.raises(QuotaExceeded, match="trash holds 29 B"):
+    with pytest.raises(QuotaExceeded, match="trash is using 29 B"):
         database.begin(ada, "fitted before", 30)
 
 

@@ -76,7 +76,7 @@ def test_with_an_ordinary_key_the_refusal_names_the_trash(ada: User) -> None:
     refusal = play(Dav(ada, folder="/restic"))
     assert refusal is not None
     assert refusal.status_code == 507
-    assert re.search(r"The trash holds \d{3}(\.\d)? KB", refusal.text)
+    assert re.search(r"The trash is using \d{3}(\.\d)? KB", refusal.text)
 
 
 def test_with_a_key_for_backups_every_night_fits(ada: User) -> None:

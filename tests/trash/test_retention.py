@@ -119,7 +119,7 @@ def test_the_oldest_extra_versions_yield_to_an_upload(make_cluster: Callable[...
     save(ada, "film", 600)
     cluster.wait(lambda: len(numbers(ada, file_id)) < 13)
     assert numbers(ada, file_id)[10:] == [3]
-    assert ada.history()[0].message == "older versions of /thesis were deleted because the storage is full: 1"
+    assert ada.history()[0].message == "previous versions of /thesis were deleted because storage was full (1 in total)"
     assert ada.storage().used_bytes == 700
 
 
@@ -180,11 +180,11 @@ def test_the_shell_restores_since_a_moment_and_deletes_older_versions(calm: Clus
     ada = someone(calm)
     shell = shell_of(ada, tmp_path)
     ada.delete(file_id := save(ada, "a", 5, 7))
-    assert "Restored 1 file or folder, deleted since" in shell.here("restore", "--since", "2h")
-    assert "nothing that was deleted since" in shell.here("restore", "--since", "yesterday")
+    assert "Restored 1 file or folder deleted since" in shell.here("restore", "--since", "2h")
+    assert "no items in the trash deleted since" in shell.here("restore", "--since", "yesterday")
     for wrong in (["restore"], ["restore", "a", "--since", "1h"], ["versions", "rm", "a"], ["restore", "--since", "x"]):
         shell.here(*wrong, exit_code=Exit.USAGE)
-    assert "1 older version in / and freed 5 B" in shell.here("versions", "rm", "/", "--older")
+    assert "1 previous version in / and freed 5 B" in shell.here("versions", "rm", "/", "--older")
     assert numbers(ada, file_id) == [2]
 
 
@@ -206,7 +206,7 @@ def test_the_shell_says_that_a_key_for_backups_deletes_permanently(calm: Cluster
     save(ada, "a", 1)
     save(ada, "b", 1)
     added = shell.here("keys", "add", "restic", "--for-backups")
-    assert "gone at once" in added
+    assert "removed immediately" in added
     shell.write("key", next(word for word in added.split() if word.startswith("cgk_")).encode())
     (tmp_path / "empty").mkdir()
     (tmp_path / "empty/c").write_text("c")
@@ -257,7 +257,7 @@ def past(user: User) -> tuple[list[str], int]:
 
 
 WHOLE_PAST = (["/t2", "/t1"], 1)
-HELD = "The trash holds 200 B, and older versions hold 100 B."
+HELD = "The trash is using 200 B and previous versions are using 100 B."
 
 
 def test_a_refusal_names_trash_and_versions_to_the_owner_alone(full: User) -> None:
@@ -275,7 +275,7 @@ def test_a_refusal_names_trash_and_versions_to_the_owner_alone(full: User) -> No
     for body in ("a", iter([b"a"])):
         assert HELD in Dav(full, folder="/f")("PUT", "/a", 507, body).text
     for body in ("a", iter([b"a"])):
-        assert "holds" not in Dav(guest)("PUT", f"/shared/{full.email}/f/a", 507, body).text
+        assert "trash is using" not in Dav(guest)("PUT", f"/shared/{full.email}/f/a", 507, body).text
     assert past(full) == WHOLE_PAST
 
 
@@ -283,7 +283,7 @@ def test_auto_free_deletes_the_oldest_and_no_more_than_needed(full: User) -> Non
     auto_free(full)
     save(full, "a", 1)
     assert past(full) == (["/t2"], 1)
-    assert "freed for /a; items of the trash: 1, older versions: 0" in full.history()[0].message
+    assert "for /a (items in the trash: 1, previous versions: 0)" in full.history()[0].message
     save(full, "b", 100)
     assert past(full) == (["/t2"], 0)
     auto_free(full, enabled=False)
@@ -417,8 +417,8 @@ def test_shell_and_library_choose_auto_free(calm: Cluster, tmp_path: Path, monke
     discard(ada, "t", 100)
     limit_quota(ada, 100)
     shell = shell_of(ada, tmp_path)
-    assert "automatically" not in shell.here("storage")
-    assert "Room is made automatically" in shell.here("storage", "--auto-free", "on")
+    assert "freed automatically" not in shell.here("storage")
+    assert "freed automatically" in shell.here("storage", "--auto-free", "on")
     monkeypatch.setenv("XDG_CONFIG_HOME", shell.environment["XDG_CONFIG_HOME"])
     with Drive(calm.address) as drive:
         assert (drive.storage().auto_free, drive.storage().free_bytes) == (True, 100)

@@ -37,11 +37,11 @@ def test_ransomware_is_undone_by_shell_and_library_and_a_device_sees_it(calm, tm
     tag = device("GET", "/a", 200).headers["ETag"]
     shown = shell.here("rewind", "/", "--to", "1h", "--dry-run")
     assert shown.splitlines() == [
-        "Get their earlier content: 1 (1 file, 6 B)",
+        "Revert to earlier content: 1 (1 file, 6 B)",
         "  /a",
-        "Come back from the trash: 1 (1 file, 6 B)",
+        "Restore from the trash: 1 (1 file, 6 B)",
         "  /b",
-        "Go to the trash: 1 (1 file, 9 B)",
+        "Move to the trash: 1 (1 file, 9 B)",
         "  /b.locked",
     ]
     assert ada.names() == ["a", "b.locked"]
@@ -74,8 +74,8 @@ def test_the_shell_names_what_it_leaves_out_and_the_options_include_it(calm, tmp
     device("PUT", "/new.jpg", 201, "photo")
     shell.here("share", "member@example.org", "/trip")
     shown = shell.here("rewind", "/", "--to", "1h")
-    assert "--trash-photos: 1 (1 file, 5 B)\n  /new.jpg" in shown
-    assert "for the first time: 1 (1 file, 7 B)\n  /trip/passport" in shown
+    assert "--trash-photos): 1 (1 file, 5 B)\n  /new.jpg" in shown
+    assert "(add --reveal to rewind them): 1 (1 file, 7 B)\n  /trip/passport" in shown
     device("GET", "/trip/passport", 404)
     shell.here("rewind", "/", "--to", "1h", "--reveal", "--trash-photos")
     device("GET", "/trip/passport", 200)
@@ -189,7 +189,7 @@ def test_the_shell_asks_before_it_restores_a_version_that_a_link_has_never_shown
     ada.link(save(ada, "plan", 1, 2))
 
     asked = shell.terminal("versions", "restore", "plan", "1")
-    asked.expect_exact("will see version 1 for the first time. Restore? [y/N]")
+    asked.expect_exact("will see version 1 for the first time. Restore it? [y/N]")
     asked.sendline("n")
     assert asked.left() == Exit.OK
     assert versions_of(ada, "plan") == 2

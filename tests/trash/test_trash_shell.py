@@ -80,7 +80,7 @@ def test_some_of_the_trash_goes_for_good_by_any_of_its_names(alice: Person, hers
         hers.delete(file_id)
     said = alice.here("trash", "rm", "by-name", "/by-path", ids[2][:8], "nothing", exit_code=Exit.NOT_FOUND)
     assert "Permanently deleted /by-id." in said
-    assert "nothing is not in the trash." in said
+    assert "nothing isn't in the trash." in said
     assert trashed(alice) == ["/kept"]
 
 
@@ -120,7 +120,7 @@ def test_what_was_restored_while_a_person_was_asked_is_not_deleted(alice: Person
     alice.here("restore", "a")
     terminal.sendline("y")
     terminal.expect_exact("Permanently deleted /b.")
-    terminal.expect_exact("/a is not in the trash.")
+    terminal.expect_exact("/a isn't in the trash.")
     assert terminal.left() == Exit.NOT_FOUND
     assert hers.names() == ["a"]
 
@@ -194,7 +194,7 @@ def test_things_come_back_by_name_by_path_and_by_id(alice: Person, hers: User) -
     for word in ("a.jpg", "", "/", "\udcff", "x\udcff/y", "dead"):
         alice.here("restore", word, exit_code=Exit.NOT_FOUND)
     told = alice.here("restore", "a.jpg", exit_code=Exit.NOT_FOUND)
-    assert "a.jpg is not in the trash." in told
+    assert "a.jpg isn't in the trash." in told
     assert "trash" in told.splitlines()[1]
 
 
@@ -203,7 +203,7 @@ def test_a_folder_comes_back_with_all_it_held(alice: Person, hers: User) -> None
     hers.upload("a.jpg", b"x", folder=folder)
     alice.here("rm", "-r", "photos")
     told = alice.here("restore", "/photos/a.jpg", exit_code=Exit.NOT_FOUND)
-    assert "may be in /photos, which is in the trash as one item" in told
+    assert "may be inside /photos, which is in the trash" in told
     said = alice.script_here("mkdir there", "restore photos --to there --as pictures")
     assert "Restored /photos/ as /there/pictures/" in said
     assert hers.names(folder) == ["a.jpg"]
@@ -216,7 +216,7 @@ def test_of_several_of_one_name_a_script_must_name_one(alice: Person, hers: User
     hers.delete(new)
     told = alice.here("restore", "a.txt", exit_code=Exit.USAGE)
     assert re.search(
-        rf"2 items in the trash are called a.txt, the newest first: {new[:8]}  /a.txt, .*; {old[:8]}  /a.txt, ", told
+        rf"2 items named a.txt in the trash \(newest first\): {new[:8]}  /a.txt, .*; {old[:8]}  /a.txt, ", told
     )
     assert len(told.splitlines()) == 2
     assert hers.names() == []
@@ -233,7 +233,7 @@ def test_of_several_of_one_name_a_person_chooses(alice: Person, hers: User) -> N
     prompt = alice.terminal()
     for answer in ("3\n", "\x04"):
         prompt.give("restore a.txt")
-        prompt.expect_exact("2 items in the trash have the name a.txt, newest first:")
+        prompt.expect_exact("2 items in the trash are named a.txt (newest first):")
         prompt.expect(rf"1  {new[:8]}  /a\.txt, deleted ")
         prompt.expect(rf"2  {old[:8]}  /a\.txt, deleted ")
         prompt.expect_exact("3  none of these")
@@ -268,8 +268,8 @@ def test_where_its_name_is_taken_a_person_is_asked(alice: Person, hers: User) ->
         ids.append(hers.upload("a.txt", content).file_id)
     prompt = alice.terminal()
     for file_id, answers, told in (
-        (ids[0], ["3"], "/a.txt stays in the trash."),
-        (ids[0], ["2", ""], "/a.txt stays in the trash."),
+        (ids[0], ["3"], "Left /a.txt in the trash."),
+        (ids[0], ["2", ""], "Left /a.txt in the trash."),
         (ids[0], [""], "Restored /a.txt as /a (2).txt"),
         (ids[1], ["2", "a.txt", "2", "b.txt"], "Restored /a.txt as /b.txt"),
     ):
@@ -347,8 +347,8 @@ def test_versions_are_shown_restored_and_deleted(alice: Person, hers: User) -> N
         "versions plan", "versions restore plan 1", "versions rm plan 2 3 2", "versions --json plan"
     )
     lines = said.splitlines()
-    assert re.fullmatch(r"Version +Size +Made +By", lines[0])
-    assert re.fullmatch(rf" +3 +9 B +[-\d]+ [:\d]+  {hers.email}  \(the newest\)", lines[1])
+    assert re.fullmatch(r"Version +Size +Created +By", lines[0])
+    assert re.fullmatch(rf" +3 +9 B +[-\d]+ [:\d]+  {hers.email}  \(latest\)", lines[1])
     assert re.fullmatch(rf" +1 +3 B +[-\d]+ [:\d]+  {hers.email}", lines[3])
     assert "Restored version 1 of /plan as version 4" in said
     assert "Permanently deleted version 2 of /plan.\nPermanently deleted version 3 of /plan.\n" in said
@@ -357,7 +357,7 @@ def test_versions_are_shown_restored_and_deleted(alice: Person, hers: User) -> N
     assert listed[0]["made_by"] == hers.email
     assert listed[0]["checksum"].startswith("blake3:")
     assert hers.download(file_id) == b"one"
-    assert "/plan already has the content of version 4." in alice.here("versions", "restore", "plan", "4")
+    assert "/plan is already identical to version 4." in alice.here("versions", "restore", "plan", "4")
 
 
 def test_a_version_that_cannot_be_had_is_told(alice: Person, hers: User) -> None:
@@ -366,15 +366,15 @@ def test_a_version_that_cannot_be_had_is_told(alice: Person, hers: User) -> None
     hers.mkdir("folder")
     for words in (["versions", "restore", "plan", "7"], ["versions", "rm", "plan", "7"]):
         told = alice.here(*words, exit_code=Exit.NOT_FOUND)
-        assert "Version 7 of plan does not exist." in told
+        assert "Version 7 of plan doesn't exist." in told
         assert told.endswith("versions PATH\n")
     words = ["download", "plan", "--version", "7", "-o", str(alice.folder / "plan")]
     assert alice.here(*words, exit_code=Exit.NOT_FOUND).endswith("versions PATH\n")
     alice.here("versions", "restore", "plan", "1", "--if-version", "1", exit_code=Exit.CONFLICT)
     told = alice.here("versions", "rm", "plan", "2", "7", "1", exit_code=Exit.NOT_NOW)
-    assert "2 of 3 could not be deleted." in told
+    assert "2 of 3 couldn't be deleted." in told
     assert "only files have versions" in alice.here("versions", "folder", exit_code=Exit.USAGE)
-    assert "not a version number" in alice.here("versions", "rm", "plan", "all", exit_code=Exit.USAGE)
+    assert "all isn't a valid version number" in alice.here("versions", "rm", "plan", "all", exit_code=Exit.USAGE)
     for words in ([], ["restore", "plan"], ["rm"], ["plan", "1"]):
         alice.here("versions", *words, exit_code=Exit.USAGE)
     alice.here("versions", "missing", exit_code=Exit.NOT_FOUND)

@@ -228,7 +228,10 @@ def test_what_ends_since_there_are_newer_ones_is_an_event(database: Meta, alice:
     database.run(copying.copy, alice, source, CopyTo(folder, "file", replace=True), LIMITS, 2)
     told = database.run(lambda: list(Event.select().where(Event.kind == "versions.ended").order_by(Event.event_id)))
     assert [(one.account_id, one.message) for one in told] == [
-        (alice.account_id, "older versions of /folder/file were deleted because of the version limit: 1")
+        (
+            alice.account_id,
+            "previous versions of /folder/file were deleted to stay within the version limit (1 in total)",
+        )
     ] * 3
     assert [json.loads(one.details) for one in told] == [
         {"path": "/folder/file", "file_id": file_id, "versions": 1, "bytes": size, "by": ""} for size in (1, 2, 3)

@@ -136,7 +136,7 @@ def test_what_was_signed_stays_good_when_only_the_key_is_left(tmp_path: Path, au
 
 def test_an_authority_without_its_key_is_not_replaced(tmp_path: Path, authority: Authority) -> None:
     (tmp_path / "authority" / "ca.key").unlink()
-    with pytest.raises(SettingsWrong, match="whose key is missing"):
+    with pytest.raises(SettingsWrong, match=r"private key .* is missing"):
         Authority.create(tmp_path / "authority")
     assert authority.bundle
 
@@ -153,7 +153,7 @@ def test_a_key_that_others_can_read_is_refused(tmp_path: Path, authority: Author
 @pytest.mark.parametrize("name", ["ca.key", "."])
 def test_a_key_of_somebody_else_is_refused(tmp_path: Path, authority: Authority, name: str) -> None:
     os.chown(tmp_path / "authority" / name, 12345, 12345)
-    with pytest.raises(SettingsWrong, match="belongs to another user"):
+    with pytest.raises(SettingsWrong, match="owned by another user"):
         Authority.open(tmp_path / "authority")
 
 
@@ -364,7 +364,7 @@ def test_a_key_that_is_not_the_certificates_is_refused(authority: Authority, fol
     join(authority, folder)
     key = ec.generate_private_key(ec.SECP256R1())
     private_files.write(folder / "node4.key", key.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, NoEncryption()))
-    with pytest.raises(SettingsWrong, match="does not match"):
+    with pytest.raises(SettingsWrong, match="key doesn't match"):
         Credentials.open(folder, NODE4)
 
 
@@ -535,7 +535,9 @@ def test_whatever_keeps_a_certificate_from_being_renewed_it_is_tried_again(
         task.cancel()
 
     asyncio.run(asyncio.wait_for(until_it_went(), 20))
-    assert "could not be renewed: OSError: [Errno 28] No space left on device" in caplog.text
+    (failure,) = (message for message in caplog.messages if "Errno 28" in message)
+    assert failure.startswith("couldn't renew the certificate")
+    assert failure.endswith(": OSError: [Errno 28] No space left on device")
 
 
 # The record of the cluster that a machine joined

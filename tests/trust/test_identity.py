@@ -92,7 +92,7 @@ def test_every_node_id_can_stand_in_a_name() -> None:
 
 @pytest.mark.parametrize("told", [f"{'a' * 60}.example.org:50051", "a" * 64, f"{'a.' * 120}!", "-a.b", "a..b", "*"])
 def test_what_is_no_host_name_is_told_at_once(told: str) -> None:
-    with pytest.raises(InvalidField, match="is not a host name"):
+    with pytest.raises(InvalidField, match="isn't a valid hostname"):
         general_name(told)
 
 

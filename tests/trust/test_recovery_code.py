@@ -111,7 +111,7 @@ def test_a_wrong_group_shows_the_sheet_again_and_a_new_secret_offers_a_new_code(
         second = copy_code(screen)
         screen.expect("is now accepted")
     with at_terminal("confirm", "--language", "en") as screen:
-        for typed, answer in ((first, "was replaced"), (second[:-1] + "é", "Group 7"), (second, "is confirmed")):
+        for typed, answer in ((first, "was replaced"), (second[:-1] + "é", "group 7"), (second, "code confirmed")):
             screen.sendline(typed)
             screen.expect(answer)
 

@@ -132,7 +132,7 @@ def wait_known(cluster: Cluster, changes: int) -> None:
 
     def is_known() -> bool:
         told = [program.err.read_text() for program in cluster.programs.values()]
-        return all(each.count("cluster.key has changed") >= changes for each in told)
+        return all(each.count("cluster.key because it changed") >= changes for each in told)
 
     cluster.wait(is_known, what="the change of the secret known everywhere")
 
@@ -170,14 +170,14 @@ def test_both_keys_are_changed_under_load_and_no_request_is_lost(cluster: Cluste
     assert cluster.gateway.is_running
     for node_id in ("node1", "node2"):
         assert cluster.node(node_id).is_running, "a node that the gateway refuses gives up"
-        assert "refused /" not in cluster.node(node_id).err.read_text(), "nobody met a closed door in between"
+        assert "rejected /" not in cluster.node(node_id).err.read_text(), "nobody met a closed door in between"
 
     for port in (cluster.port, cluster.node_port("node1"), cluster.node_port("node2")):
         cluster.wait(partial(is_refused, port, old_secret), what="the old one refused")
         assert not is_refused(port, new_secret)
 
     told = secrets(here, "--gateway", cluster.address, "remove", "master", old_key, "--yes", exit_code=Exit.NOT_NOW)
-    assert "it wraps the keys of 1 account" in told
+    assert "rewrapping the keys of 1 account" in told
     bob = cluster.enroll("bob@example.org")
     bob.upload("sealed anew", b"x")
     wrapped = dict(cluster.rows("SELECT email, substr(wrapped_key, 1, 8) FROM account"))

@@ -33,7 +33,7 @@ def test_a_typo_is_reported_with_its_group():
     typos = {group[:index] + letter + group[index + 1 :] for index, letter in itertools.product(range(5), letters)}
     swaps = {group[:index] + group[index + 1] + group[index] + group[index + 2 :] for index in range(4)}
     for wrong in (typos | swaps) - {group}:
-        with pytest.raises(RecoveryCodeMistyped, match="Group 4 "):
+        with pytest.raises(RecoveryCodeMistyped, match="group 4 "):
             recovery_code.parsed(CODE.replace(group, wrong))
     with pytest.raises(RecoveryCodeIncomplete, match="34"):
         recovery_code.parsed(CODE[1:])

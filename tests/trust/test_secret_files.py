@@ -102,7 +102,7 @@ def test_a_secret_of_another_machine_is_taken_over_once(config: Config, tmp_path
 def test_the_one_in_use_is_never_removed(config: Config, name: str) -> None:
     file = SecretFile(config, name)
     before = contents(config)
-    with pytest.raises(SecretInUse, match="it is in use"):
+    with pytest.raises(SecretInUse, match="it's currently in use"):
         file.remove(file.fingerprints()[0])
     for action in (file.use, file.remove):
         with pytest.raises(SecretUnknown):
@@ -210,7 +210,7 @@ def test_a_backup_replaces_nothing(config: Config, tmp_path: Path) -> None:
 
 
 def test_where_there_are_no_secrets_there_is_nothing_to_save(tmp_path: Path) -> None:
-    with pytest.raises(LocalFile, match="contains no secrets"):
+    with pytest.raises(LocalFile, match="doesn't contain any secrets"):
         back_up(Config(data=Data(folder=str(tmp_path / "data"))), tmp_path / "saved.tar")
     assert list(tmp_path.iterdir()) == []
 

@@ -134,7 +134,7 @@ def test_a_secret_of_another_user_is_refused(config: Config, monkeypatch: pytest
     shared_secret(config, CLUSTER)
     path = folder_of(config) / "cluster.key"
     os.chown(path, 12345, -1)
-    with pytest.raises(SettingsWrong, match=f"belongs to another user.* chown 0 {path}"):
+    with pytest.raises(SettingsWrong, match=f"owned by another user.* chown 0 {path}"):
         shared_secret(config, CLUSTER)
 
 

@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 
 pytestmark = pytest.mark.slow
 
-CONCERN = "If the master key is lost, so is every file"
+CONCERN = "If you lose the master key"
 
 
 @pytest.fixture(scope="module")
@@ -93,7 +93,7 @@ def test_an_old_master_key_is_removed_unasked_only_by_who_is_sure(tmp_path: Path
     (master,) = (each for each in json.loads(secrets(data, "list", "--json")) if each["name"] == "master")
     nobody = ("--gateway", "127.0.0.1:9", "remove", "master", master["fingerprints"][1])
     told = secrets(data, *nobody, exit_code=Exit.USAGE)
-    assert "Could not ask" in told
+    assert "Couldn't check with the gateway" in told
     assert "--yes" in told
     secrets(data, *nobody, "--yes")
     assert len((data / "secrets" / "master.key").read_text().split()) == 1
@@ -113,4 +113,4 @@ def test_who_needs_an_old_master_key_is_asked_only_when_no_process_uses_it_any_m
     # The change counts as recent for as long as the test runs.
     os.utime(data / "secrets" / "master.key", (in_an_hour, in_an_hour))
     told = secrets(data, "--gateway", "127.0.0.1:9", "remove", "master", old, "--yes")
-    assert -1 < told.find("Waiting") < told.find("Could not ask")
+    assert -1 < told.find("Waiting") < told.find("Couldn't check with the gateway")

@@ -24,7 +24,7 @@ def test_a_second_gateway_seals_with_the_key_of_the_first_or_does_not_begin(
         second = start(cluster, data)
         assert second.wait() == Exit.NOT_NOW
         said = second.err.read_text()
-        assert "The gateways of this database encrypt files with master key" in said
+        assert "this database encrypt files with master key" in said
         assert "cloudgrpc secrets backup FILE" in said
         # `secrets restore`, which the hint suggests, needs a folder without secrets.
         assert not list(data.glob("secrets/*"))
@@ -39,7 +39,7 @@ def test_a_second_gateway_seals_with_the_key_of_the_first_or_does_not_begin(
         (data / "secrets" / "digest.key").write_text("as nobody else has it\n")
         second.start()
         cluster.wait(lambda: second.out.read_text().count("listens on") == 2, what="the second gateway again")
-        assert "must sign in again" in " ".join(second.err.read_text().split())
+        assert "need to sign in again" in " ".join(second.err.read_text().split())
     finally:
         cluster.close()
 

@@ -34,6 +34,7 @@ from cloudgrpc.errors import (
     IdentityWrong,
     NodeUnavailable,
     PlaintextCall,
+    TlsExpected,
 )
 from cloudgrpc.meta.models import new_id
 from cloudgrpc.network import rpc, tls_diagnosis
@@ -162,11 +163,11 @@ def test_the_whole_job_is_done_with_tls_and_a_lost_copy_goes_from_node_to_node(t
 @pytest.mark.parametrize(
     ("kind", "ours", "theirs"),
     [
-        ("none", "none was presented", "the client presented no certificate"),
+        ("none", "no certificate was presented", "the client didn't present a certificate"),
         (
             "stranger",
-            "its authority is not trusted there",
-            "the client's certificate is not signed by this cluster's authority",
+            "doesn't trust the certificate authority",
+            "the client's certificate isn't signed by this cluster's certificate authority",
         ),
         ("expired", "it expired on", "the client's certificate has expired"),
     ],
@@ -215,10 +216,10 @@ def test_a_node_cannot_do_what_only_a_gateway_may(tls: TlsCluster) -> None:
         ("DeleteChunks", pb.DeleteChunksRequest(chunk_ids=[chunk])),
         ("ListChunks", pb.ListChunksRequest()),
     ):
-        with pytest.raises(IdentityWrong, match="needs the certificate of a gateway, but node2"):
+        with pytest.raises(IdentityWrong, match="requires the certificate for a gateway, but node2"):
             asked(tls, port, node2, node1, method, request)
-    told_by(tls, "node1", "needs the certificate of a gateway, but node2.node.cloudgrpc was presented")
-    recorded(tls, "refused.identity_wrong", "node1 refused", "but node2.node.cloudgrpc was presented")
+    told_by(tls, "node1", "requires the certificate for a gateway, but node2.node.cloudgrpc was presented")
+    recorded(tls, "refused.identity_wrong", "node1 rejected", "but node2.node.cloudgrpc was presented")
     # A node may read chunks from another node, so only the unknown chunk is an error.
     with pytest.raises(CloudError) as answered:
         asked(tls, port, node2, node1, "RetrieveChunk", pb.RetrieveChunkRequest(chunk_id=chunk))
@@ -227,7 +228,7 @@ def test_a_node_cannot_do_what_only_a_gateway_may(tls: TlsCluster) -> None:
 
 def test_a_node_speaks_for_itself_only(tls: TlsCluster) -> None:
     node2 = tls.tls_of(node_identity("node2"))
-    with pytest.raises(IdentityWrong, match="node 'node1', which the request names, but node2"):
+    with pytest.raises(IdentityWrong, match=r"node 'node1' \(named in the request\), but node2"):
         registered(tls, node2, "node1")
     with pytest.raises(IdentityWrong, match="a node, but gateway"):
         registered(tls, tls.tls_of(), "node1")
@@ -292,11 +293,11 @@ def test_plaintext_to_tls_is_explained_and_recorded(tls: TlsCluster) -> None:
     left = tls.run("admin", "--gateway", tls.address, "--status", admin_key=admin_key(tls))
     assert left.returncode == Exit.NOT_NOW
     assert left.stderr.count("\n") == 2, left.stderr
-    assert f"{tls.address} accepts only TLS" in left.stderr
+    assert f"{tls.address} requires TLS" in left.stderr
     assert "--ca FILE" in left.stderr
     told_by(tls, "gateway", f"the gateway (port {tls.port}) failed: the client used plaintext")
     recorded(tls, "refused.handshake_refused", f"(port {tls.port})", "the client used plaintext")
-    with pytest.raises(CloudError, match="accepts only TLS"):
+    with pytest.raises(TlsExpected):
         registered(tls, None)
     recorded(tls, "refused.handshake_refused", f"(port {tls.cluster_port})", "the client used plaintext")
     assert ".cc:" not in tls.gateway.err.read_text()  # no message from gRPC's own source code, which would contain this
@@ -312,7 +313,7 @@ def test_who_was_spoken_to_with_tls_never_hears_plaintext_again(tls: TlsCluster)
         known.write_text(known.read_text().replace(tls.address, f"{HOST}:{port}"))
         left = tls.run("admin", "--gateway", f"{HOST}:{port}", "--status", **key)
         assert (left.returncode, heard) == (Exit.NOT_NOW, [])
-    assert f"{HOST}:{port} does not speak TLS. Nothing was sent to it." in left.stderr
+    assert f"{HOST}:{port} isn't using TLS. Nothing was sent to it." in left.stderr
     assert f"cloudgrpc gateways forget {HOST}:{port}" in left.stderr
 
 
@@ -332,7 +333,7 @@ def test_a_revoked_node_is_refused_by_the_gateway_and_by_the_other_nodes(tls: Tl
     reply = tls.admin.RevokeNode(pb.RevokeNodeRequest(admin_key=admin_key(tls), node_id="node3"), timeout=CALL_S)
     assert len(reply.serials) == 1
     assert tls.node("node3").wait() == CertificateRevoked.exit_code
-    assert "was revoked" in tls.node("node3").err.read_text()
+    assert "has been revoked" in tls.node("node3").err.read_text()
     with pytest.raises(CertificateRevoked):
         registered(tls, node3, "node3")
     recorded(tls, "refused.certificate_revoked", "node3.node.cloudgrpc", reply.serials[0])
@@ -346,7 +347,7 @@ def test_a_revoked_node_is_refused_by_the_gateway_and_by_the_other_nodes(tls: Tl
         return False
 
     tls.wait(refused, what="node1 having heard of it")
-    recorded(tls, "refused.certificate_revoked", "node1 refused", reply.serials[0])
+    recorded(tls, "refused.certificate_revoked", "node1 rejected", reply.serials[0])
 
 
 def test_a_connection_does_not_outlive_the_certificate_it_was_made_with(tls: TlsCluster, tmp_path: Path) -> None:
@@ -488,7 +489,7 @@ def test_certificates_are_renewed_while_people_and_nodes_lose_nothing(tmp_path: 
                 assert back.read_bytes() == source.read_bytes()
                 after -= all(tls.tls_of(name).certificate != first[name] for name in names)
         assert events(tls, "node.offline") == []
-        assert "failed at chunk" not in tls.gateway.err.read_text()
+        assert "failed on chunk" not in tls.gateway.err.read_text()
         for node_id in ("node1", "node2"):  # both use their new certificate from the next call or heartbeat on
             for log, port in ((tls.gateway.err, tls.node_port(node_id)), (tls.node(node_id).err, tls.cluster_port)):
                 words = f"reconnecting to {HOST}:{port} "

@@ -106,7 +106,7 @@ def test_sync_upload_and_download_do_not_believe_a_false_digest(calm: Cluster, t
         assert shared.owner.download(shared.file_id) == DATA, command
     shared.forge()
     told = person.here("download", "--replace", "/f/film", str(tmp_path / "f" / "film"), exit_code=18)
-    assert "does not match" in told
+    assert "doesn't match its checksum" in told
     assert (tmp_path / "f" / "film").read_bytes() == DATA
 
 
@@ -145,7 +145,9 @@ def test_maintenance_verifies_what_others_need_and_corrects_a_false_digest(
     cluster.wait(lambda: shared.guest.metadata(honest).checksum == digest(OTHER), 60)
     cluster.wait(lambda: corrections(shared.owner), 60)
     assert shown(shared.owner, shared.file_id) == shown(shared.guest, shared.file_id) == digest(OTHER)
-    assert corrections(shared.owner) == ["version 2 of /f/film was sent with a wrong checksum; check its content"]
+    assert corrections(shared.owner) == [
+        "version 2 of /f/film was uploaded with an incorrect checksum; check its contents"
+    ]
     assert cluster.rows("SELECT entry_id FROM version WHERE claimed_by <> ''") == [(private,)]
     alone.share(private, shared.guest.email)
     cluster.wait(lambda: shared.guest.metadata(private).checksum == digest(DATA), 60)

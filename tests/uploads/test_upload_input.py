@@ -116,7 +116,7 @@ def test_what_does_not_fit_is_refused_with_both_figures_before_a_byte_is_sent(us
             with refused("RESOURCE_EXHAUSTED", "quota_exceeded"):
                 send(user, [metadata(user, "film.mp4", size)])
     assert "7.0 MB" in str(errors[0])
-    assert "6.0 MB of the 10.0 MB" in str(errors[0])
+    assert "6.0 MB of 10.0 MB" in str(errors[0])
     assert user.upload("fits", content(6 * MIB)).success
     assert user.download(user.upload("empty", b"").file_id) == b"", "nothing always fits"
     user.delete(user.ls().files[0].file_id, permanent=True)

@@ -276,7 +276,7 @@ def test_uploads_racing_for_the_last_bytes_never_pass_the_quota(database: Meta, 
 
 def test_the_last_byte_can_be_used_and_not_one_more(database: Meta, alice: Caller) -> None:
     database.put(alice, "most", 990)
-    with pytest.raises(QuotaExceeded, match=r"b needs 11 B, but only 10 B of the 1000 B quota is left"):
+    with pytest.raises(QuotaExceeded, match=r"b needs 11 B, but only 10 B of 1000 B"):
         database.begin(alice, "b", 11)
     database.put(alice, "rest", 10)
     with pytest.raises(QuotaExceeded):

@@ -121,8 +121,8 @@ def test_a_download_reports_what_windows_cannot_hold(anna: WindowsUser, drive: D
     told = anna.run("download", "-r", "odd", exit_code=Exit.NOT_NOW)
     assert files_in(anna.folder.parent) == {f"work/odd/{name}": data for name, data in FIT.items()}
     for name in [*UNFIT, "été.txt", "docs", "in:ner"]:
-        assert f"/odd/{name} was skipped, because" in told
-    assert "long was skipped, because its path would be too long" in told
+        assert f"/odd/{name} was skipped because" in told
+    assert "long was skipped because its path would be too long" in told
 
 
 def test_a_sync_in_both_directions_deletes_nothing_that_windows_cannot_hold(
@@ -143,8 +143,8 @@ def test_a_sync_in_both_directions_deletes_nothing_that_windows_cannot_hold(
     assert drive.stat("/odd/old").modified_at == old_time
     assert "updated" not in told.partition("Uploaded")[2].partition("Downloaded")[2]
     for name in [*UNFIT, "été.txt", "docs", "in:ner", "link"]:
-        assert f"/odd/{name} was skipped, because" in told
-        assert f"/odd/{name} is kept, because" in told
+        assert f"/odd/{name} was skipped because" in told
+        assert f"/odd/{name} was kept because" in told
     shutil.rmtree(anna.folder / "odd" / "Docs")
     (anna.folder / "odd" / "old").unlink()
     anna.run("sync", "--delete", "odd", "drive:/odd")
@@ -155,7 +155,7 @@ def test_a_sync_follows_a_change_of_case_only_if_it_may_delete(anna: WindowsUser
     for name in ("Report.txt", "Photos/a"):
         drive.write_bytes(f"/d/{name}", b"theirs")
         anna.write(f"d/{name.lower()}", b"my own")
-    assert "cannot tell its name from report.txt" in anna.run("sync", "drive:/d", "d")
+    assert "identical to report.txt" in anna.run("sync", "drive:/d", "d")
     assert files_in(anna.folder / "d") == {"report.txt": b"my own", "photos/a": b"my own"}
     anna.run("sync", "--delete", "drive:/d", "d")
     assert files_in(anna.folder / "d") == {"Report.txt": b"theirs", "Photos/a": b"theirs"}
@@ -262,7 +262,9 @@ def test_a_file_that_another_program_holds_is_skipped(anna: WindowsUser, drive: 
         assert holder.stdout
         holder.stdout.readline()
         for words in (["upload", "-r", "d"], ["sync", "drive:/theirs", "d"]):
-            assert "d\\held is open in another program and was skipped" in anna.run(*words, exit_code=Exit.NOT_NOW)
+            assert "d\\held was skipped because it's open in another program" in anna.run(
+                *words, exit_code=Exit.NOT_NOW
+            )
         assert sorted(entry.name for entry in drive.ls("/d")) == ["one", "two"]
         assert [(anna.folder / "d" / name).read_bytes() for name in ("held", "two")] == [b"here", b"from the drive"]
         holder.communicate(b"\n")
@@ -284,7 +286,7 @@ def press():  # Windows delivers Ctrl-C in a thread of its own
 threading.Thread(target=press, daemon=True).start()
 main(["download", "-r", "--limit-rate", "100k", "d"])
 """
-    assert "is kept on this computer" in anna.python("-", said=pressing.encode(), exit_code=Exit.INTERRUPTED)[1]
+    assert "saved on this computer" in anna.python("-", said=pressing.encode(), exit_code=Exit.INTERRUPTED)[1]
     assert "was already here" in anna.run("download", "d/large", "d")
     assert files_in(anna.folder) == {"d/large": data}
 
@@ -339,7 +341,7 @@ def test_tls_works_with_a_clusters_own_authority(wine: Wine, tmp_path: Path) -> 
 @pytest.mark.parametrize("words", ["gateway", "node n 9001 1", "demo-cluster"])
 def test_servers_say_which_systems_they_need(anna: WindowsUser, words: str) -> None:
     told = anna.run(*words.split(), exit_code=Exit.USAGE)
-    assert told.startswith(f"cloudgrpc {words.split(maxsplit=1)[0]} needs Linux, macOS or WSL.\n")
+    assert told.startswith(f"cloudgrpc {words.split(maxsplit=1)[0]} requires Linux, macOS or WSL.\n")
     assert not list(anna.folder.iterdir())
 
 
@@ -351,4 +353,4 @@ def test_run_py_sets_up_and_starts_the_program(anna: WindowsUser, tmp_path: Path
     anna.environment["PYTHONPATH"] = windows_path(PACKAGES)
     del anna.environment["PYTHONSAFEPATH"]
     _, told = anna.python("..\\clone\\scripts\\run.py", "ls", "/not here", exit_code=Exit.NOT_FOUND)
-    assert "/not here does not exist" in told
+    assert "/not here doesn't exist" in told

@@ -19,27 +19,35 @@ if TYPE_CHECKING:
 
 PROG = "cloudgrpc"
 ENVIRONMENT = {
-    "CLOUDGRPC_CONFIG": "Path of the settings file, as with --config.",
-    "CLOUDGRPC_KEY": "An access key, which the shell uses in place of a sign-in.",
-    "CLOUDGRPC_DEDUPLICATE": "0 sends a file even if the drive has its content already.",
-    "CLOUDGRPC_DIRECT": "0 sends all transfers through the gateway.",
-    "CLOUDGRPC_RETRY_S": "Seconds to wait for a dropped line (default: 300; at a terminal, no limit).",
-    "CLOUDGRPC_KEY_FILE": "Path of a file with an access key, as with --key-file.",
-    f"{PREFIX}SECTION_KEY": "One setting, such as CLOUDGRPC_GATEWAY_PORT=50052, which overrides the settings"
-    " file. To read a secret from a file, add _FILE to the name and set it to the path.",
-    "NO_COLOR": "If set, output has no colours.",
+    "CLOUDGRPC_CONFIG": "Path to the settings file. Same as --config.",
+    "CLOUDGRPC_KEY": "Access key for the shell to use instead of signing in.",
+    "CLOUDGRPC_DEDUPLICATE": "Set to 0 to upload a file even if the same content is already in your drive.",
+    "CLOUDGRPC_DIRECT": "Set to 0 to send all transfers through the gateway.",
+    "CLOUDGRPC_RETRY_S": (
+        "Seconds to wait for a dropped connection to come back (default: 300, or no limit in a terminal)."
+    ),
+    "CLOUDGRPC_KEY_FILE": "Path to a file that contains an access key. Same as --key-file.",
+    f"{PREFIX}SECTION_KEY": (
+        "Overrides one setting in the settings file, for example CLOUDGRPC_GATEWAY_PORT=50052. To read a secret from a "
+        "file, add _FILE to the variable name and set it to the file's path."
+    ),
+    "NO_COLOR": "If set, disables coloured output.",
     "XDG_CONFIG_HOME": "Folder for the shell's own files (default: ~/.config).",
 }
 FILES = {
-    "config.toml": "Settings, in the current folder.",
-    ".env": "Environment variables, in the current folder. The real environment overrides them.",
-    "cloudgrpc-data/": "The data folder, unless --data-dir sets another one.",
-    "cloudgrpc-data/metadata.sqlite3": "The metadata, unless PostgreSQL is used.",
-    "cloudgrpc-data/secrets/": "The secrets that authenticate the gateway, nodes and operators, and the key that"
-    " encrypts files. Back them up with: cloudgrpc secrets backup FILE",
-    "cloudgrpc-data/certs/": "Certificates and their keys, if TLS is used.",
-    "cloudgrpc-data/node_storage_ID/": "The chunks of a storage node.",
-    "~/.config/cloudgrpc/": "The shell's sessions, the gateways that use TLS, and the command history of the prompt.",
+    "config.toml": "Settings file, read from the current folder.",
+    ".env": (
+        "Environment variables, read from the current folder. Variables already set in the environment take precedence."
+    ),
+    "cloudgrpc-data/": "Default data folder. Use --data-dir to change it.",
+    "cloudgrpc-data/metadata.sqlite3": "Metadata database, unless you use PostgreSQL.",
+    "cloudgrpc-data/secrets/": (
+        "Secrets that authenticate the gateway, nodes and admins, and the key that encrypts files. Back them up with: "
+        "cloudgrpc secrets backup FILE"
+    ),
+    "cloudgrpc-data/certs/": "Certificates and their keys, if you use TLS.",
+    "cloudgrpc-data/node_storage_ID/": "Chunks stored by a storage node.",
+    "~/.config/cloudgrpc/": "Shell sessions, the list of gateways that use TLS, and command history.",
 }
 EXAMPLES = """\
 cloudgrpc demo-cluster
@@ -56,7 +64,7 @@ def page(root: Word, made_on: date) -> str:
     roles = (line for word in root.words for line in _role(word, shared))
     lines = chain(
         _opening(root, made_on),
-        _section("OPTIONS OF EVERY ROLE", _options(shared)),
+        _section("GLOBAL OPTIONS", _options(shared)),
         _section("ROLES", roles),
         _section("SHELL COMMANDS", _shell_commands(root)),
         _section("SETTINGS", _settings()),
@@ -78,7 +86,7 @@ def _opening(root: Word, made_on: date) -> Iterator[str]:
         yield from ((".br",) if number else ())
         yield _usage(word)
     yield from (".SH DESCRIPTION", *prose(description))
-    yield from prose("The first argument selects the role of the program. Add --help to any command for details.")
+    yield from prose("The first argument selects which role to run. Add --help to any command for details.")
 
 
 def _section(name: str, lines: Iterable[str]) -> Iterator[str]:
@@ -184,9 +192,9 @@ def _options(options: Iterable[Option]) -> Iterator[str]:
 def _settings() -> Iterator[str]:
     """Yield the section about the settings: each part of the file with its description, its keys and their defaults."""
     yield from prose(
-        "The settings file uses TOML. These are its sections and keys, with their defaults. cloudgrpc config"
-        " describes each of them. To read the value of a key marked with * from a file, add _file to the key and set"
-        " it to the path."
+        "The settings file is in TOML format. Its sections, keys and defaults are listed below. Run cloudgrpc config "
+        "for a description of each one. Keys marked with * can be read from a file: add _file to the key name and set "
+        "it to the file's path."
     )
     for section, kind in config.sections().items():
         keys = [f"{key}{'*' if (section, key) in SECRET_KEYS else ''} = {_default(kind(), key)}" for key in _keys(kind)]

@@ -161,9 +161,7 @@ class Accounts:
         link = sign_in_link(self._page, token) if self._page and link_path else ""
         # The reserve is the part of the daily mail budget that only addresses with an account can use.
         if grant is Grant.RESERVE:
-            _start(
-                self._mail(address, code, link, mail_id, language), self._mailing, "a sign-in code was not delivered"
-            )
+            _start(self._mail(address, code, link, mail_id, language), self._mailing, "couldn't deliver a sign-in code")
         elif grant is Grant.MAIL:
             try:
                 await self._mail(address, code, link, mail_id, language)
@@ -374,7 +372,7 @@ class Accounts:
             await self._db.run(record, *arguments)
             self._next_touch_s[used] = moment + TOUCH_S
 
-        _start(write(), self._touching, "the last use of a session was not recorded")
+        _start(write(), self._touching, "couldn't record when a session was last used")
 
     def new_session(self, email: str, *, stays: bool) -> tuple[str, accounts.NewSession]:
         token = secrets.token_urlsafe(TOKEN_BYTES)

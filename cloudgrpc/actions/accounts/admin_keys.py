@@ -133,7 +133,7 @@ class AdminKeys:
             await self._db.run(admin_keys.note_use, name)
         except CloudError as error:
             # The disk may be full, and operators must still get in then.
-            log.warning("the last use of the admin key %s was not recorded: %s", name, error)
+            log.warning("couldn't record when admin key %s was last used: %s", name, error)
 
     @contextmanager
     def _checks_of(self, host: str) -> Iterator[_KeyChecks]:
@@ -149,7 +149,7 @@ class AdminKeys:
 
 
 def _role_words(needs: Role) -> str:
-    return OWN_KEY if needs is Role.OWN else f"the role {needs}"
+    return OWN_KEY if needs is Role.OWN else f"the {needs} role"
 
 
 def _digest(key: str) -> bytes:

@@ -99,7 +99,7 @@ class NoticeLists:
         if code not in {"", *languages.available()}:
             raise InvalidField(field="language", reason=f"must be {' or '.join(languages.available())}")
         if not ZONE_NAME.fullmatch(time_zone):
-            raise InvalidField(field="time_zone", reason="must be a name such as Africa/Douala")
+            raise InvalidField(field="time_zone", reason="must be a time zone name, such as Africa/Douala")
         choices = notice_lists.Choices()
         if code:
             choices["language"] = code

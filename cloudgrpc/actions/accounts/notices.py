@@ -116,7 +116,7 @@ class Notices:
             sent = sum((await self._db.read(mail_budget.sent_by_rank)).values())
             lines.append(
                 Phrase(
-                    "Mails in the last 24 hours: {sent} of {budget}, and {waiting} wait",
+                    "Emails sent in the last 24 hours: {sent} of {budget} ({waiting} queued)",
                     sent=Count(value=sent),
                     budget=Count(value=self._budget.per_day),
                     waiting=Count(value=count),
@@ -125,7 +125,7 @@ class Notices:
         if excess := await self._db.read(notice_lists.unwarned):
             lines.append(
                 Phrase(
-                    "Accounts over their quota that have read no warning: {count}, with {size} too much",
+                    "Over-quota accounts that haven't read a warning: {count} ({size} over in total)",
                     count=Count(value=len(excess)),
                     size=Size(size_bytes=sum(excess)),
                 )

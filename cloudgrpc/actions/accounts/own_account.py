@@ -41,10 +41,10 @@ class OwnAccount:
         """
         if others:
             if session_id:
-                raise InvalidField(field="session_id", reason="must be empty when all other sessions are to end")
+                raise InvalidField(field="session_id", reason="must be empty when signing out all other sessions")
             return await self._db.run(sessions.end_others, caller, VISITOR.get())
         if not session_id.isalnum() or not session_id.isascii():
-            raise InvalidField(field="session_id", reason="must name a session")
+            raise InvalidField(field="session_id", reason="must specify a session")
         await self._db.run(sessions.end, caller, session_id, VISITOR.get())
         return 1
 
@@ -93,6 +93,6 @@ class OwnAccount:
         await self._db.run(accounts.sweep)
         for account_id in await self._db.read(closed_accounts.due, REMOVED_AT_ONCE):
             if await self._db.run(closed_accounts.remove, account_id):
-                log.info("removed a closed account after its grace period")
+                log.info("deleted a closed account after its grace period")
         while await self._db.run(closed_accounts.forget, REMOVED_AT_ONCE):
             pass

@@ -133,7 +133,7 @@ class SiteAdmin:
         """
         for field, names in (("change", change), ("reset", reset)):
             if not set(names) <= set(FIELDS):
-                raise InvalidField(field=field, reason=f"may only name {', '.join(FIELDS)}")
+                raise InvalidField(field=field, reason=f"can only include {', '.join(FIELDS)}")
         values = {name: settings[name] for name in change}
         if values.get("logo"):
             logo_type(values["logo"])

@@ -79,7 +79,9 @@ class UserAdmin:
         """
         follows_disks = quota_bytes is None
         if follows_disks and not self._policy.has_shared_quotas:
-            raise InvalidField(field="follows_disks", reason="needs a drive with [drive] shared_space")
+            raise InvalidField(
+                field="follows_disks", reason="requires [drive] shared_space to be enabled on the server"
+            )
         limit = await self._db.read(overcommit.limit_bytes, self._policy)
         if quota_bytes is None:
             quota_bytes = limit

@@ -143,7 +143,7 @@ class Found:
             return self.by_name[name]
         if self.backups or not self.unreadable:
             raise NoBackupFound
-        raise BackupUnreadable(reason="it was sealed with a master key that this gateway lacks")
+        raise BackupUnreadable(reason="it was encrypted with a master key that this gateway doesn't have")
 
 
 class BackupReader:

@@ -84,7 +84,7 @@ class BackupStore(BackupReader):
         draws = [HOLDER_DRAW if taker.node_id in holder_ids else OTHER_DRAW for taker in takers]
         ordered = [view[one.node_id] for one in placement.order(takers, 0, draws) if one.node_id in view]
         if not ordered:
-            raise NodesTooFew.told("No storage node takes data.")
+            raise NodesTooFew.told("No storage nodes are accepting data.")
         return sorted(ordered, key=self.is_here)
 
     async def spread(
@@ -105,7 +105,7 @@ class BackupStore(BackupReader):
                 try:
                     await _write(kind, name, manifest, file, self._nodes.store(node), key=key)
                 except CloudError as error:
-                    log.warning("%s did not take the backup: %s", node.node_id, error)
+                    log.warning("couldn't store the backup on %s: %s", node.node_id, error)
                     failures.append(error)
                 else:
                     holders.append(node)
@@ -149,7 +149,7 @@ class BackupStore(BackupReader):
                 for start in range(0, len(unwanted), PAGE):
                     await store.delete(unwanted[start : start + PAGE])
             except CloudError as error:
-                log.warning("old backups stay on %s: %s", store.name, error)
+                log.warning("couldn't delete old backups from %s: %s", store.name, error)
 
     async def _online_stores(self) -> list[ChunkStore]:
         return [self._nodes.store(node) for node in (await self._nodes.view()).values() if node.is_online]

@@ -68,7 +68,7 @@ class Backups:
             while piece := await asyncio.to_thread(file.read, PIECE_BYTES):
                 yield piece
         await self._db.run(_note_made, made, operator.name)
-        log.info("a backup of %d bytes was made for %s", made.size_bytes, operator.name)
+        log.info("created a backup (%d bytes) for %s", made.size_bytes, operator.name)
 
     @asynccontextmanager
     async def snapshot(
@@ -129,7 +129,9 @@ class Backups:
             restored = await self._db.run(restore_and_revoke, file)
         self._restore_mode.forget()
         await self._nodes.take_cluster_id()
-        log.warning("restored cluster %s from a backup: read-only until it is reconciled", restored.cluster_id)
+        log.warning(
+            "restored cluster %s from a backup; it will be read-only until it's reconciled", restored.cluster_id
+        )
         return restored
 
     async def apply_later(self, operator: Operator, pieces: AsyncIterator[bytes]) -> tuple[Header, Counts]:

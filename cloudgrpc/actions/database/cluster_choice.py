@@ -50,7 +50,7 @@ class ClusterChoice:
                 return
             if await self._db.run(restore_mode.await_other_cluster, cluster_id):
                 log.warning(
-                    "ignoring cluster %s (%s), because this gateway's keys open no backup on its nodes",
+                    "ignoring cluster %s (%s): this gateway's keys can't decrypt any backup on its nodes",
                     current_id,
                     ", ".join(current_nodes),
                 )

@@ -46,7 +46,7 @@ class DamageWatch:
         if self._recheck_at_s is None:
             self._recheck_at_s = clock.monotonic() + RECHECK_S
         elif clock.monotonic() >= self._recheck_at_s and await self._is_intact():
-            log.info("the database has passed its integrity check")
+            log.info("database integrity check passed")
             await asyncio.to_thread(private_files.forget, self._record)
             self._db.damage = ""
             self._recheck_at_s = None

@@ -200,7 +200,7 @@ class LogKeeper:
                 for segment in path:
                     await self._store.complete(self._store.segments, segment, node)
             except CloudError as error:
-                log.warning("%s lacks a part of the backup: %s", node.node_id, error)
+                log.warning("%s is missing part of the backup: %s", node.node_id, error)
 
         complete_ids = base.node_ids.intersection(*(segment.node_ids for segment in path))
         view = await self._nodes.view()
@@ -273,5 +273,5 @@ def _give_up(base_name: str) -> None:
     change_log.locked_state()
     series = node_backups.series()
     if series.is_logged and series.base and series.base.name == base_name:
-        log.warning("the nodes lack a part of the backup %s or of its change log, so a new one is made", base_name)
+        log.warning("part of backup %s or its change log is missing from the nodes; creating a new backup", base_name)
         change_log.end_chain()

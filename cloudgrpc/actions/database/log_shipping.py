@@ -124,7 +124,7 @@ class LogShipper:
     async def note_failure(self, error: CloudError) -> None:
         state = await self._db.read(change_log.state)
         if state.failure != str(error):
-            log.warning("the latest changes are not on the nodes: %s", error)
+            log.warning("couldn't save the latest changes to the nodes: %s", error)
             await self._db.run(change_log.note_failure, str(error))
 
     async def held(self) -> list[str]:
@@ -141,7 +141,7 @@ class LogShipper:
         await self._timelines.check()
         # After another gateway was faster, a further segment makes sure that the stray one is not taken for the end.
         while not await self._try_segment(after, is_forced=is_forced):
-            log.debug("another gateway has continued the change log")
+            log.debug("another gateway has appended to the change log")
 
     async def _try_segment(self, after: str, *, is_forced: bool) -> bool:
         """Write the next segment, unless the chain has ended. Return False if another gateway has gone on meanwhile."""
@@ -167,7 +167,7 @@ class LogShipper:
         if is_forced or journal.is_changed_by(written.made):
             await self._write_journal(position, ranked)
         has_advanced = await self._db.run(change_log.advance, written, position, [node.node_id for node in holders])
-        log.debug("the nodes have the segment %s of %d bytes: %s", position, manifest.size_bytes, written.made.rows)
+        log.debug("saved segment %s (%d bytes) to the nodes: %s", position, manifest.size_bytes, written.made.rows)
         return has_advanced
 
     async def _write_journal(self, name: str, ranked: list[NodeState]) -> None:

@@ -23,7 +23,7 @@ async def rename_duplicates(file: BinaryIO) -> AsyncIterator[bytes]:
     duplicates = await in_thread(lambda: DuplicateNames(parts_of(file)))
     if not duplicates.entry_ids:
         raise BackupUnreadable(reason="it has no duplicate names to fix")
-    log.warning("files or folders with a duplicate name, which get a number: %d", len(duplicates.entry_ids))
+    log.warning("adding a number to %d duplicate file or folder names", len(duplicates.entry_ids))
     pieces = backup_format.write(duplicates.rename(parts_of(file, with_empty=True)))
     while (piece := await in_thread(lambda: next(pieces, None))) is not None:
         yield piece

@@ -301,4 +301,4 @@ class NodeBackups:
         view = await self._nodes.view()
         holders = [view.keys() & row.node_ids.split(",") for row in series.attempts]
         if repaired_count or not self._key_repair.has_searched_in_vain(holders):
-            raise BackupUnreadable(reason=f"its trial failed: {key_damage}")
+            raise BackupUnreadable(reason=f"its test restore failed: {key_damage}")

@@ -95,7 +95,7 @@ class PieceScrub:
             try:
                 await target.put(good_copy)
             except CloudError as put_error:
-                log.warning("could not repair the backup %s on %s: %s", piece.name, target.name, put_error)
+                log.warning("couldn't repair backup %s on %s: %s", piece.name, target.name, put_error)
 
     async def _find_good_copy(self, piece: Piece, target: ChunkStore) -> Chunk | None:
         kind = self._kinds[piece.prefix]
@@ -121,4 +121,4 @@ class PieceScrub:
                 try:
                     await store.complete(kind, file, node)
                 except CloudError as error:
-                    log.warning("could not repair the backup %s on %s: %s", file.name, node.node_id, error)
+                    log.warning("couldn't repair backup %s on %s: %s", file.name, node.node_id, error)

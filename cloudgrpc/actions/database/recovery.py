@@ -120,7 +120,7 @@ class Recovery:
                     return await self._restore_with_good_keys(operator, read(way), later, way.point, **options)
                 except BackupUnreadable as error:
                     # The full backup may be damaged on the nodes, or have been made from a damaged database.
-                    log.warning("could not restore the backup %s with its change log: %s", way.base.name, error)
+                    log.warning("couldn't restore backup %s with its change log: %s", way.base.name, error)
                     errors.append(error)
         raise errors[0]
 
@@ -211,7 +211,10 @@ class Recovery:
         restored_name = next_name("", restored_moment // SECOND_US, "")
         newest_known = max([restored_name, *(file.name for file in journals.files)])
         if any(name > newest_known for name in (*found.unreadable, *journals.unreadable)):
-            reason = "later payments and revocations need a newer recovery kit; --force opens without them"
+            reason = (
+                "a newer recovery kit is needed to read later payments and revocations; use --force to continue "
+                "without them"
+            )
             raise BackupUnreadable(reason=reason)
         return found.answered & journals.answered
 

@@ -174,7 +174,7 @@ class SealedFiles:
             try:
                 return await self._open(piece, store)
             except CloudError as error:
-                log.warning("%s has no usable piece of the backup %s: %s", store.name, piece.name, error)
+                log.warning("%s has no usable piece of backup %s: %s", store.name, piece.name, error)
                 reason = f"{store.name}: {str(error).rstrip('.')}"
                 self._manifests[store.name].pop(piece, None)
         raise BackupUnreadable(reason=reason)
@@ -216,7 +216,7 @@ class SealedFiles:
             group.closed_on.add(store.name)
             return True
         except CloudError as error:
-            log.warning("the backups on %s are unknown: %s", store.name, error)
+            log.warning("couldn't check the backups on %s: %s", store.name, error)
             return False
         group.manifest = manifest or group.manifest
         for piece in pieces:
@@ -273,6 +273,6 @@ async def pieces_on(store: ChunkStore, prefix: str) -> list[Piece] | None:
             if len(page) < PAGE:
                 break
     except CloudError as error:
-        log.warning("the backups on %s are unknown: %s", store.name, error)
+        log.warning("couldn't check the backups on %s: %s", store.name, error)
         return None
     return [Piece.of(chunk_id) for chunk_id in chunk_ids if chunk_id.startswith(prefix) and CHUNK_ID.match(chunk_id)]

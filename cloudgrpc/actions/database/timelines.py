@@ -164,7 +164,9 @@ class Timelines:
             divergences += await self._db.read(_sealed_with_newer_key, max(found.unreadable))
         for divergence in divergences:
             if await self._db.run(rollback.record, divergence, self._grace_us, self._retention_us):
-                log.warning("the nodes have changes that this database lacks, up to %s", divergence.point.position)
+                log.warning(
+                    "the nodes have changes up to %s that are missing from this database", divergence.point.position
+                )
             self._mode.forget()
             self._replay_at_s = 0.0
             self.replay_wanted.set()
@@ -207,7 +209,7 @@ class Timelines:
             return [DatabaseBehind(newer_at=max(row.made_at for row in undecided))]
         for row in reported:
             if abandoned_timelines.point_of(row).writer == UNKNOWN_WRITER:
-                locked = BackupUnreadable(reason="it was sealed with a master key that this gateway lacks")
+                locked = BackupUnreadable(reason="it was encrypted with a master key that this gateway doesn't have")
                 return [TimelineUnreadable(made_at=row.made_at, expires_at=row.expires_at or 0, error=str(locked))]
             if error := self._replay_failures.get(row.position):
                 return [TimelineUnreadable(made_at=row.made_at, expires_at=row.expires_at or 0, error=str(error))]
@@ -252,7 +254,7 @@ class Timelines:
                 await self._db.run(moving.hear, generation)
                 self._mode.forget()
         except CloudError as error:
-            log.debug("%s didn't answer the probe of its change log: %s", node.node_id, error)
+            log.debug("%s didn't respond to a change log probe: %s", node.node_id, error)
             return False
         unknown_ids = {chunk_id for chunk_id in chunk_ids if chunk_id.startswith(SEGMENTS)}
         if not unknown_ids <= self._unknown_ids.get(node.node_id, set()):

@@ -86,7 +86,7 @@ class Sealer:
         self._online = online
         if not todo.is_begun:
             await self._db.run(plain_data.begin)
-            log.info("encrypting data that was stored unencrypted, in the background")
+            log.info("encrypting existing unencrypted data in the background")
         done = await self._encrypt_until(clock.monotonic() + ROUND_S)
         self._rest_until = 0.0 if done else clock.monotonic() + REST_S
 
@@ -102,7 +102,7 @@ class Sealer:
         )
         sealed = await self._seal_chunks(until)
         if self._failures:
-            log.warning("%d items could not be encrypted yet; last error: %s", len(self._failures), self._failures[-1])
+            log.warning("couldn't encrypt %d items yet; last error: %s", len(self._failures), self._failures[-1])
         return given + remembered + sealed
 
     async def _seal_chunks(self, until: float) -> int:
@@ -259,7 +259,7 @@ class Sealer:
         if len(ordered) < quorum:
             if self._has_storage:
                 log.warning(
-                    "background encryption is waiting: %d nodes have enough free storage, %d are needed",
+                    "background encryption paused: %d nodes have enough free space, but %d are required",
                     len(ordered),
                     quorum,
                 )

@@ -48,9 +48,9 @@ class KeyRewrapping:
             await self._db.run(sealing.follow, current)
         else:
             log.error(
-                "the keys of %d accounts are wrapped with a master key that is missing here, or are damaged", stuck
+                "keys for %d accounts are damaged or wrapped with a master key that this gateway doesn't have", stuck
             )
         if done:
-            log.info("the keys of %d accounts were wrapped with master key %s", done, current)
+            log.info("rewrapped keys for %d accounts with master key %s", done, current)
         self._last_key = current
         self._rest_until = clock.monotonic() + REST_S

@@ -94,4 +94,4 @@ class Audit:
         try:
             await self._db.run(events.record, refusal, visitor=visitor)
         except CloudError as failure:
-            log.warning("a refusal of %s was not recorded as an event: %s", refusal.method, failure)
+            log.warning("couldn't record an event for a rejected %s request: %s", refusal.method, failure)

@@ -117,7 +117,7 @@ class EventFeed:
         last = await self._number()
         after = last if asked.after_id is None else asked.after_id
         if not 0 <= after <= last:
-            raise InvalidField(field="after_id", reason=f"is not the ID of an event; the newest ID is {last}")
+            raise InvalidField(field="after_id", reason=f"isn't a valid event ID; the latest ID is {last}")
         if since and asked.after_id is None:
             after = await self._db.read(event_lists.before, since)
         wanted = EventFilter(kinds, account_id, since)
@@ -125,7 +125,7 @@ class EventFeed:
 
     async def _account_id_of(self, user: str) -> str:
         if len(user) > USER_LETTERS or not user.isprintable():
-            raise InvalidField(field="user", reason="must be an account ID or an e-mail address")
+            raise InvalidField(field="user", reason="must be an account ID or an email address")
         return await self._db.read(event_lists.account_id_of, user)
 
     async def _read_new(self) -> None:
@@ -154,9 +154,9 @@ class EventFeed:
         try:
             last = await self._number()
         except CloudError as error:
-            log.warning("events will be delivered later: %s", error)
+            log.warning("event delivery delayed: %s", error)
         except Exception:
-            log.exception("events will be delivered later")
+            log.exception("event delivery delayed")
         else:
             if last > self.last:
                 self.last = last

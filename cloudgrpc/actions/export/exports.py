@@ -89,7 +89,7 @@ class Exports:
         if not hmac.compare_digest(proof.encode(), self._proof.encode()):
             raise ExportNeedsSecrets
         if count > BATCH_FILES:
-            raise InvalidField(field=field, reason=f"must not have more than {BATCH_FILES} items")
+            raise InvalidField(field=field, reason=f"must have at most {BATCH_FILES} items")
 
 
 def _small_batch(pieces: Iterable[Piece]) -> list[Piece]:

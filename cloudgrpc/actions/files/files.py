@@ -85,7 +85,7 @@ class Files:
         if prefix:
             paths.check_name(prefix, "name_prefix")
         if prefix and is_natural:
-            raise InvalidField(field="natural_order", reason="cannot be combined with name_prefix")
+            raise InvalidField(field="natural_order", reason="can't be combined with name_prefix")
         page = await self._db.read(
             folder_lists.page,
             person,
@@ -169,7 +169,7 @@ class Files:
 
 def _without_link(attributes: Attributes) -> Attributes:
     if attributes.link_target:
-        raise InvalidField(field="link_target", reason="can be set only by an upload")
+        raise InvalidField(field="link_target", reason="can only be set during an upload")
     return attributes
 
 
@@ -177,7 +177,7 @@ def _read_place(page_token: str) -> tuple[str, str, str] | None:
     """Return the kind, key and ID of the previous page's last entry. Raises: InvalidField."""
     place: tuple[str, str, str] | None = read_token(page_token, str, str, str)
     if place is not None and place[0] not in folder_lists.KINDS:
-        raise InvalidField(field="page_token", reason="must come from the reply to a list request")
+        raise InvalidField(field="page_token", reason="must come from a previous list response")
     return place
 
 

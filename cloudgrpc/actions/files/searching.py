@@ -77,7 +77,7 @@ class Searching:
     async def set_captions(self, person: Person, by_file_id: dict[str, Caption], *, keeps_existing: bool) -> list[str]:
         """Do as `captions.store`. Raises: InvalidField."""
         if len(by_file_id) > MAX_PER_CALL:
-            raise InvalidField(field="captions", reason=f"must be at most {MAX_PER_CALL}")
+            raise InvalidField(field="captions", reason=f"must have at most {MAX_PER_CALL} items")
         return await self._db.run(captions.store, person, by_file_id, keeps_existing=keeps_existing)
 
     async def set_photo_date(

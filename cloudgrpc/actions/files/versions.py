@@ -91,4 +91,4 @@ class Versions:
         if not last:
             self._rest_until = clock.monotonic() + CHECK_EVERY_S
         if ended:
-            log.info("deleted %d versions beyond the newest %d", ended, self._keep)
+            log.info("deleted %d previous versions, keeping the newest %d of each file", ended, self._keep)

@@ -114,7 +114,7 @@ class Links:
     async def end_as_operator(self, user: str, link: str, operator: str) -> int:
         """End one link or all of an account, and return their number. Raises: LinkUnknown, UserUnknown."""
         if not user and not link:
-            raise InvalidField(field="link", reason="is required unless user is given")
+            raise InvalidField(field="link", reason="is required unless user is specified")
         count = 0
         while ended := await self._db.run(links.end_selected, _filter(user, link), operator, VISITOR.get()):
             count += ended

@@ -87,7 +87,7 @@ class Alerts:
             try:
                 await self._tell(channel, send, concerns, facts, now)
             except CloudError as error:
-                log.warning("no alert was sent by %s: %s", channel, error)
+                log.warning("couldn't send an alert by %s: %s", channel, error)
         # A drive that moves sends no ping, because that would hide the death of the new server.
         if self._ping and not failure and status.mode != "moving":
             await self._ping()
@@ -126,19 +126,22 @@ def _facts(status: Status) -> list[str]:
     taken_bytes = figures.used_bytes if status.has_shared_space else figures.promised_bytes
     left = Size(size_bytes=max(0, status.promisable_bytes - taken_bytes))
     if not status.has_no_sales:
-        space = [Phrase("Left to sell: {size}", size=left), Phrase("Revenue so far: {sum}", sum=" + ".join(amounts))]
+        space = [
+            Phrase("Available to sell: {size}", size=left),
+            Phrase("Revenue to date: {sum}", sum=" + ".join(amounts)),
+        ]
     elif status.has_shared_space:
-        space = [Phrase("Left for files: {size}", size=left)]
+        space = [Phrase("Available for files: {size}", size=left)]
     else:
-        space = [Phrase("Left for quotas: {size}", size=left)]
+        space = [Phrase("Available for quotas: {size}", size=left)]
 
     online = sum(node.status != "offline" for node in status.nodes)
-    backup = Phrase("Backup on the nodes, up to: none")
+    backup = Phrase("Latest backup on nodes: none")
     if made_at:
-        backup = Phrase("Backup on the nodes, up to: {time}", time=minute(made_at))
+        backup = Phrase("Latest backup on nodes: {time}", time=minute(made_at))
     return [
         Phrase(
-            "Accounts: {accounts}, with {files} files of {size}",
+            "Accounts: {accounts}, files: {files} ({size})",
             accounts=Count(value=figures.users),
             files=Count(value=status.count.files),
             size=Size(size_bytes=figures.used_bytes),

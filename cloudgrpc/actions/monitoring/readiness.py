@@ -35,7 +35,7 @@ class Readiness:
         try:
             return await self._asking.ask()
         except TimeoutError:
-            return Ready(False, False, [f"The database does not answer within {PATIENCE_S:g} s."])
+            return Ready(False, False, [f"The database didn't respond within {PATIENCE_S:g} s."])
 
     async def close(self) -> None:
         await self._asking.close()

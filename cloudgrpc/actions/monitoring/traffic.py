@@ -51,7 +51,7 @@ class Traffic:
             fresh.write_bytes(msgspec.json.encode(moved))
             fresh.replace(self._path)
         except OSError as error:
-            log.warning("the traffic of the last day was not saved: %s", error)
+            log.warning("couldn't save traffic statistics for the last 24 hours: %s", error)
         self._saved = moved
 
 

@@ -197,10 +197,10 @@ class Joining:
             issued = await self._issue(node_id, request)
             await self._db.run(certificates.record_joined, digest, key_digest, _new(issued, node_id))
         except CODE_ERRORS as error:
-            log.warning("refused a join as %s from %s: %s", node_id, VISITOR.get().host, error)
+            log.warning("rejected a request to join as %s from %s: %s", node_id, VISITOR.get().host, error)
             await self._db.run(rate_limits.take, rules)
             raise
-        log.info("%s joined from %s and got the certificate %s", node_id, VISITOR.get().host, issued.serial)
+        log.info("%s joined from %s and was issued certificate %s", node_id, VISITOR.get().host, issued.serial)
         given = IssuedCertificate(issued.certificate, self._authority.bundle)
         return given, self._cluster_place, list(self._secret.accepted)
 
@@ -217,7 +217,7 @@ class Joining:
         await self._count_certificate(node_id)
         issued = await self._issue(node_id, request)
         await self._db.run(certificates.record_renewed, serial, _new(issued, node_id))
-        log.info("%s got a new certificate, %s", node_id, issued.serial)
+        log.info("%s was issued a new certificate: %s", node_id, issued.serial)
         return IssuedCertificate(issued.certificate, self._authority.bundle)
 
     async def rejoin(self, certificate: bytes, request: bytes, signature: bytes) -> IssuedCertificate:
@@ -232,7 +232,9 @@ class Joining:
         node_id = presented.identity.name
         moment = authority.now()
         if presented.issued_at <= moment <= presented.expires_at:
-            raise InvalidField(field="certificate", reason="is valid by the gateway's clock; check the node's clock")
+            raise InvalidField(
+                field="certificate", reason="is still valid according to the gateway's clock; check the node's clock"
+            )
         if await self._db.read(certificates.is_removed, presented.serial):
             raise NodeRemoved(node_id=node_id)
 
@@ -251,7 +253,7 @@ class Joining:
         _check_node_id(node_id)
         revoked = await self._db.run(certificates.revoke, node_id, operator)
         self._revoked.forget()
-        log.warning("the certificates of %s were revoked by %s", node_id, operator)
+        log.warning("certificates for %s were revoked by %s", node_id, operator)
         return revoked
 
     async def revoked(self) -> Sequence[str]:
@@ -285,7 +287,7 @@ class Joining:
             )
             await self._db.run(certificates.record_found, found)
             log.warning(
-                "%s presented a certificate that was not recorded: %s", presented.identity.name, presented.serial
+                "%s presented a certificate that wasn't on record: %s", presented.identity.name, presented.serial
             )
         if len(self._recorded_at) >= MAX_RECORDED:
             self._recorded_at.clear()
@@ -338,9 +340,7 @@ def _check_node_id(node_id: str) -> None:
     if not NODE_ID.match(node_id):
         raise InvalidField(field="node_id", reason=faults.BadNodeId())
     if node_id in RESERVED:
-        raise InvalidField(
-            field="node_id", reason=f"must not be {node_id}, which is reserved for the cluster's own files"
-        )
+        raise InvalidField(field="node_id", reason=f"can't be {node_id}, which is reserved for the cluster's own files")
 
 
 async def _key_digest(request: bytes) -> str:
@@ -353,7 +353,7 @@ async def _key_digest(request: bytes) -> str:
 def _host_and_port(address: str) -> tuple[str, int]:
     host, _, port = address.rpartition(":")
     if not HOST.match(host) or not (port.isascii() and port.isdigit() and 1 <= int(port[:9]) <= 65535):
-        raise InvalidField(field="address", reason="must be HOST:PORT")
+        raise InvalidField(field="address", reason="must be in the format HOST:PORT")
     return host, int(port)
 
 

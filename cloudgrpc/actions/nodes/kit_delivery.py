@@ -50,7 +50,7 @@ class KitDelivery:
             return await self._news(kit_id, code_made_at)
         except CloudError as error:
             if str(error) != self._logged:
-                log.warning("the sealed kit on the nodes cannot be kept up to date: %s", error)
+                log.warning("couldn't update the encrypted recovery kit on the nodes: %s", error)
             self._logged = str(error)
             return b""
 

@@ -69,7 +69,7 @@ class NodeAdmin:
             if not after:
                 break
         lost = await self._db.run(node_admin.remove, node_id, operator.name, is_lost=is_lost, forgotten=forgotten)
-        log.warning("%s was removed by %s, with %d copies", node_id, operator.name, lost.copies)
+        log.warning("%s was removed by %s, along with %d copies", node_id, operator.name, lost.copies)
         self._wake_upkeep()
         return lost
 

@@ -64,7 +64,7 @@ class NodeDisk:
         Raises: InvalidField if there are too many chunks. None is stored then.
         """
         if len(chunks) > MAX_PUT:
-            raise InvalidField(field="chunks", reason=f"must be at most {MAX_PUT} per call")
+            raise InvalidField(field="chunks", reason=f"must have at most {MAX_PUT} items per request")
         firsts = {chunk.chunk_id: chunk for chunk in reversed(chunks)}
         outcomes = dict(zip(firsts, await self.store.put_each(list(firsts.values())), strict=True))
         for duplicate in (chunk for chunk in chunks if chunk is not firsts[chunk.chunk_id]):
@@ -74,7 +74,7 @@ class NodeDisk:
     async def get_each(self, chunk_ids: Sequence[str]) -> list[Chunk | CloudError]:
         """Return for each ID the chunk or the error. Raises: InvalidField if they are too many or too large."""
         if len(chunk_ids) > MAX_GET:
-            raise InvalidField(field="chunk_ids", reason=f"must be at most {MAX_GET} per call")
+            raise InvalidField(field="chunk_ids", reason=f"must have at most {MAX_GET} items per request")
         return await self.store.get_each(chunk_ids, MAX_GET_BYTES)
 
     async def verify(self, claims: Sequence[tuple[str, str]]) -> Verified:
@@ -85,7 +85,7 @@ class NodeDisk:
         from the database of another cluster. Raises: InvalidField before anything is read; NodeUnavailable.
         """
         if len(claims) > MAX_VERIFY:
-            raise InvalidField(field="chunks", reason=f"must be at most {MAX_VERIFY} per call")
+            raise InvalidField(field="chunks", reason=f"must have at most {MAX_VERIFY} items per request")
         for chunk_id, _ in claims:
             check_id(chunk_id)
         outcomes: list[CloudError | None] = []
@@ -112,7 +112,7 @@ class NodeDisk:
         """Return a page of chunk IDs. `page_size`: 0 for all in one page. Raises: InvalidField, ListTooLong."""
         check_after(page_token)
         if node_id not in {"", self.store.name}:
-            raise InvalidField(field="node_id", reason=f"is wrong, because this is node {self.store.name}")
+            raise InvalidField(field="node_id", reason=f"doesn't match this node, which is {self.store.name}")
         if not 0 <= page_size <= MAX_PAGE:
             raise InvalidField(field="page_size", reason=f"must be between 0 and {MAX_PAGE}")
         limit = page_size or MAX_WHOLE_LIST
@@ -126,12 +126,12 @@ class NodeDisk:
     async def delete_one(self, chunk_id: str) -> None:
         """Delete a chunk. Raises: DiskFailed if it is still there."""
         if await self.store.delete([chunk_id]):
-            raise DiskFailed(node_id=self.store.name, reason=f"chunk {chunk_id} cannot be deleted")
+            raise DiskFailed(node_id=self.store.name, reason=f"couldn't delete chunk {chunk_id}")
 
     async def delete_many(self, chunk_ids: Sequence[str]) -> list[str]:
         """Delete chunks, and return the IDs of those that are still there. Raises: InvalidField."""
         if len(chunk_ids) > MAX_DELETE:
-            raise InvalidField(field="chunk_ids", reason=f"must be at most {MAX_DELETE} per call")
+            raise InvalidField(field="chunk_ids", reason=f"must have at most {MAX_DELETE} items per request")
         return await self.store.delete(chunk_ids)
 
     async def copy_here(self, wanted: Chunk, source_id: str, host: str, port: int) -> int:
@@ -144,7 +144,7 @@ class NodeDisk:
         if not host or not 1 <= port <= 65535:
             raise InvalidField(field="source_host, source_port", reason="must be another node's address")
         if source_id and not NODE_ID.match(source_id):
-            raise InvalidField(field="source_node_id", reason="is not a node ID")
+            raise InvalidField(field="source_node_id", reason="isn't a valid node ID")
         chunk = await self._sources.get((source_id, host, port), wanted.chunk_id)
         if chunk.checksum != wanted.checksum:
             raise ChunkCorrupt(chunk_id=wanted.chunk_id)

@@ -139,7 +139,7 @@ class NodeWatch:
         try:
             await store.page(LAST_ID, 1)
         except CloudError as error:
-            log.debug("%s does not answer a probe: %s", node_id, error)
+            log.debug("%s didn't respond to a probe: %s", node_id, error)
             self._failing_since.setdefault(node_id, self._clock())
             return False
         self._failing_since.pop(node_id, None)

@@ -146,7 +146,7 @@ class Nodes:
             await self._db.run(restore_mode.await_backup, cluster_id)
             await self.take_cluster_id()
         if cluster_id and cluster_id != self.cluster_id:
-            log.warning("refused %s: its folder belongs to cluster %s", intro.node_id, cluster_id)
+            log.warning("rejected %s: its folder belongs to cluster %s", intro.node_id, cluster_id)
             raise NodeForeign(node_id=intro.node_id, theirs=cluster_id, ours=self.cluster_id)
         if opens_tunnels and self._ways:
             intro = replace(intro, way=await self._ways.find(intro))
@@ -156,11 +156,11 @@ class Nodes:
         await self._reconnect(intro.node_id)
         self._welcome_back(intro.node_id)
         log.info(
-            "%s registered at %s:%d%s with %s; the pool now has %s",
+            "%s registered at %s:%d%s with %s of storage; pool capacity is now %s",
             intro.node_id,
             intro.host,
             intro.port,
-            "" if intro.way == INBOUND else ", where it does not answer, so it serves through tunnels,",
+            "" if intro.way == INBOUND else ", where it's unreachable (using tunnels instead),",
             format_size(intro.capacity_bytes),
             format_size(pool),
         )
@@ -213,7 +213,7 @@ class Nodes:
             silence_us=int(self.settings.offline_after_s * 1_000_000),
         )
         if is_back:
-            log.info("%s is back", node_id)
+            log.info("%s is back online", node_id)
             self._welcome_back(node_id)
 
     async def view(self) -> dict[str, NodeState]:
@@ -420,7 +420,7 @@ class Nodes:
 
     def report(self, node_id: str, chunk_id: str, error: CloudError) -> None:
         """Handle a node's failure with a chunk: mark a bad copy for repair, or try an unreachable node last for now."""
-        log.warning("%s failed at chunk %s: %s", node_id, chunk_id, error)
+        log.warning("%s failed on chunk %s: %s", node_id, chunk_id, error)
         if isinstance(error, ChunkMissing | ChunkCorrupt | DiskFailed):
             self._run_in_background(self._mark_bad(chunk_id, node_id, error.code))
         elif isinstance(error, DiskFull):
@@ -492,7 +492,7 @@ class Nodes:
         # A node that has gone offline or become read-only is no longer unwell, but it has not recovered.
         healthy = {node_id for node_id, one in healths.items() if not one.problem}
         for node_id in reasons.keys() - self._logged_unhealthy:
-            log.warning("%s gets no new chunks from this gateway: %s", node_id, reasons[node_id])
+            log.warning("this gateway has stopped sending new chunks to %s: %s", node_id, reasons[node_id])
         for node_id in self._logged_unhealthy & healthy:
             log.info("%s is healthy again", node_id)
         self._logged_unhealthy = set(reasons)

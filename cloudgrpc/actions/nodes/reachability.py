@@ -79,10 +79,10 @@ class Reachability:
             return
         try:
             if await self._db.run(nodes.note_answer, node.node_id, node.instance_id):
-                log.info("%s can be reached again", node.node_id)
+                log.info("%s is reachable again", node.node_id)
                 self._on_change(node.node_id, True)
         except CloudError as error:
-            log.warning("the answer of %s was not recorded: %s", node.node_id, error)
+            log.warning("couldn't record the probe response from %s: %s", node.node_id, error)
 
     async def _give_up(self, node: NodeState, unanswered_s: float) -> None:
         """Take a node offline if no gateway has recorded an answer from it for `unanswered_s`."""
@@ -90,5 +90,5 @@ class Reachability:
             return
         limits_us = int(self._silence_s * 1_000_000), int(unanswered_s * 1_000_000)
         if await self._db.run(nodes.call_unreachable, node.node_id, *limits_us):
-            log.warning("%s went offline: it sends heartbeats, but no gateway can read from it", node.node_id)
+            log.warning("%s went offline: it's sending heartbeats, but no gateway can read from it", node.node_id)
             self._on_change(node.node_id, False)

@@ -89,9 +89,9 @@ class Ways:
         decision.way = way
         decision.decided_at = moment
         if way == TUNNEL:
-            log.warning("%s does not answer at %s:%d; using its tunnel", node.node_id, node.host, node.port)
+            log.warning("%s isn't responding at %s:%d; switching to its tunnel", node.node_id, node.host, node.port)
         else:
-            log.info("%s answers at %s:%d; leaving its tunnel", node.node_id, node.host, node.port)
+            log.info("%s is responding at %s:%d; no longer using its tunnel", node.node_id, node.host, node.port)
         return True
 
     def _decision(self, node: NodeState) -> _Decision:

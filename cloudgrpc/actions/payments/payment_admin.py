@@ -113,9 +113,9 @@ def filter_of(
 ) -> Filter:
     """Check the fields of a request and return them as a filter. Raises: InvalidField."""
     if len(user) > USER_LETTERS or not user.isprintable():
-        raise InvalidField(field="user", reason="must be an account ID or an e-mail address")
+        raise InvalidField(field="user", reason="must be an account ID or an email address")
     if not ID_BEGINS.fullmatch(id_begins):
-        raise InvalidField(field="payment_id", reason="must be a payment ID or the beginning of one")
+        raise InvalidField(field="payment_id", reason="must be a payment ID or ID prefix")
     if status and status not in [*State]:
         raise InvalidField(field="status", reason=faults.NotOneOf(values=", ".join(State)))
     return Filter(

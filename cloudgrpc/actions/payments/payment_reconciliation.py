@@ -128,7 +128,7 @@ class PaymentReconciler:
                 except CloudError as error:
                     log.warning("payment %s: %s", payment_id, error)
                 except Exception:
-                    log.exception("payment %s could not be checked and will be checked later", payment_id)
+                    log.exception("couldn't check payment %s; will retry later", payment_id)
 
         await asyncio.gather(*map(look, due))
 
@@ -312,7 +312,7 @@ class PaymentReconciler:
 
     def _warn(self, payment: Payment, is_news: bool, why: reasons.Attention) -> None:
         if is_news:
-            log.warning("payment %s waits for an operator: %s", payment.payment_id, why)
+            log.warning("payment %s needs admin review: %s", payment.payment_id, why)
 
     async def _check_after_webhook(self, payment: Payment, reference: str) -> None:
         try:
@@ -320,7 +320,7 @@ class PaymentReconciler:
                 await self._adopt_named(payment, reference)
             await self.look(payment.payment_id)
         except CloudError as error:
-            log.warning("payment %s was reported by a webhook and will be checked later: %s", payment.payment_id, error)
+            log.warning("received a webhook for payment %s; will check it later: %s", payment.payment_id, error)
 
     def _api(self, payment: Payment) -> Campay:
         """Return the Campay client for a payment.
@@ -331,7 +331,7 @@ class PaymentReconciler:
             raise PaymentsOff
         if self._campay.mode != payment.mode:
             raise CampayDown(
-                reason=f"the payment was made in {payment.mode} mode, but this gateway uses {self._campay.mode} mode"
+                reason=f"the payment was made in {payment.mode} mode, but this gateway is in {self._campay.mode} mode"
             )
         return self._campay
 

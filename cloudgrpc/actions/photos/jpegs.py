@@ -82,7 +82,7 @@ class Jpegs:
             if jpeg is None:
                 jpeg = await self._scheduler.with_decoder(ACCOUNT.get(), partial(self._convert, file))
         if jpeg is None:
-            raise Missing(what=f"A JPEG of {file.name}")
+            raise Missing(what=f"A JPEG version of {file.name}")
         return jpeg
 
     async def _convert(self, file: File, decoder: Decoder) -> Jpeg | None:

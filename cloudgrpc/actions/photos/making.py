@@ -83,10 +83,14 @@ class Making:
         async with contextlib.aclosing(self.content(claimed, seal, request.parts)) as content:
             result = await decoder.decode(request, content)
         if result is None:
-            log.warning("the decoder of version %s crashed or took too long", version_id)
+            log.warning("decoder crashed or timed out on version %s", version_id)
             await self._db.run(backlog.note_crash, claimed)
         elif result.problem or result.needs:
-            log.debug("version %s gets no preview: %s", version_id, result.problem or f"no program for {result.needs}")
+            log.debug(
+                "can't generate a preview for version %s: %s",
+                version_id,
+                result.problem or f"no decoder installed for {result.needs}",
+            )
             # A format that has its program would be resumed for ever.
             is_missing = result.needs in programs.NEEDED and not programs.find(result.needs)
             await self._db.run(backlog.finish_undecoded, claimed, _facts(result), result.needs if is_missing else "")

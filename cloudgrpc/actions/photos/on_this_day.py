@@ -42,4 +42,4 @@ def _day_of(text: str, field: str) -> date:
     try:
         return date.fromisoformat(text)
     except ValueError as error:
-        raise InvalidField(field=field, reason="must be a day such as 2024-03-15") from error
+        raise InvalidField(field=field, reason="must be a date, such as 2024-03-15") from error

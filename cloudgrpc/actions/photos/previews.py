@@ -137,7 +137,7 @@ class Previews:
     async def store_thumbnail(self, person: Person, file_id: str, version: int, picture: bytes) -> None:
         """Store a client's thumbnail of a version; 0 is the newest. Raises: see `thumbnails.store`."""
         if not picture.startswith(SIGNATURE):
-            raise InvalidField(field="body", reason="must be a JPEG picture")
+            raise InvalidField(field="body", reason="must be a JPEG image")
         await self._db.run(thumbnails.store, person, file_id, version, picture)
 
     async def _fetch(self, file: File, size: Size, stored: Piece | bytes, is_known: IsKnown) -> Picture | None:

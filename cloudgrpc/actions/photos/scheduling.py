@@ -114,7 +114,7 @@ class Scheduler:
         await self.note_decoders()
         for needs in await self._db.read(backlog.unsupported, programs.formats() if self.is_enabled else []):
             count = await self._db.run(backlog.resume, needs)
-            log.info("a program for %s is installed now, so %d files get their previews", needs, count)
+            log.info("a decoder for %s is now installed; generating previews for %d files", needs, count)
 
     async def retry(self) -> int:
         """Queue the previews that have failed and the copies of videos that were given up. Return their number."""
@@ -127,7 +127,7 @@ class Scheduler:
         fingerprint = programs.fingerprint()
         if fingerprint != self._fingerprint:
             if count := await self._db.run(backlog.note_decoders, fingerprint):
-                log.info("a decoder has changed, so %d files without a preview are tried again", count)
+                log.info("a decoder has changed; retrying %d files that have no preview", count)
             self._fingerprint = fingerprint
 
     async def close(self) -> None:
@@ -144,7 +144,7 @@ class Scheduler:
         except CloudError as error:
             # A failure is logged once, because it would be the same for each of thousands of files.
             if error.code != self._last_failure:
-                log.warning("previews are postponed: %s", error.code)
+                log.warning("preview generation postponed: %s", error.code)
             self._last_failure = error.code
             return False
         return has_read or has_made

@@ -49,7 +49,7 @@ class SideFiles:
             try:
                 await self._read(due)
             except CloudError as error:
-                log.debug("side file %s was not read: %s", due.subject, error.code)
+                log.debug("couldn't read sidecar file %s: %s", due.subject, error.code)
             else:
                 has_read = True
         return has_read
@@ -59,7 +59,7 @@ class SideFiles:
         attempt = await self._db.run(queue.take, SIDE_FILE, version_id)
         if attempt is None:
             return
-        name = f"Side file {version_id}"
+        name = f"Sidecar file {version_id}"
         check = partial(check_readable, self._parts, name, version_id, length=takeout.MAX_BYTES)
         async with self._jobs.running(attempt, check=check):
             # A side file has a single chunk, or none if it has just been purged.

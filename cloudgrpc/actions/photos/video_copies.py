@@ -92,7 +92,7 @@ class VideoCopies:
         file = original.file
         found = await self._db.read(video_copies.stored, file.version_id)
         if found is None:
-            raise Missing(what=f"A small copy of {file.name}")
+            raise Missing(what=f"A smaller copy of {file.name}")
         tag, size_bytes = found
         name = f"{PurePosixPath(file.name).stem}.mp4"
         copy = replace(file, name=name, mime_type=bounds.MIME_TYPE, size_bytes=size_bytes, digest="")
@@ -130,7 +130,7 @@ class VideoCopies:
                 await self._attempt(claimed, worker.decoder)
         except CloudError as error:
             # Only the code is logged, because the message may name the file.
-            log.warning("the copy of a video is postponed: %s", error.code)
+            log.warning("video conversion postponed: %s", error.code)
             return False
         return True
 
@@ -167,7 +167,7 @@ class VideoCopies:
         async with contextlib.aclosing(self._making.content(video, seal, request.parts)) as content:
             is_converted = await decoder.convert(request, content, store)
         if not is_converted:
-            log.info("version %s gets no small copy", video.version_id)
+            log.info("can't create a smaller copy of video version %s", video.version_id)
             await self._db.run(video_copies.decline, video.version_id)
         elif not await self._db.run(video_copies.finish, video, chunks, self._making.grace_us):
             raise PreviewPending(name=video.name)

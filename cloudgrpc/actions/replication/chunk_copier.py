@@ -153,9 +153,7 @@ class ChunkCopier:
                     return False
                 # Either node's disk may have failed, so no copy is marked as bad.
                 if isinstance(error, DiskFailed):
-                    log.warning(
-                        "could not copy chunk %s from %s to %s: %s", order.chunk_id, source, order.target, error
-                    )
+                    log.warning("couldn't copy chunk %s from %s to %s: %s", order.chunk_id, source, order.target, error)
                     continue
                 self._nodes.report(source, order.chunk_id, error)
             else:

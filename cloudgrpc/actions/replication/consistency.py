@@ -98,7 +98,7 @@ class ConsistencyCheck:
             nodes=counts["nodes"],
             nodes_unreachable=counts["unreachable"],
         )
-        yield Finding(Level.PROGRESS, "", "All was looked at.", summary)
+        yield Finding(Level.PROGRESS, "", "Check complete.", summary)
 
     async def _all(self, counts: Counter[str]) -> AsyncIterator[Finding]:
         for part in PARTS:
@@ -118,7 +118,7 @@ class ConsistencyCheck:
             if not page.last:
                 break
             after = page.last
-        yield Finding(Level.PROGRESS, "metadata", f"{counts[part]} {part} were checked")
+        yield Finding(Level.PROGRESS, "metadata", f"checked {counts[part]} {part}")
 
     async def _nodes_and_metadata(self, counts: Counter[str]) -> AsyncIterator[Finding]:
         """Compare the nodes' lists of chunks with the database, one range of chunk IDs at a time.
@@ -127,7 +127,7 @@ class ConsistencyCheck:
         """
         lists = _NodeLists()
         for node in await self._add_new_nodes(lists):
-            yield _unreachable(node.node_id, "no gateway can read from it" if node.is_unreachable else "it is offline")
+            yield _unreachable(node.node_id, "no gateway can read from it" if node.is_unreachable else "it's offline")
         after = ""
         ranges = 0
         while True:
@@ -144,9 +144,9 @@ class ConsistencyCheck:
             after = id_range.last
             ranges = ranges + 1
             if ranges % RANGES_PER_REPORT == 0:
-                yield Finding(Level.PROGRESS, "chunks", f"{counts['needed']} chunks were compared with nodes")
+                yield Finding(Level.PROGRESS, "chunks", f"compared {counts['needed']} chunks with the nodes")
         for node_id, files in lists.seen.items():
-            yield Finding(Level.PROGRESS, node_id, f"{files} files were compared with the metadata")
+            yield Finding(Level.PROGRESS, node_id, f"compared {files} files with the metadata")
         counts["nodes"] = len(lists.met)
         counts["unreachable"] = len(lists.met) - len(lists.seen)
 
@@ -285,4 +285,4 @@ def _split(listed: list[str], last: str) -> tuple[list[str], list[str]]:
 
 
 def _unreachable(node_id: str, reason: str) -> Finding:
-    return Finding(Level.NOTE, node_id, f"cannot be reached, so its files were not checked: {reason}")
+    return Finding(Level.NOTE, node_id, f"can't be reached, so its files weren't checked: {reason}")

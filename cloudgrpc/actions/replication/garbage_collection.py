@@ -88,7 +88,7 @@ class GarbageCollector:
                         await self._continue_inventory(node)
                 except CloudError as error:
                     # The other nodes still get their turn, and the next call retries this one.
-                    log.warning("no inventory of %s: %s", node_id, error)
+                    log.warning("couldn't list the chunks on %s: %s", node_id, error)
         finally:
             self._is_listing = False
         self.is_behind = any(node_id in self._inventories for node_id in due_ids)
@@ -163,7 +163,7 @@ class GarbageCollector:
         found = await self._db.read(orphans.differences, *page)
         missing = (await self._db.run(orphans.compare_page, *page)).missing if found.changes_rows else 0
         if missing:
-            log.warning("%d chunks are missing on %s", missing, node.node_id)
+            log.warning("%d chunks are missing from %s", missing, node.node_id)
             inventory.missing += missing
             self._nodes.repair_wanted.set()
         inventory.after = last
@@ -177,7 +177,12 @@ class GarbageCollector:
         unknown = inventory.unknown
         is_collecting = unknown <= files * UNKNOWN_PART
         if not is_collecting:
-            log.error("%d of %d files on %s are unknown: nothing is deleted there", unknown, files, node.node_id)
+            log.error(
+                "%d of %d files on %s are unrecognised; nothing will be deleted from this node",
+                unknown,
+                files,
+                node.node_id,
+            )
         # The first inventory of a data folder also misses the copies of the folder before it.
         if self._nodes.settings.proof_s and node.inventory_at and inventory.missing > files * MISSING_PART:
             await self._db.run(scrubs.note_loss, node.node_id)
@@ -208,7 +213,7 @@ class GarbageCollector:
             except (ChunkMissing, ChunkCorrupt) as error:
                 self._nodes.report(keeper, stray.chunk_id, error)
             except CloudError as error:
-                log.warning("could not verify the copy of chunk %s on %s: %s", stray.chunk_id, keeper, error)
+                log.warning("couldn't verify the copy of chunk %s on %s: %s", stray.chunk_id, keeper, error)
             else:
                 verified.append(keeper)
         return verified
@@ -221,7 +226,7 @@ class GarbageCollector:
         try:
             still_there = set(await self._nodes.store(node).delete(doomed))
         except CloudError as error:
-            log.warning("could not ask %s to delete %d chunks: %s", node.node_id, len(doomed), error)
+            log.warning("couldn't ask %s to delete %d chunks: %s", node.node_id, len(doomed), error)
             return 0
         gone = [chunk_id for chunk_id in doomed if chunk_id not in still_there]
         await self._db.run(orphans.confirm_deleted, node.node_id, gone)

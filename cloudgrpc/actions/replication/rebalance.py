@@ -77,7 +77,7 @@ class Rebalance:
         moved = [_with(one, move.target) for one in held if one.chunk_id in copied]
         self._meters.rebalanced_copies.inc(len(made))
         if moved:
-            log.info("moved %d copies from %s to %s, which is emptier", len(moved), move.source, move.target)
+            log.info("moved %d copies from %s to %s to rebalance storage", len(moved), move.source, move.target)
             await self._surplus.give_up(survey, moved, {one.chunk_id: [move.source] for one in moved}, stop)
         return len(moved)
 

@@ -147,7 +147,12 @@ class Repair:
         try:
             expected(await store.get(doubt.chunk_id), doubt.checksum)
         except CloudError as error:
-            log.warning("chunk %s has no intact copy, and %s has none either: %s", doubt.chunk_id, doubt.node_id, error)
+            log.warning(
+                "chunk %s has no intact copy; the copy on %s is still unreadable: %s",
+                doubt.chunk_id,
+                doubt.node_id,
+                error,
+            )
         else:
             if await self._db.run(copies.add_good, doubt.chunk_id, doubt.node_id):
                 log.info("the copy of chunk %s on %s is readable again", doubt.chunk_id, doubt.node_id)

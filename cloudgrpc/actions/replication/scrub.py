@@ -193,7 +193,7 @@ class Scrub:
         has_failed = await self._db.run(scrubs.note_proof, node.node_id, claim.chunk_id, result, reason)
         self._nodes.forget_view()
         if has_failed:
-            log.warning("%s failed a proof: %s", node.node_id, reason)
+            log.warning("%s failed a storage proof: %s", node.node_id, reason)
             self._meters.scrub_bad_copies.inc()
             self._nodes.repair_wanted.set()
 
@@ -237,8 +237,8 @@ class Scrub:
         except (ChunkMissing, ChunkCorrupt) as error:
             return ProofResult.LOST, error.code
         except (CloudError, TimeoutError) as error:
-            log.warning("could not read chunk %s back from %s: %r", claim.chunk_id, node.node_id, error)
-            return ProofResult.STALLED, "never delivered"
+            log.warning("couldn't read back chunk %s from %s: %r", claim.chunk_id, node.node_id, error)
+            return ProofResult.STALLED, "chunk never returned"
         return ProofResult.PASSED, ""
 
     def _may_read(self, one: Pass) -> bool:
@@ -280,7 +280,7 @@ class Scrub:
         try:
             verified = await self._nodes.store(node).verify(batch)
         except CloudError as error:
-            log.warning("%s could not scrub its chunks, which will be retried: %s", node_id, error)
+            log.warning("%s couldn't scrub its chunks; will retry: %s", node_id, error)
             return False
         outcomes = list(zip(batch, verified.outcomes, strict=True))
         bad = [
@@ -304,7 +304,7 @@ class Scrub:
             try:
                 batch = await self._pieces.verify_batch(node, after)
             except CloudError as error:
-                log.warning("could not scrub the backups on %s, which will be retried: %s", node_id, error)
+                log.warning("couldn't scrub the backups on %s; will retry: %s", node_id, error)
                 return ""
             self._meters.scrubbed_bytes.inc(batch.bytes_read)
             self._meters.scrub_bad_copies.inc(len(batch.bad))
@@ -317,4 +317,4 @@ class Scrub:
 
     async def _end(self, node_id: str, began_at: int) -> None:
         if await self._db.run(scrubs.end, node_id, began_at):
-            log.info("every chunk on %s was read", node_id)
+            log.info("finished scrubbing all chunks on %s", node_id)

@@ -91,7 +91,7 @@ class SurplusCopies:
         given_up = await self._db.run(spread.give_up, spares, self._nodes.settings.replication_factor)
         self._meters.dropped_copies.inc(len(given_up))
         if given_up:
-            log.info("%d surplus copies will be deleted", len(given_up))
+            log.info("marked %d surplus copies for deletion", len(given_up))
         return len(given_up)
 
     def _keepers(self, survey: Survey, held: Held, going: Sequence[str]) -> list[str]:
@@ -118,7 +118,7 @@ class SurplusCopies:
             try:
                 verified = await self._nodes.store(view[node_id]).verify(batch)
             except CloudError as error:
-                log.warning("could not verify %d copies on %s: %s", len(batch), node_id, error)
+                log.warning("couldn't verify %d copies on %s: %s", len(batch), node_id, error)
                 break
             for claim, outcome in zip(batch, verified.outcomes, strict=True):
                 if outcome is None:

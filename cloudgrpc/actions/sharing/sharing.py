@@ -122,7 +122,9 @@ class Sharing:
         Raises: InvalidField, Missing.
         """
         if share_id and (entry_id or email):
-            raise InvalidField(field="share_token", reason="must be empty when file_id and shared_with_email are given")
+            raise InvalidField(
+                field="share_token", reason="must be empty when file_id and shared_with_email are specified"
+            )
         if share_id:
             await self._db.run(sharing.unshare, person, share_id)
         else:

@@ -125,7 +125,7 @@ class ContentChecksums:
             return await self._compute_as_job(version_id, read)
         except CloudError as error:
             if not isinstance(error, Missing):
-                log.warning("the checksums of version %s could not be computed: %s", version_id, error.code)
+                log.warning("couldn't compute checksums for version %s: %s", version_id, error.code)
             return None
 
     async def _compute_as_job(self, version_id: str, read: _Read) -> str | None:

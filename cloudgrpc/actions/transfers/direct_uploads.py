@@ -70,7 +70,9 @@ class DirectUploads:
         size_bytes, seal = await self._db.look(upload_sessions.find_writable, person, upload_id)
         total = chunk_count(size_bytes)
         if not 0 <= positions.start < positions.stop <= min(total, positions.start + PAGE_CHUNKS):
-            raise InvalidField(field="first, count", reason=f"must name 1 to {PAGE_CHUNKS} of the {total} chunks")
+            raise InvalidField(
+                field="first, count", reason=f"must specify between 1 and {PAGE_CHUNKS} of the {total} chunks"
+            )
         if seal is None or size_bytes <= DIRECT_BYTES:
             return TicketPage()
         planned = [plan(position) for position in positions]
@@ -153,7 +155,7 @@ class DirectUploads:
                 await self._nodes.copy(chunk.chunk_id, chunk.checksum, source, target)
             except CloudError as error:
                 log.warning(
-                    "%s did not get chunk %s from %s: %r", target.node_id, chunk.chunk_id, source.node_id, error
+                    "%s couldn't fetch chunk %s from %s: %r", target.node_id, chunk.chunk_id, source.node_id, error
                 )
                 suspects.add(target.node_id)
             else:

@@ -187,7 +187,7 @@ class Downloads:
         file = await self._db.look(files.find_file, person, file_id, version)
         left = file.size_bytes - offset
         if left < 0:
-            raise InvalidField(field="offset", reason=f"is past the end of the file, which has {file.size_bytes} bytes")
+            raise InvalidField(field="offset", reason=f"is past the end of the file ({file.size_bytes} bytes)")
         payer = await self.gate.admit(person, file)
         return Opened(person, file, offset, left if length is None else min(length, left), payer)
 

@@ -30,7 +30,7 @@ class UploadExpiry:
     async def abandon_expired(self) -> None:
         for upload_id in await self._db.read(uploads.expired, EXPIRED_AT_ONCE):
             if await self._db.run(uploads.abandon, upload_id):
-                log.info("upload %s was abandoned: no data arrived", upload_id)
+                log.info("aborted upload %s: no data received", upload_id)
         await self._db.run(uploads.forget, self._record_us)
 
     async def end_lapsed(self) -> None:

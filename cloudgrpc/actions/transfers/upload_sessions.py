@@ -241,7 +241,7 @@ class UploadSessions:
     def _chunk_range(self, person: Person, session: Session, first: int, count: int) -> ChunkRange:
         total = session.chunk_count
         if not 0 <= first < total:
-            raise InvalidField(field="first", reason=f"is outside the file, which has {total} chunks")
+            raise InvalidField(field="first", reason=f"is out of range; the file has {total} chunks")
         if not 0 < count <= total - first:
             raise InvalidField(field="count", reason=faults.NotInRange(minimum=1, maximum=total - first))
         return ChunkRange(

@@ -45,7 +45,8 @@ def show(config: Config, _args: argparse.Namespace, _role_args: argparse.Namespa
     sys.stdout.write(bundle.decode(errors="replace"))
     if sys.stdout.isatty():
         print(
-            "Give this file to your users; it is not secret. They use it once: cloudgrpc shell --ca FILE",
+            "Give this file to your users. It isn't secret, and they only need to use it once: cloudgrpc shell --ca "
+            "FILE",
             file=sys.stderr,
         )
 
@@ -59,18 +60,18 @@ def listed(config: Config, args: argparse.Namespace, _role_args: argparse.Namesp
         return
     render.print_table(
         ["Authority", "Expires", "State"],
-        [[each.authority_id, _day(each), "signs" if each.signs else "is trusted"] for each in known],
+        [[each.authority_id, _day(each), "signing" if each.signs else "trusted"] for each in known],
     )
 
 
 def add(config: Config, _args: argparse.Namespace, _role_args: argparse.Namespace) -> None:
     added = _authority(config).add_ca()
     for line in [
-        f"Created the authority {added}. It is trusted, but does not sign certificates yet.",
-        f"Running nodes receive it within about {SPREAD_S} s. Start stopped nodes before the next step.",
-        f"Users with --ca also need the new file before the next step: {PROG} ca show > ca.crt",
-        f"Once `{PROG} list` shows that all nodes trust it: {PROG} ca use {added}",
-        "Back up its new key with: cloudgrpc secrets backup FILE",
+        f"Created certificate authority (CA) {added}. It's trusted, but doesn't sign certificates yet.",
+        f"Running nodes will receive it within about {SPREAD_S} s. Start any stopped nodes before you continue.",
+        f"Anyone who uses --ca also needs the new file before you continue: {PROG} ca show > ca.crt",
+        f"Once `{PROG} list` shows that all nodes trust the new CA, run: {PROG} ca use {added}",
+        "Back up the new CA key with: cloudgrpc secrets backup FILE",
     ]:
         common.print_status(line)
 
@@ -84,28 +85,31 @@ def use(config: Config, args: argparse.Namespace, role_args: argparse.Namespace)
     authority = _authority(config)
     chosen = _find_authority(authority, args.authority_id)
     if chosen.signs:
-        common.print_status(f"The authority {chosen.authority_id} already signs certificates. Nothing was changed.")
+        common.print_status(f"CA {chosen.authority_id} is already signing certificates. Nothing was changed.")
         return
     terminal.check_can_ask(args)
     listing, fault = _list_certificates(config, role_args)
     behind = list(listing.nodes_behind) if listing else []
     lines = [
         *(
-            [f"These nodes may not trust it yet and would have to be invited again: {', '.join(behind)}."]
+            [f"These nodes may not trust this CA yet and would need to be invited again: {', '.join(behind)}."]
             if behind
             else []
         ),
-        *([f"Could not check whether all nodes trust it: {fault}"] if fault else []),
-        "Users with the old --ca file will no longer reach the gateway.",
+        *([f"Couldn't check whether all nodes trust this CA: {fault}"] if fault else []),
+        "Users with the old --ca file will no longer be able to connect to the gateway.",
     ]
-    if not common.confirm_unless_yes(args, lines, f"Let {chosen.authority_id} sign certificates?"):
+    if not common.confirm_unless_yes(args, lines, f"Use {chosen.authority_id} to sign certificates?"):
         return
     authority.use_ca(chosen.authority_id)
-    common.print_status(f"The authority {chosen.authority_id} now signs certificates.")
-    print(f"The gateway and running nodes renew their certificates within {RENEWED_S} s. Check it with: {PROG} list")
+    common.print_status(f"CA {chosen.authority_id} is now signing certificates.")
+    print(
+        f"The gateway and running nodes will renew their certificates within {RENEWED_S} s. Check progress with: "
+        f"{PROG} list"
+    )
     # The first known authority is the one that signs, so the others can be removed later.
     for each in authority.known[1:]:
-        print(f"Once no certificate is signed by {each.authority_id}: {PROG} ca remove {each.authority_id}")
+        print(f"Once no certificates are signed by {each.authority_id}, run: {PROG} ca remove {each.authority_id}")
 
 
 def remove(config: Config, args: argparse.Namespace, role_args: argparse.Namespace) -> None:
@@ -124,21 +128,26 @@ def remove(config: Config, args: argparse.Namespace, role_args: argparse.Namespa
     left = [node for node, each in newest.items() if each.is_good and each.authority_id == chosen.authority_id]
     lines = [
         *(
-            [f"These nodes still use a certificate signed by it and would have to be invited again: {', '.join(left)}."]
+            [
+                (
+                    "These nodes still use a certificate signed by this CA and would need to be invited again: "
+                    f"{', '.join(left)}."
+                )
+            ]
             if left
             else []
         ),
-        *([f"Could not check whether a node still uses a certificate signed by it: {fault}"] if fault else []),
-        f"The key of {chosen.authority_id} will be deleted.",
+        *([f"Couldn't check whether any nodes still use a certificate signed by this CA: {fault}"] if fault else []),
+        f"The key for {chosen.authority_id} will be deleted.",
     ]
     if not common.confirm_unless_yes(args, lines, f"Stop trusting {chosen.authority_id}?"):
         return
     authority.remove_ca(chosen.authority_id)
     common.print_status(
-        f"The authority {chosen.authority_id} is no longer trusted. Running nodes learn this within {SPREAD_S} s."
+        f"CA {chosen.authority_id} is no longer trusted. Running nodes will pick up the change within {SPREAD_S} s."
     )
-    print(f"Existing connections that use it end within {rpc.CONNECTION_S / 60:.0f} minutes.")
-    print(f"Users can keep their --ca file, or get the shorter one: {PROG} ca show > ca.crt")
+    print(f"Existing connections that use it will close within {rpc.CONNECTION_S / 60:.0f} minutes.")
+    print(f"Users can keep their current --ca file, or switch to the shorter one from: {PROG} ca show > ca.crt")
 
 
 def _authority(config: Config) -> Authority:

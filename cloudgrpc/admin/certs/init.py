@@ -23,10 +23,10 @@ if TYPE_CHECKING:
 
     from cloudgrpc.config import Config
 
-MASTER_KEY = """Stored files are encrypted with the master key, secrets/master.key in this data folder.
-If you lose it, all files are lost, even if you have the nodes and a backup of the metadata.
-Save it now with the other secrets and the authority's key, preferably on a removable medium."""
-LATER = "Save them soon with: cloudgrpc secrets backup FILE"
+MASTER_KEY = """Stored files are encrypted with the master key (secrets/master.key in this data folder).
+If you lose this key, you'll lose all files, even if you still have the nodes and a metadata backup.
+Back it up now, along with the other secrets and the CA key, preferably to removable media."""
+LATER = "Back up the secrets soon with: cloudgrpc secrets backup FILE"
 DATABASE = "metadata.sqlite3"
 
 
@@ -37,15 +37,17 @@ def init(config: Config, args: argparse.Namespace, _role_args: argparse.Namespac
     """
     if not (args.yes or args.backup or terminal.can_ask()):
         raise UsageWrong(
-            reason="cannot ask for confirmation without a terminal; add --yes, or --backup FILE to save the secrets"
+            reason=(
+                "can't ask for confirmation without a terminal; add --yes, or add --backup FILE to back up the secrets"
+            )
         )
     for name in args.names:
         # This reports an invalid name before anything is created.
         general_name(name)
     if args.backup and not _make_secrets(config):
-        reason = "the gateway creates the secrets at its first start; leave out --backup, and run afterwards"
+        reason = "the gateway creates the secrets when it first starts; omit --backup and run this afterwards"
         raise LocalFile(
-            path=args.backup, reason=f"cannot be written yet, because {reason}: cloudgrpc secrets backup FILE"
+            path=args.backup, reason=f"can't be written yet because {reason}: cloudgrpc secrets backup FILE"
         )
     folder = config.data_folder / FOLDER
     is_new = authority_of(config) is None
@@ -69,12 +71,14 @@ def _names(config: Config, credentials: Credentials | None, given: list[str]) ->
 def _print_created(config: Config, authority: Authority, credentials: Credentials, *, is_new: bool) -> None:
     signer = authority.known[0]
     made = "was created and is" if is_new else "already exists and is"
-    _print_line(f"The cluster's authority {signer.authority_id} {made} valid until {_day(signer.expires_at)}.")
     _print_line(
-        f"The gateway's certificate is valid until {_day(credentials.expires_at)} and renewed automatically. It is for:"
+        f"The cluster's certificate authority (CA) {signer.authority_id} {made} valid until {_day(signer.expires_at)}."
+    )
+    _print_line(
+        f"The gateway's certificate is valid until {_day(credentials.expires_at)} and renews automatically. It covers:"
     )
     _print_line(f"  {', '.join(credentials.names)}")
-    _print_line(f"The files are in {config.data_folder / FOLDER}. The keys never leave this machine automatically.")
+    _print_line(f"The files are in {config.data_folder / FOLDER}. The keys stay on this machine unless you copy them.")
 
 
 def _save(config: Config, args: argparse.Namespace, *, is_due: bool) -> None:
@@ -87,7 +91,9 @@ def _save(config: Config, args: argparse.Namespace, *, is_due: bool) -> None:
         return
     if not _make_secrets(config):
         _print_line("")
-        _print_line("After the first start of the gateway, back up its secrets with: cloudgrpc secrets backup FILE")
+        _print_line(
+            "After you start the gateway for the first time, back up its secrets with: cloudgrpc secrets backup FILE"
+        )
         return
     if is_generated(config, MASTER) and config.encryption.at_rest:
         _print_line("")
@@ -102,7 +108,7 @@ def _save(config: Config, args: argparse.Namespace, *, is_due: bool) -> None:
 
 
 def _ask_and_back_up(config: Config) -> None:
-    while answer := terminal.ask("Backup file (press Enter to do it later): "):
+    while answer := terminal.ask("Save the backup as (press Enter to do this later): "):
         try:
             _back_up(config, Path(answer))
         except CloudError as error:
@@ -114,7 +120,7 @@ def _ask_and_back_up(config: Config) -> None:
 
 def _back_up(config: Config, file: Path) -> None:
     _print_line(f"Saved to {file}: {', '.join(secrets_backup.back_up(config, file))}.")
-    _print_line("Anyone with this file has full access. Without it, you cannot recover from a lost disk.")
+    _print_line("Anyone with this file has full access. Without it, you can't recover from a lost disk.")
 
 
 def _make_secrets(config: Config) -> bool:
@@ -136,15 +142,16 @@ def _print_next_steps(config: Config, *, is_running: bool) -> None:
     host, port = config.cluster_place
     _print_line("")
     if is_running:
-        _print_line("A gateway that already uses TLS loads the new certificate automatically.")
+        _print_line("If the gateway already uses TLS, it will load the new certificate automatically.")
     else:
-        _print_line("Start or restart the gateway. It then accepts only TLS: from clients")
+        _print_line("Start or restart the gateway. It will then accept only TLS connections, from clients")
         _print_line(
-            f"on {rpc.address(config.gateway.host, config.gateway.port)}, from nodes on {rpc.address(host, port)}."
+            f"on {rpc.address(config.gateway.host, config.gateway.port)} and from nodes on {rpc.address(host, port)}."
         )
     _print_line("Every node, including existing ones, needs a join code:   cloudgrpc certs invite NODE_ID")
     _print_line(
-        "Clients need the authority once:   cloudgrpc shell --ca ca.crt   (the file: cloudgrpc certs ca show > ca.crt)"
+        "Each client needs the CA certificate once:   cloudgrpc shell --ca ca.crt   (get it with: cloudgrpc certs ca "
+        "show > ca.crt)"
     )
 
 

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
 PROG = "cloudgrpc certs"
 SERIAL_LETTERS = 12
-TAKEN = "{path} already exists; join codes do not replace files."
+TAKEN = "{path} already exists. Choose a different file for the join code."
 TITLES = ["Node", "Certificate", "Authority", "Given", "Expires", "State"]
 
 
@@ -48,14 +48,14 @@ def invite(config: Config, args: argparse.Namespace, role_args: argparse.Namespa
     # Print only the code to stdout, so that it can be redirected to a file.
     for line in [
         (
-            f"This code lets one machine join as {args.node_id}, once, "
-            f"until {render.local_time(reply.expires_at)}. Run there:"
+            f"This single-use code lets a machine join as {args.node_id} until {render.local_time(reply.expires_at)}. "
+            "On that machine, run:"
         ),
         f"  {setup_line}",
-        "That installs a service on Debian or Ubuntu. On other systems, run:",
-        f"  cloudgrpc node {args.node_id} PORT CAPACITY_GB --host ITS-ADDRESS --join -",
-        "That command asks for the code. Send the code only over a private channel.",
-        f"If the code is lost, revoke it with: {PROG} revoke {args.node_id}",
+        "This installs a service on Debian or Ubuntu. On other systems, run:",
+        f"  cloudgrpc node {args.node_id} PORT CAPACITY_GB --host NODE_ADDRESS --join -",
+        "This command will ask for the code. Only share the code over a private channel.",
+        f"If you lose the code, revoke it with: {PROG} revoke {args.node_id}",
         *_warnings(reply.address),
         *_way_without_proxy(config),
     ]:
@@ -76,7 +76,10 @@ def _save(path: Path, code: str) -> None:
         private_files.write_new(path, f"{code}\n".encode())
     except FileExistsError as error:
         raise NameTaken.told(TAKEN.format(path=path)) from error
-    print(f"The code is in {path}, which only you can read. Delete it after the machine has joined.", file=sys.stderr)
+    print(
+        f"Saved the code to {path}, which only you can read. Delete the file after the machine has joined.",
+        file=sys.stderr,
+    )
 
 
 def _warnings(address: str) -> list[str]:
@@ -87,7 +90,12 @@ def _warnings(address: str) -> list[str]:
     except ValueError:
         is_here = host == "localhost"
     return (
-        [f"The code works only on this machine, because it contains {address}. For others, add --address HOST:PORT"]
+        [
+            (
+                f"This code only works on this machine because it contains {address}. For other machines, add "
+                "--address HOST:PORT"
+            )
+        ]
         if is_here
         else []
     )
@@ -100,8 +108,11 @@ def _way_without_proxy(config: Config) -> list[str]:
         return []
     ports = f"{config.program_port}, {config.gateway.port}, {config.cluster_place[1]}"
     return [
-        f"That machine must reach the TCP ports {ports} of {host}.",
-        "For a name or VPN address that works from its home, first run: sudo cloudgrpc setup --address-for-boxes HOST",
+        f"The new machine must be able to reach TCP ports {ports} on {host}.",
+        (
+            "To use a hostname or VPN address that it can reach from its own network, first run: sudo cloudgrpc setup "
+            "--address-for-boxes HOST"
+        ),
     ]
 
 
@@ -118,8 +129,8 @@ def revoke(config: Config, args: argparse.Namespace, role_args: argparse.Namespa
             raise CertificateUnknown(node_id=node_id)
         lines = [
             *(f"{node_id}: certificate {each.serial[:SERIAL_LETTERS]}, {_until(each)}" for each in good),
-            *(f"{node_id}: a join code, valid until {render.local_time(each.expires_at)}" for each in codes),
-            "The gateway then refuses the node, and repair restores its copies from other nodes.",
+            *(f"{node_id}: join code, valid until {render.local_time(each.expires_at)}" for each in codes),
+            "The gateway will reject this node, and its copies will be restored from other nodes.",
         ]
         if not common.confirm_unless_yes(args, lines, "Revoke them?"):
             return
@@ -128,8 +139,7 @@ def revoke(config: Config, args: argparse.Namespace, role_args: argparse.Namespa
     if reply.invites:
         common.print_status(f"{render.count(reply.invites, 'join code')} can no longer be used.")
     print(
-        f"Let the node join again with: {PROG} invite {node_id}"
-        f"   or remove it: cloudgrpc admin node remove --lost {node_id}"
+        f"To let the node rejoin: {PROG} invite {node_id}   To remove it: cloudgrpc admin node remove --lost {node_id}"
     )
 
 
@@ -149,23 +159,23 @@ def show(config: Config, args: argparse.Namespace, role_args: argparse.Namespace
     if shown:
         render.print_table(TITLES, [_row(each) for each in shown])
     elif listing.authorities:
-        print("No node has a certificate yet.")
-        print(f"Invite one with: {PROG} invite NODE_ID")
+        print("No nodes have certificates yet.")
+        print(f"Invite a node with: {PROG} invite NODE_ID")
     for each in listing.invites:
         common.print_status(
-            f"A join code for {each.node_id} from {each.created_by} "
-            f"is valid until {render.local_time(each.expires_at)}."
+            f"A join code for {each.node_id}, created by {each.created_by}, is valid until "
+            f"{render.local_time(each.expires_at)}."
         )
     for authority in listing.authorities:
-        signs = "signs" if authority.signs else "is trusted"
-        common.print_status(
-            f"The authority {authority.authority_id} {signs}, until {render.local_time(authority.expires_at)}."
-        )
+        signs = "signs certificates" if authority.signs else "is trusted"
+        common.print_status(f"CA {authority.authority_id} {signs} until {render.local_time(authority.expires_at)}.")
     if not listing.authorities:
-        print("The gateway has no authority: it does not use TLS, or the authority is on another machine.")
+        print(
+            "The gateway has no certificate authority (CA). Either it doesn't use TLS, or the CA is on another machine."
+        )
         print(f"Create one on the gateway's machine with: {PROG} init")
     if listing.nodes_behind:
-        common.print_status(f"These nodes may not trust all of them yet: {', '.join(listing.nodes_behind)}.")
+        common.print_status(f"These nodes may not trust every CA yet: {', '.join(listing.nodes_behind)}.")
 
 
 def _row(certificate: pb.CertificateInfo) -> list[str]:
@@ -182,7 +192,7 @@ def _row(certificate: pb.CertificateInfo) -> list[str]:
 def _state(certificate: pb.CertificateInfo) -> str:
     if certificate.revoked_at:
         return f"revoked {render.local_time(certificate.revoked_at)}"
-    return "good" if certificate.is_good else "expired"
+    return "valid" if certificate.is_good else "expired"
 
 
 def _until(certificate: pb.CertificateInfo) -> str:

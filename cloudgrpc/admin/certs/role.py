@@ -38,7 +38,7 @@ def run(config: Config, args: argparse.Namespace) -> int:
 def build_parser() -> Parser:
     parser = Parser(
         PROG,
-        "Manage the certificates that the gateway and the nodes use for TLS and to authenticate each other.",
+        "Manage the certificates that the gateway and nodes use for TLS and mutual authentication.",
         f"""
         {PROG} init --name drive.example.org
         {PROG} invite node4
@@ -55,8 +55,9 @@ def build_parser() -> Parser:
 
 def _add_init(actions: Actions) -> None:
     words = """
-    Create the cluster's authority and the gateway's certificate, on the gateway's machine. The gateway uses TLS from
-    its next start. Run the command again to add names to the certificate; this needs no restart.
+    Create the cluster's certificate authority (CA) and the gateway's certificate. Run this on the gateway's machine.
+    The gateway will use TLS the next time it starts. To add hostnames to the certificate, run the command again; no
+    restart is needed.
     """
     init = actions.add("init", lambda _: None, words, f"{PROG} init\n{PROG} init --name drive.example.org --yes")
     init.set_defaults(module="init", handler="init")
@@ -66,41 +67,45 @@ def _add_init(actions: Actions) -> None:
         metavar="HOST",
         action="append",
         default=[],
-        help="host name or address at which clients and nodes reach the gateway; may be repeated",
+        help="hostname or address that clients and nodes use to reach the gateway; can be repeated",
     )
     init.add_argument(
-        "--backup", metavar="FILE", type=Path, help="save the secrets to FILE, as cloudgrpc secrets backup does"
+        "--backup", metavar="FILE", type=Path, help="back up the secrets to FILE (same as cloudgrpc secrets backup)"
     )
     init.add_argument(
         "--yes",
         action="store_true",
-        help="do not ask for confirmation, and do not back up secrets; required without a terminal",
+        help="skip confirmation and don't back up the secrets; required when there's no terminal",
     )
 
 
 def _add_nodes(actions: Actions) -> None:
-    words = "Create a join code for a node. One machine can use it once, within 15 minutes."
+    words = "Create a join code for a node. The code works once, on one machine, and expires in 15 minutes."
     invite = actions.add("invite", lambda _: None, words, f"{PROG} invite node4\n{PROG} invite node4 --to node4.code")
     invite.set_defaults(module="nodes", handler="invite")
-    invite.add_argument("node_id", metavar="NODE_ID", help="name of the node in the cluster, such as node4")
+    invite.add_argument("node_id", metavar="NODE_ID", help="node name in the cluster, such as node4")
     invite.add_argument(
         "--address",
         metavar="HOST:PORT",
-        help="address at which the node reaches the gateway (default: as reported by the gateway)",
+        help="address that the node uses to reach the gateway (default: the address reported by the gateway)",
     )
     invite.add_argument(
-        "--capacity", metavar="SIZE", type=whole_size, default=0, help="the most that the node may offer, such as 500GB"
+        "--capacity",
+        metavar="SIZE",
+        type=whole_size,
+        default=0,
+        help="maximum storage the node can provide, such as 500GB",
     )
     invite.add_argument(
-        "--line", action="store_true", help="print the whole line for the new machine instead of its code"
+        "--line", action="store_true", help="print the full command for the new machine instead of just the code"
     )
     invite.add_argument("--to", metavar="FILE", type=Path, help="write the code to a new file that only you can read")
-    words = "Revoke all certificates and join codes of a node immediately, for example if its machine was stolen."
+    words = "Immediately revoke all of a node's certificates and join codes, for example if the machine was stolen."
     revoke = actions.add("revoke", lambda _: None, words, f"{PROG} revoke node4")
     revoke.set_defaults(module="nodes", handler="revoke")
-    revoke.add_argument("node_id", metavar="NODE_ID", help="name of the node, from the list")
+    revoke.add_argument("node_id", metavar="NODE_ID", help="node name, as shown by the list command")
     add_yes(revoke)
-    words = "List certificates, when they expire, revoked nodes and open join codes."
+    words = "List certificates and their expiry dates, revoked nodes and unused join codes."
     listed = actions.add("list", lambda _: None, words, f"{PROG} list\n{PROG} list --all --json")
     listed.set_defaults(module="nodes", handler="show")
     listed.add_argument("--all", action="store_true", help="include replaced and expired certificates")
@@ -111,7 +116,7 @@ def _add_authorities(actions: Actions) -> None:
     ca = actions.add(
         "ca",
         lambda _: None,
-        "Show the certificate authority, or replace it in three steps without downtime.",
+        "Show the certificate authority (CA), or replace it in three steps without downtime.",
         f"{PROG} ca show > ca.crt\n{PROG} ca add\n{PROG} ca use 3f9c2a17\n{PROG} ca remove 9b1de340",
     )
     steps = Actions(ca, lambda _: ca.print_help())
@@ -119,25 +124,31 @@ def _add_authorities(actions: Actions) -> None:
     show = steps.add(
         "show",
         lambda _: None,
-        "Print the authority's certificate, which clients need for --ca.",
+        "Print the CA certificate, which clients need for --ca.",
         f"{PROG} ca show > ca.crt",
     )
     show.set_defaults(module="ca", handler="show")
     listed = steps.add(
-        "list", lambda _: None, "List the trusted authorities, and which one signs certificates.", f"{PROG} ca list"
+        "list", lambda _: None, "List trusted CAs and show which one signs certificates.", f"{PROG} ca list"
     )
     listed.set_defaults(module="ca", handler="listed")
     common.add_json(listed)
     add = steps.add(
-        "add", lambda _: None, "Create another authority, which is trusted but does not sign yet.", f"{PROG} ca add"
+        "add",
+        lambda _: None,
+        "Create another CA. It will be trusted, but won't sign certificates yet.",
+        f"{PROG} ca add",
     )
     add.set_defaults(module="ca", handler="add")
     use = steps.add(
-        "use", lambda _: None, "Let this authority sign. All certificates are renewed.", f"{PROG} ca use 3f9c2a17"
+        "use",
+        lambda _: None,
+        "Use this CA to sign certificates. All certificates will be renewed.",
+        f"{PROG} ca use 3f9c2a17",
     )
     use.set_defaults(module="ca", handler="use")
-    remove = steps.add("remove", lambda _: None, "Stop trusting this authority.", f"{PROG} ca remove 9b1de340")
+    remove = steps.add("remove", lambda _: None, "Stop trusting this CA.", f"{PROG} ca remove 9b1de340")
     remove.set_defaults(module="ca", handler="remove")
     for parser in (use, remove):
-        parser.add_argument("authority_id", metavar="ID", help=f"ID from: {PROG} ca list")
+        parser.add_argument("authority_id", metavar="ID", help=f"CA ID, as shown by: {PROG} ca list")
         add_yes(parser)

@@ -22,20 +22,20 @@ END = f"{PROG} end scanner@example.org office"
 
 
 def parser_of(_subcommand: str) -> Parser:
-    parser = Parser(PROG, "Manage the keys with which programs use the files of an account.", f"{ADD}\n{LIST}\n{END}")
+    parser = Parser(PROG, "Manage the access keys that let apps use an account's files.", f"{ADD}\n{LIST}\n{END}")
     actions = Actions(parser, lambda _: None)
     actions.added.required = True
 
     def action(name: str, handler: common.Handler, description: str, example: str) -> Parser:
         added = actions.add(name, lambda _: None, description, example)
         added.set_defaults(handler=handler)
-        added.add_argument("who", metavar="WHO", help="e-mail address or ID of the account")
+        added.add_argument("who", metavar="WHO", help="account email address or ID")
         return added
 
-    key_text.add_options(action("add", _add, "Create a key for an account that nobody has signed in to.", ADD))
-    common.add_json(action("list", _list, "List the keys of an account with their last use.", LIST))
-    end = action("end", _end, "End a key at once. This cannot be undone.", END)
-    end.add_argument("name", metavar="NAME", help="its name or ID")
+    key_text.add_options(action("add", _add, "Create an access key for an account that no one has signed in to.", ADD))
+    common.add_json(action("list", _list, "List an account's access keys and when they were last used.", LIST))
+    end = action("end", _end, "Revoke an access key immediately. This can't be undone.", END)
+    end.add_argument("name", metavar="NAME", help="key name or ID")
     add_yes(end)
     return parser
 
@@ -45,10 +45,12 @@ def _add(client: AdminClient, args: argparse.Namespace) -> None:
 
 
 def _list(client: AdminClient, args: argparse.Namespace) -> None:
-    key_text.print_all(client.user_keys(args.who), "The account has no access keys.", is_json=args.json)
+    key_text.print_all(client.user_keys(args.who), "This account has no access keys.", is_json=args.json)
 
 
 def _end(client: AdminClient, args: argparse.Namespace) -> None:
-    if common.confirm_unless_yes(args, [f"Programs that use the key {args.name} of {args.who} will fail."], "End it?"):
+    if common.confirm_unless_yes(
+        args, [f"Apps that use the key {args.name} for {args.who} will lose access."], "Revoke this key?"
+    ):
         client.end_user_key(args.who, args.name)
-        common.print_status(f"Ended the access key {args.name}.")
+        common.print_status(f"Revoked access key {args.name}.")

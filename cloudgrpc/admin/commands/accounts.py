@@ -29,7 +29,8 @@ QUOTA = "quota"
 DISKS = "disks"
 USER = "user"
 CHANGE = re.compile(r"[-+]\s*\d.*", re.DOTALL)
-READ_ONLY = "The account uses more than that, so the account is read-only until files are deleted."
+READ_ONLY = "The account uses more than its new quota, so it's read-only until files are deleted."
+WILL_BE_READ_ONLY = "The account uses more than its new quota, so it will be read-only until files are deleted."
 
 
 @dataclass(frozen=True)
@@ -48,7 +49,7 @@ def quota_change(word: str) -> QuotaChange:
     text = plain_number(word)
     sign, amount = (text[0], text[1:].strip()) if CHANGE.fullmatch(text) else ("", text)
     if re.fullmatch(r"[0-9., ']+", amount) and amount.strip("0.,"):
-        raise argparse.ArgumentTypeError(f"{text} has no unit; write {text}MB or {text}GB")
+        raise argparse.ArgumentTypeError(f"{text} is missing a unit; use {text}MB or {text}GB")
     bytes_ = size(amount)
     return QuotaChange(-bytes_ if sign == "-" else bytes_, bool(sign))
 
@@ -57,7 +58,7 @@ def whole_size(word: str) -> int:
     """Parse a size that has a unit and no sign. Raises: argparse.ArgumentTypeError."""
     typed = quota_change(word)
     if typed.is_change:
-        raise argparse.ArgumentTypeError("needs a size without + or -, such as 2GB")
+        raise argparse.ArgumentTypeError("must be a size without + or -, such as 2GB")
     return typed.size
 
 
@@ -83,7 +84,7 @@ def _quota_parser() -> Parser:
     prog = f"cloudgrpc admin {QUOTA}"
     parser = Parser(
         prog,
-        "Change the quota of an account to a size, or by a size with + or -. The quota includes bought storage.",
+        "Set an account's quota, or adjust it with + or -. The quota includes purchased storage.",
         f"""
         {prog} alice@example.org 2GB
         {prog} alice@example.org +500MB
@@ -96,8 +97,10 @@ def _quota_parser() -> Parser:
         "size",
         metavar="SIZE",
         nargs="+",
-        help="new quota, such as 500MB or 1.5GB, or a change, such as +1GB or -1GB;"
-        f" on a drive with shared space, {DISKS} lets it follow the disks",
+        help=(
+            "new quota, such as 500MB or 1.5GB, or a change, such as +1GB or -1GB; on a server with shared space, use "
+            f"{DISKS} to make the quota follow disk capacity"
+        ),
     )
     add_yes(parser)
     return parser
@@ -116,26 +119,31 @@ def _user_parser() -> Parser:
     )
     actions = Actions(parser, lambda _: parser.print_help())
     actions.added.required = True
-    words = "End all sessions of an account and block sign-in. Its shares and links stop working meanwhile."
+    words = "Sign an account out everywhere and block sign-in. Its shares and links won't work while it's disabled."
     disable = _add(actions, "disable", words, f'{prog} disable alice@example.org --reason "unpaid bill"')
     disable.set_defaults(handler=_disable)
-    disable.add_argument("--reason", metavar="TEXT", default="", help="reason, which is shown to the user")
+    disable.add_argument("--reason", metavar="TEXT", default="", help="reason to show the user")
     enable = _add(actions, "enable", "Enable a disabled account.", f"{prog} enable alice@example.org")
     enable.set_defaults(handler=_enable)
-    words = "Create an account, even if the drive is closed. Its owner signs in with a code."
+    words = "Create an account, even if the server is closed to new users. The owner can then sign in with a code."
     create = actions.add("add", lambda _: None, words, f'{prog} add alice@example.org "Alice Ndi"')
     create.set_defaults(handler=_create)
-    create.add_argument("email", metavar="EMAIL", help="e-mail address of the person")
-    create.add_argument("name", metavar="NAME", nargs="+", help="name of the person")
-    create.add_argument("--quota", metavar="SIZE", type=whole_size, help="such as 5GB (default: as for new accounts)")
+    create.add_argument("email", metavar="EMAIL", help="user's email address")
+    create.add_argument("name", metavar="NAME", nargs="+", help="user's name")
+    create.add_argument(
+        "--quota",
+        metavar="SIZE",
+        type=whole_size,
+        help="storage quota, such as 5GB (default: the quota for new accounts)",
+    )
     common.add_no_mail(create)
     add_yes(create)
-    words = "Change the name or the address of an account."
+    words = "Change an account's name or email address."
     rename = _add(actions, "rename", words, f"{prog} rename alice@example.org --email alice@example.cm")
     rename.set_defaults(handler=_rename)
     rename.add_argument("--name", metavar="NAME", default="", help="new name")
-    rename.add_argument("--email", metavar="EMAIL", default="", help="new address; this ends all sessions")
-    words = "Delete an account and its files now. This cannot be undone."
+    rename.add_argument("--email", metavar="EMAIL", default="", help="new email address; signs the user out everywhere")
+    words = "Delete an account and its files immediately. This can't be undone."
     _add(actions, "remove", words, f"{prog} remove alice@example.org").set_defaults(handler=_remove)
     return parser
 
@@ -148,7 +156,7 @@ def _add(actions: Actions, name: str, words: str, example: str) -> Parser:
 
 
 def _add_who(parser: Parser) -> None:
-    parser.add_argument("who", metavar="WHO", help="e-mail address or ID of the account")
+    parser.add_argument("who", metavar="WHO", help="account email address or ID")
 
 
 def _set_quota(client: AdminClient, args: argparse.Namespace) -> None:
@@ -168,12 +176,12 @@ def _set_quota(client: AdminClient, args: argparse.Namespace) -> None:
     now = reply.user.storage_allocated
     was = format_size(before.storage_allocated)
     common.print_status(
-        f"The quota of {reply.user.email} is now {format_size(now)} (before: {was}), {_used(reply.user)}."
+        f"The quota for {reply.user.email} is now {format_size(now)} (was {was}), with {_used(reply.user)}."
     )
     print(_promised(reply.promised_bytes, reply))
     if reply.user.storage_used > now:
         print(READ_ONLY)
-    print(f"See the account with: {_view_command(reply.user)}")
+    print(f"View the account with: {_view_command(reply.user)}")
 
 
 def quota_preview(user: pb.UserInfo, quota: int, status: pb.SystemStatusResponse) -> list[str]:
@@ -181,7 +189,7 @@ def quota_preview(user: pb.UserInfo, quota: int, status: pb.SystemStatusResponse
     return [
         f"{_who(user)}: {format_size(user.storage_allocated)} -> {format_size(quota)}, {_used(user)}",
         _promised(status.promised_bytes + more, status),
-        *([READ_ONLY.replace("so the account is", "so the account becomes")] if user.storage_used > quota else []),
+        *([WILL_BE_READ_ONLY] if user.storage_used > quota else []),
     ]
 
 
@@ -189,8 +197,8 @@ def _promised(promised: int, pool: pb.SetQuotaResponse | pb.SystemStatusResponse
     promisable = pool.promisable_bytes
     if pool.has_shared_space:
         return f"All accounts share {format_size(promisable)}."
-    words = f"All quotas together are then {format_size(promised)}; the limit is {format_size(promisable)}."
-    return words if promised <= promisable else f"{words} This exceeds the limit: add a storage node."
+    words = f"This brings the total of all quotas to {format_size(promised)} (limit: {format_size(promisable)})."
+    return words if promised <= promisable else f"{words} That's over the limit. Add a storage node."
 
 
 def _disable(client: AdminClient, args: argparse.Namespace) -> None:
@@ -198,19 +206,22 @@ def _disable(client: AdminClient, args: argparse.Namespace) -> None:
     terminal.check_can_ask(args)
     before = client.account(args.who)
     if before.disabled_at and args.reason in {"", before.disabled_reason}:
-        common.print_status(f"{_who(before)} is already disabled since {render.local_time(before.disabled_at)}.")
+        common.print_status(f"{_who(before)} was already disabled on {render.local_time(before.disabled_at)}.")
         return
-    if not common.confirm_unless_yes(args, disable_preview(before), "Disable the account?"):
+    if not common.confirm_unless_yes(args, disable_preview(before), "Disable this account?"):
         return
     user = client.set_disabled(before.user_id, True, args.reason).user
-    common.print_status(f"Disabled {user.email} and ended its sessions. Its files are kept.")
-    common.print_status(f"Enable it again with: cloudgrpc admin user enable {shell_quoted(user.email)}")
+    common.print_status(f"Disabled {user.email} and signed them out everywhere. Their files have been kept.")
+    common.print_status(f"Re-enable the account with: cloudgrpc admin user enable {shell_quoted(user.email)}")
 
 
 def disable_preview(user: pb.UserInfo) -> list[str]:
     return [
         f"{_who(user)}: {format_size(user.storage_used)} in {render.count(user.file_count, 'file')}",
-        f"Disabling ends {render.count(user.sessions, 'session')} and blocks sign-in. The files are kept.",
+        (
+            f"Disabling this account will sign out {render.count(user.sessions, 'session')} and block sign-in. Its "
+            "files will be kept."
+        ),
     ]
 
 
@@ -218,35 +229,38 @@ def _enable(client: AdminClient, args: argparse.Namespace) -> None:
     terminal.check_can_ask(args)
     before = client.account(args.who)
     if not before.disabled_at:
-        common.print_status(f"{_who(before)} is not disabled.")
+        common.print_status(f"{_who(before)} isn't disabled.")
         return
     why = f": {before.disabled_reason}" if before.disabled_reason else ""
     lines = [f"{_who(before)}: disabled since {render.local_time(before.disabled_at)}{why}"]
-    if not common.confirm_unless_yes(args, lines, "Enable the account again?"):
+    if not common.confirm_unless_yes(args, lines, "Re-enable this account?"):
         return
     user = client.set_disabled(before.user_id, False, "").user
     common.print_status(f"{user.email} can sign in again.")
-    print(f"See the account with: {_view_command(user)}")
+    print(f"View the account with: {_view_command(user)}")
 
 
 def _create(client: AdminClient, args: argparse.Namespace) -> None:
     name = " ".join(args.name)
-    if common.confirm_unless_yes(args, [f"{args.email} ({name})"], "Create the account?"):
+    if common.confirm_unless_yes(args, [f"{args.email} ({name})"], "Create this account?"):
         user = client.create_user(args.email, name, args.quota, notify=not args.no_mail)
-        common.print_status(f"Created {_who(user)} with {format_size(user.storage_allocated)}.")
+        common.print_status(f"Created {_who(user)} with {format_size(user.storage_allocated)} of storage.")
         if client.site().has_no_codes:
             print(sign_in_links.ADVICE)
 
 
 def _rename(client: AdminClient, args: argparse.Namespace) -> None:
     if not args.name and not args.email:
-        raise UsageWrong(reason="give --name, --email or both")
+        raise UsageWrong(reason="specify --name, --email or both")
     terminal.check_can_ask(args)
     before = client.account(args.who)
     lines = [f"{_who(before)} -> {args.email or before.email} ({args.name or before.name})"]
     if args.email:
-        lines.append(f"The owner of {args.email} gets all files. All sessions end, and both addresses get a mail.")
-    if common.confirm_unless_yes(args, lines, "Change the account?"):
+        lines.append(
+            f"The owner of {args.email} will get all of this account's files. All sessions will be signed out, and "
+            "both addresses will be notified by email."
+        )
+    if common.confirm_unless_yes(args, lines, "Update this account?"):
         common.print_status(f"The account is now {_who(client.rename_user(before.user_id, args.name, args.email))}.")
 
 
@@ -255,11 +269,14 @@ def _remove(client: AdminClient, args: argparse.Namespace) -> None:
     user = client.account(args.who)
     if not args.yes:
         common.print_status(f"{_who(user)}: {_used(user)}, {render.count(user.file_count, 'file')}")
-        print("Its files, shares, links and quota are deleted permanently. `user disable` would keep them.")
-        if not terminal.confirm_by_name("Type the address to remove the account: ", user.email):
+        print(
+            "This account's files, shares, links and quota will be permanently deleted. To keep them, use `user "
+            "disable` instead."
+        )
+        if not terminal.confirm_by_name("Type the account's email address to remove it: ", user.email):
             return
     client.remove_user(user, if_match="" if args.yes else user.change_token)
-    common.print_status(f"Removed {user.email} and its files.")
+    common.print_status(f"Removed {user.email} and deleted their files.")
 
 
 def _who(user: pb.UserInfo) -> str:
@@ -267,7 +284,9 @@ def _who(user: pb.UserInfo) -> str:
 
 
 def _used(user: pb.UserInfo) -> str:
-    under_way = f" and {format_size(user.reserved_bytes)} reserved by running uploads" if user.reserved_bytes else ""
+    under_way = (
+        f" and {format_size(user.reserved_bytes)} reserved for uploads in progress" if user.reserved_bytes else ""
+    )
     return f"{format_size(user.storage_used)} used{under_way}"
 
 

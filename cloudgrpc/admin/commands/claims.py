@@ -30,40 +30,52 @@ if TYPE_CHECKING:
     from cloudgrpc.terminal.subcommands import Actions
 
 PROG = "cloudgrpc admin payment"
-COMPARE = "Compare with your own statement, never with the buyer's SMS: anybody can forge one."
+COMPARE = "Check your own statement. Never rely on the customer's SMS, because anyone can forge one."
 
 
 def add_subcommands(actions: Actions) -> None:
-    listing = actions.add("claims", lambda _: None, "List the transfers that wait for you.", f"{PROG} claims --json")
+    listing = actions.add(
+        "claims", lambda _: None, "List the transfers waiting for your review.", f"{PROG} claims --json"
+    )
     listing.set_defaults(handler=_list)
 
-    words = "Add the storage of a transfer that your statement shows."
+    words = "Confirm a transfer that appears on your statement, and add the storage."
     confirm = actions.add("confirm", lambda _: None, words, f"{PROG} confirm SGH7K2LM9P --amount 100 --yes")
     confirm.description = f"{confirm.description}\n{COMPARE}"
     confirm.set_defaults(handler=_confirm)
-    confirm.add_argument("--payment", metavar="ID", help="the payment, if several claim it, or if it was refused")
+    confirm.add_argument(
+        "--payment",
+        metavar="ID",
+        help="payment to confirm, if several claim the transaction or the payment was rejected",
+    )
 
-    words = "Pay an order with a transaction that its buyer has not named. Both IDs are used up."
+    words = (
+        "Pay an order with a transaction that the customer didn't enter. Both transaction IDs will be marked as used."
+    )
     attach = actions.add("attach", lambda _: None, words, f"{PROG} attach 3f9c2a17 SGH7K2LM9P --amount 100")
     attach.set_defaults(handler=partial(_confirm, attach=True))
-    attach.add_argument("payment", metavar="ID", help="ID of the payment, or the start of it")
+    attach.add_argument("payment", metavar="ID", help="payment ID, or its first few characters")
     for each in (confirm, attach):
-        each.add_argument("transaction", metavar="TRANSACTION", help="transaction ID in your statement")
-        each.add_argument("--amount", metavar="N", required=True, help="amount as your statement writes it")
+        each.add_argument("transaction", metavar="TRANSACTION", help="transaction ID on your statement")
+        each.add_argument("--amount", metavar="N", required=True, help="amount as shown on your statement")
         each.add_argument(
             "--difference",
             choices=[str(one) for one in Difference],
             default="",
-            help="if the amount differs: sell what was ordered, or as many days as the amount pays for",
+            help="if the amount differs: give the customer what they ordered, or as many days as the amount covers",
         )
 
-    words = "Refuse a claimed transfer. The buyer is told why."
+    words = "Reject a claimed transfer. The customer will see the reason."
     refuse = actions.add("refuse", lambda _: None, words, f"{PROG} refuse 3f9c2a17")
     refuse.set_defaults(handler=_refuse)
-    refuse.add_argument("payment", metavar="ID", help="ID of the payment, or the start of it")
-    refuse.add_argument("--reason", metavar="TEXT", default="", help="for the buyer (default: not in the statement)")
-    refuse.add_argument("--returned", metavar="N", help="amount that arrived, and that you send back")
-    refuse.add_argument("--transaction", metavar="ID", default="", help="its ID in your statement, if that differs")
+    refuse.add_argument("payment", metavar="ID", help="payment ID, or its first few characters")
+    refuse.add_argument(
+        "--reason", metavar="TEXT", default="", help="reason shown to the customer (default: not on the statement)"
+    )
+    refuse.add_argument("--returned", metavar="N", help="amount you received and are sending back")
+    refuse.add_argument(
+        "--transaction", metavar="ID", default="", help="transaction ID on your statement, if different"
+    )
     for each in (listing, confirm, attach, refuse):
         common.add_json(each)
     for each in (confirm, attach, refuse):
@@ -74,7 +86,7 @@ def whole_amount(typed: str, currency: str) -> int:
     """Read an amount as its currency is written, and drop the cents, which no price has. Raises: UsageWrong."""
     amount = amounts.typed(typed, currency)
     if amount is None or not (amount == 0 or 1 <= amount <= MAX_PRICE_XAF):
-        raise UsageWrong(reason=f"{typed!r} is no clear amount of {currency}; write it like 1500")
+        raise UsageWrong(reason=f"{typed!r} isn't a valid amount in {currency}; enter a number such as 1500")
     return int(amount)
 
 
@@ -83,11 +95,11 @@ def _list(client: AdminClient, args: argparse.Namespace) -> None:
     if args.json:
         render.print_json_list(map(_claim_facts, claims))
     elif claims:
-        titles = ("ID", "Claimed", "Transaction", "Amount", "To", "Buyer", "Note")
+        titles = ("ID", "Claimed", "Transaction", "Amount", "To", "Customer", "Note")
         render.print_table(titles, [_row(claim) for claim in claims], right=["Amount"])
         print(f"\n{COMPARE}")
     else:
-        print("No transfer waits for you.")
+        print("There are no transfers to confirm.")
 
 
 def _confirm(client: AdminClient, args: argparse.Namespace, *, attach: bool = False) -> None:
@@ -95,15 +107,17 @@ def _confirm(client: AdminClient, args: argparse.Namespace, *, attach: bool = Fa
     received = whole_amount(args.amount, claimed.currency)
     amount = format_money(received, claimed.currency)
     lines = [f"{claimed.email}  {receipt.one_line(claimed)}", COMPARE]
-    if not common.confirm_unless_yes(args, lines, f"Does your statement show {args.transaction} with {amount}?"):
+    if not common.confirm_unless_yes(
+        args, lines, f"Does your statement show transaction {args.transaction} for {amount}?"
+    ):
         return
     claimed_id = claimed.operator_reference if attach else None
     payment = client.confirm_payment(claimed.payment_id, args.transaction, received, args.difference, claimed_id)
     if args.json:
         render.print_json(_facts(payment))
         return
-    state = "was already confirmed" if claimed.status == State.COMPLETED else "is confirmed"
-    common.print_status(f"Payment {short(payment)} of {payment.email} {state}. {payment.message}")
+    state = "was already confirmed" if claimed.status == State.COMPLETED else "has been confirmed"
+    common.print_status(f"Payment {short(payment)} from {payment.email} {state}. {payment.message}")
     if payment.received_amount > payment.amount_xaf:
         print(f"Send {format_money(payment.received_amount - payment.amount_xaf, payment.currency)} back to the payer.")
 
@@ -111,14 +125,14 @@ def _confirm(client: AdminClient, args: argparse.Namespace, *, attach: bool = Fa
 def _refuse(client: AdminClient, args: argparse.Namespace) -> None:
     claimed = client.payment(args.payment)
     returned = whole_amount(args.returned, claimed.currency) if args.returned else 0
-    question = f"Refuse the transaction {claimed.operator_reference or 'without an ID'}?"
+    question = f"Reject transaction {claimed.operator_reference or 'without an ID'}?"
     if not common.confirm_unless_yes(args, [f"{claimed.email}  {receipt.one_line(claimed)}"], question):
         return
     payment = client.refuse_payment(claimed.payment_id, args.reason, returned, args.transaction)
     if args.json:
         render.print_json(_facts(payment))
     else:
-        common.print_status(f"Payment {short(payment)} of {payment.email} is refused: {payment.reason}.")
+        common.print_status(f"Payment {short(payment)} from {payment.email} was rejected: {payment.reason}.")
 
 
 def _claimed(client: AdminClient, transaction_id: str) -> pb.PaymentRecord:
@@ -131,9 +145,9 @@ def _claimed(client: AdminClient, transaction_id: str) -> pb.PaymentRecord:
     used = [one for one in found if one.received_amount]
     candidates = used or [one for one in found if one.status == State.PROCESSING]
     if not candidates:
-        raise PaymentUnknown.told(f"No open claim names the transaction {transaction_id}.")
+        raise PaymentUnknown.told(f"No open claim matches transaction {transaction_id}.")
     if len(candidates) > 1:
-        raise RivalClaims(claims=", ".join(f"{short(one)} of {one.email}" for one in candidates))
+        raise RivalClaims(claims=", ".join(f"{short(one)} from {one.email}" for one in candidates))
     return candidates[0]
 
 
@@ -142,14 +156,14 @@ def _row(claim: pb.PaymentClaim) -> list[str]:
     payment = claim.payment
     notes = [f"paid from {payment.payer}"] if payment.payer else []
     if claim.rival_payment_ids:
-        notes.append("CLAIMED BY SEVERAL")
+        notes.append("MULTIPLE CLAIMS")
     if claim.resembled_id:
-        notes.append(f"RESEMBLES THE USED {claim.resembled_id}")
+        notes.append(f"SIMILAR TO USED ID {claim.resembled_id}")
     if claim.was_refused:
-        notes.append("refused before")
+        notes.append("previously rejected")
     if claim.HasField("transaction"):
         notes.append(claim.verdict.replace("_", " "))
-    notes += [f"perhaps {one.transaction_id} from {one.payer or 'somebody'}" for one in claim.proposals]
+    notes += [f"possible match: {one.transaction_id} from {one.payer or 'someone'}" for one in claim.proposals]
     cells = [
         short(payment),
         render.local_time(payment.claimed_at),

@@ -24,19 +24,19 @@ def parsed(words: Sequence[str]) -> argparse.Namespace:
     """Parse the words of the subcommand. Raises: UsageWrong; SystemExit for --help."""
     args: argparse.Namespace = parser_of(words[0]).parse_args(words[1:])
     if args.force and not args.confirm:
-        raise UsageWrong(reason="--force needs --confirm")
+        raise UsageWrong(reason="--force requires --confirm")
     if args.json and args.confirm:
-        raise UsageWrong(reason="--json cannot be combined with --confirm")
+        raise UsageWrong(reason="--json can't be used with --confirm")
     return args
 
 
 def parser_of(subcommand: str) -> Parser:
     prog = f"cloudgrpc admin {subcommand}"
-    words = "Show the cluster's time. After a jump of its clock, nothing expired is deleted until it is confirmed."
+    words = "Show the cluster's time. After a clock jump, expired data isn't deleted until you confirm the time."
     parser = Parser(prog, words, f"{prog}\n{prog} --confirm")
     parser.set_defaults(handler=_clock)
-    parser.add_argument("--confirm", action="store_true", help="confirm that the cluster's time is right")
-    parser.add_argument("--force", action="store_true", help="confirm it although this computer shows another time")
+    parser.add_argument("--confirm", action="store_true", help="confirm that the cluster's time is correct")
+    parser.add_argument("--force", action="store_true", help="confirm even if this computer shows a different time")
     add_yes(parser)
     common.add_json(parser)
     return parser
@@ -61,11 +61,14 @@ def _clock(client: AdminClient, args: argparse.Namespace) -> None:
     if not status.clock_unconfirmed:
         return
     if not args.confirm:
-        print(f"Nothing expired is deleted. Correct the clock, or if it is right: {CONFIRM}")
+        print(f"Deletion of expired data is paused. Fix the clock or, if the time is correct, run: {CONFIRM}")
         return
     if abs(theirs - ours) > TOLERANCE_US and not args.force:
         raise ClockDiffers(cluster=minute(theirs), other=minute(ours))
-    price = "Trash, closed accounts and unused chunks that have expired by this time will be permanently deleted."
-    if common.confirm_unless_yes(args, [price], "Is the cluster's time right?"):
+    price = (
+        "Items in the trash, closed accounts and unused chunks that have expired by this time will be permanently "
+        "deleted."
+    )
+    if common.confirm_unless_yes(args, [price], "Is the cluster's time correct?"):
         client.confirm_clock(status.asked_at)
-        print("The time is confirmed. Expired data is deleted again.")
+        print("Time confirmed. Deletion of expired data has resumed.")

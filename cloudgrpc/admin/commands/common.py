@@ -23,7 +23,7 @@ AWAY = (Unavailable, TooSlow, TooMany)
 
 
 def add_no_mail(parser: argparse.ArgumentParser) -> None:
-    parser.add_argument("--no-mail", action="store_true", help="send no mail about it")
+    parser.add_argument("--no-mail", action="store_true", help="don't send an email notification")
 
 
 def add_json(parser: argparse.ArgumentParser) -> None:
@@ -70,4 +70,4 @@ def _look_or_retry(look: Callable[[], str]) -> str:
     try:
         return look()
     except AWAY as error:
-        return f"{error} Trying again."
+        return f"{error} Retrying…"

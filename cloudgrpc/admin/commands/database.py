@@ -29,11 +29,11 @@ PROGRESS = "progress"
 # How many chunks `check` lists of each level that the cluster settles automatically. The summary counts them all.
 LISTED = {"note": 0, "missing": 10}
 LABEL_LETTERS = 14
-APART = """The backup contains no secrets. Without master.key no file can be read, and
-without cluster.key no node can join. Keep one of these away from the server:
-  a recovery code, from: cloudgrpc secrets code
-  a kit file, from:      cloudgrpc secrets backup FILE
-Neither covers the files that your settings name, such as a password_file."""
+APART = """The backup doesn't include secrets. Without master.key, files can't be read, and
+without cluster.key, nodes can't join. Keep one of these away from the server:
+  a recovery code: cloudgrpc secrets code
+  a recovery kit:  cloudgrpc secrets backup FILE
+Neither includes files that your settings refer to, such as a password_file."""
 
 
 def parser_of(subcommand: str) -> Parser:
@@ -44,10 +44,10 @@ def parser_of(subcommand: str) -> Parser:
 def _check_parser() -> Parser:
     prog = f"cloudgrpc admin {CHECK}"
     words = """
-    Compare the metadata with the chunks on the nodes. This changes nothing.
+    Compare the metadata with the chunks on the nodes, without changing anything.
 
-    Exit code: 0 no problems, 3 copies are missing and repair will restore them, 4 data is lost, 1 the metadata is
-    inconsistent or a node did not answer.
+    Exit codes: 0 no problems, 3 copies are missing and repair will restore them, 4 data is lost, 1 the metadata is
+    inconsistent or a node didn't respond.
     """
     parser = Parser(prog, words, f"{prog}\n{prog} --json")
     parser.set_defaults(handler=_check)
@@ -58,10 +58,12 @@ def _check_parser() -> Parser:
 
 def _backup_parser() -> Parser:
     prog = f"cloudgrpc admin {BACKUP}"
-    words = "Save a snapshot of the metadata to a file, without downtime. It does not include the chunks on the nodes."
+    words = "Save a snapshot of the metadata to a file, without downtime. The chunks on the nodes aren't included."
     parser = Parser(prog, f"{words}\n\n{APART}", f"{prog} drive-2026-12-31.backup\n{prog} --force newest.backup")
     parser.set_defaults(handler=_backup)
-    parser.add_argument("file", metavar="FILE", type=Path, help="file on this computer, readable only by you")
+    parser.add_argument(
+        "file", metavar="FILE", type=Path, help="file to create on this computer; only you will be able to read it"
+    )
     parser.add_argument("--force", action="store_true", help="replace FILE if it exists")
     # A backup needs no confirmation. Accept --yes anyway, so that scripts can add it to every subcommand.
     parser.add_argument("--yes", action="store_true", help=argparse.SUPPRESS)
@@ -71,12 +73,12 @@ def _backup_parser() -> Parser:
 def _restore_parser() -> Parser:
     prog = f"cloudgrpc admin {RESTORE}"
     words = """
-    Restore a backup to an empty gateway. All sessions end, and the gateway is read-only until you open it with
-    reconcile. It needs the secrets and the nodes that belong to the backup.
+    Restore a backup to an empty gateway. Everyone will be signed out, and the gateway will be read-only until you
+    reopen it with reconcile. You need the secrets and nodes that go with the backup.
     """
     parser = Parser(prog, words, f"{prog} drive-2026-12-31.backup")
     parser.set_defaults(handler=_restore)
-    parser.add_argument("file", metavar="FILE", type=Path, help="file written by cloudgrpc admin backup")
+    parser.add_argument("file", metavar="FILE", type=Path, help="file created by cloudgrpc admin backup")
     add_yes(parser)
     return parser
 
@@ -84,18 +86,20 @@ def _restore_parser() -> Parser:
 def _reconcile_parser() -> Parser:
     prog = f"cloudgrpc admin {RECONCILE}"
     words = """
-    Show how many nodes and payments were checked after a restore. With --open, accept writes again.
+    Show how many nodes and payments have been checked after a restore. Use --open to allow writes again.
 
-    If the nodes have a newer state than the database, --use-nodes returns to it, and --open continues without it.
+    If the nodes have newer data than the database, use --use-nodes to recover it, or --open to continue without it.
     """
     parser = Parser(prog, words, f"{prog}\n{prog} --open --yes\n{prog} --use-nodes")
     parser.set_defaults(handler=_reconcile)
     choice = parser.add_mutually_exclusive_group()
-    choice.add_argument("--open", action="store_true", help="accept writes again")
+    choice.add_argument("--open", action="store_true", help="allow writes again")
     choice.add_argument(
-        "--use-nodes", action="store_true", help="replace the database with the newer state on the nodes"
+        "--use-nodes", action="store_true", help="replace the database with the newer data on the nodes"
     )
-    parser.add_argument("--force", action="store_true", help="with --open: even if not everything was checked")
+    parser.add_argument(
+        "--force", action="store_true", help="with --open: continue even if the checks haven't finished"
+    )
     add_yes(parser)
     common.add_json(parser)
     return parser
@@ -131,13 +135,13 @@ def _check(client: AdminClient, args: argparse.Namespace) -> int:
     finally:
         line.end()
     if summary is None:
-        raise Unexpected(fault="the gateway ended the check without a summary")
+        raise Unexpected(fault="the gateway ended the check without sending a summary")
     if args.json:
         render.print_json({"findings": findings, "summary": _summary_facts(summary)})
     else:
         _show_summary(summary)
         if routine - Counter(LISTED):
-            print("List every chunk with: cloudgrpc admin check --verbose")
+            print("To list every chunk, run: cloudgrpc admin check --verbose")
     return check_code(summary)
 
 
@@ -161,11 +165,11 @@ def _show_summary(summary: pb.CheckSummary) -> None:
     nodes = render.count(summary.nodes, "node")
     print(f"Checked {checked} on {nodes}.")
     results = [
-        (summary.lost, "Lost chunks, without a good copy"),
-        (summary.wrong, "Inconsistencies in the metadata"),
-        (summary.nodes_unreachable, "Nodes that did not answer"),
-        (summary.missing, "Chunks with too few copies, which repair will restore"),
-        (summary.unknown, "Unused files on nodes, deleted after the grace period"),
+        (summary.lost, "Lost chunks (no intact copy)"),
+        (summary.wrong, "Metadata inconsistencies"),
+        (summary.nodes_unreachable, "Unreachable nodes"),
+        (summary.missing, "Chunks with missing copies (repair will restore them)"),
+        (summary.unknown, "Unused files on nodes (will be deleted after the grace period)"),
     ]
     for count, words in results:
         if count:
@@ -197,8 +201,8 @@ def _backup(client: AdminClient, args: argparse.Namespace) -> None:
     finally:
         line.end()
     common.print_status(
-        f"Saved and verified {args.file} ({format_size(content.size)}),"
-        f" with the metadata as of {render.local_time(content.made_at)}."
+        f"Saved and verified {args.file} ({format_size(content.size)}). It contains the metadata as of "
+        f"{render.local_time(content.made_at)}."
     )
     print(APART)
 
@@ -217,7 +221,7 @@ def _restore(client: AdminClient, args: argparse.Namespace) -> None:
         ),
         f"Cluster: {content.cluster_id}",
         *_rows(content.rows),
-        "The gateway must be empty. It will be read-only, and all sessions in the backup end.",
+        "The gateway must be empty. After the restore, it will be read-only and everyone will be signed out.",
     ]
     if not common.confirm_unless_yes(args, lines, "Restore the backup?"):
         return
@@ -227,13 +231,13 @@ def _restore(client: AdminClient, args: argparse.Namespace) -> None:
 
 
 def show_restored(client: AdminClient, reply: pb.RestoreMetadataResponse) -> None:
-    common.print_status(f"Restored the drive as of {render.local_time(reply.made_at)}. It is read-only.")
+    common.print_status(f"Restored the server to {render.local_time(reply.made_at)}. It's read-only for now.")
     for line in _rows(dict(reply.rows)):
         print(line)
-    print("All users must sign in again. Create new admin keys for operators.")
+    print("All users must sign in again. Create new keys for your admins.")
     print("\n".join(restored_access.warning(client)))
-    print("The gateway needs the earlier secrets in secrets/ in its data folder, and the earlier nodes.")
-    print("Then see the progress and accept writes again with: cloudgrpc admin reconcile")
+    print("The gateway needs the original nodes, and the original secrets in secrets/ in its data folder.")
+    print("Then, to check progress and allow writes again, run: cloudgrpc admin reconcile")
 
 
 def _rows(rows: dict[str, int]) -> list[str]:
@@ -251,7 +255,7 @@ def _reconcile(client: AdminClient, args: argparse.Namespace) -> None:
     had ended after the backup and that the restore may have brought back.
     """
     if args.force and not args.open:
-        raise UsageWrong(reason="--force needs --open")
+        raise UsageWrong(reason="--force requires --open")
     if args.use_nodes:
         _use_nodes(client, args)
         return
@@ -263,7 +267,7 @@ def _reconcile(client: AdminClient, args: argparse.Namespace) -> None:
         lines = [*_reconcile_lines(reply), *warning, reply.message]
         if reply.newer_state_at:
             lines.append(_abandoning_words(reply))
-        if not common.confirm_unless_yes(args, lines, "Accept writes again?"):
+        if not common.confirm_unless_yes(args, lines, "Allow writes again?"):
             return
         reply = client.reconcile_cluster(is_to_open=True, force=args.force)
     if args.json:
@@ -278,14 +282,17 @@ def _reconcile(client: AdminClient, args: argparse.Namespace) -> None:
 
 def _print_next_step(reply: pb.ReconcileClusterResponse) -> None:
     if reply.is_open:
-        print("Compare metadata and nodes with: cloudgrpc admin check")
+        print("To compare the metadata with the nodes, run: cloudgrpc admin check")
     elif reply.newer_state_at:
-        print("To return to the newer state on the nodes: cloudgrpc admin reconcile --use-nodes")
-        print("To continue from this database instead:    cloudgrpc admin reconcile --open   (--force: do not wait)")
+        print("To recover the newer data on the nodes: cloudgrpc admin reconcile --use-nodes")
+        print(
+            "To continue with this database instead: cloudgrpc admin reconcile --open   (add --force to skip waiting)"
+        )
         print(_abandoning_words(reply))
     else:
         print(
-            "When everything is checked, accept writes with: cloudgrpc admin reconcile --open   (--force: do not wait)"
+            "To allow writes once the checks finish, run: cloudgrpc admin reconcile --open   (add --force to skip "
+            "waiting)"
         )
 
 
@@ -293,23 +300,23 @@ def _use_nodes(client: AdminClient, args: argparse.Namespace) -> None:
     terminal.check_can_ask(args)
     lines = [
         "The database will be replaced with the newer state on the nodes, and everyone will be signed out.",
-        "Of the changes that only this database has, just the payments and revocations are kept.",
+        "Changes that exist only in this database will be lost, except for payments and revocations.",
     ]
-    if not common.confirm_unless_yes(args, lines, "Return to the state on the nodes?"):
+    if not common.confirm_unless_yes(args, lines, "Restore the state saved on the nodes?"):
         return
     reply = client.restore_newer_state()
     if args.json:
         render.print_json(_reconcile_facts(client.reconcile_cluster()))
         return
-    common.print_status(f"Returned to the state of {render.local_time(reply.made_at)}. The server is still read-only.")
-    print("Once the nodes have been checked, accept writes with: cloudgrpc admin reconcile --open")
+    common.print_status(f"Recovered the data as of {render.local_time(reply.made_at)}. The server is still read-only.")
+    print("To allow writes once the nodes have been checked, run: cloudgrpc admin reconcile --open")
 
 
 def _abandoning_words(reply: pb.ReconcileClusterResponse) -> str:
     hours = render.count(round(reply.grace_s / 3600), "hour")
     return (
-        f"If you continue from this database, the newer files are deleted from the nodes after {hours}."
-        " The newer payments and revocations are kept."
+        f"If you continue with this database, newer files will be deleted from the nodes after {hours}. Newer payments "
+        "and revocations will be kept."
     )
 
 
@@ -318,9 +325,9 @@ def _reconcile_lines(reply: pb.ReconcileClusterResponse) -> list[str]:
     lost = f"{render.count(reply.files_lost, 'file')}, {render.count(reply.chunks_lost, 'chunk')}"
     facts = [
         ("Restored", render.local_time(reply.restored_at)),
-        ("Backup of", render.local_time(reply.backup_made_at)),
-        ("Newer state", reply.newer_state_at and f"on the nodes, from {render.local_time(reply.newer_state_at)}"),
-        ("Nodes waiting", ", ".join(reply.nodes_waiting) or "none; every node was checked"),
+        ("Backup date", render.local_time(reply.backup_made_at)),
+        ("Newer data", reply.newer_state_at and f"on the nodes, as of {render.local_time(reply.newer_state_at)}"),
+        ("Nodes pending", ", ".join(reply.nodes_waiting) or "none; all nodes have been checked"),
         ("Lost", lost if reply.chunks_lost else "nothing"),
         ("Payments", _payment_words(reply)),
     ]
@@ -332,17 +339,17 @@ def _reconcile_lines(reply: pb.ReconcileClusterResponse) -> list[str]:
     if reply.files and unnamed_count > 0:
         lines.append(f"  ... and {unnamed_count:,} more")
 
-    lines += [f"  Campay has {payment}. Its account or tier is unknown." for payment in reply.payments_unknown]
+    lines += [f"  Campay reports {payment}, but its account or tier is unknown." for payment in reply.payments_unknown]
     return lines
 
 
 def _payment_words(reply: pb.ReconcileClusterResponse) -> str:
     counts = {
         "still to be checked with Campay": reply.payments_waiting,
-        "for you to decide: cloudgrpc admin --payments --attention": reply.payments_attention,
+        "waiting for your review: cloudgrpc admin --payments --attention": reply.payments_attention,
     }
     words = "; ".join(f"{count:,} {what}" for what, count in counts.items() if count)
-    return words or ("not compared with Campay yet" if reply.are_payments_unchecked else "settled")
+    return words or ("not checked with Campay yet" if reply.are_payments_unchecked else "settled")
 
 
 def _reconcile_facts(reply: pb.ReconcileClusterResponse) -> dict[str, object]:

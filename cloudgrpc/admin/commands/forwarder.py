@@ -21,36 +21,44 @@ if TYPE_CHECKING:
 
 PROG = "cloudgrpc admin forwarder"
 CONNECT = f"{PROG} connect --sender MPESA"
-RISK = "An SMS can be forged. Add your statement each week, which shows the confirmations that it lacks."
+RISK = "An SMS can be faked. Add your statement every week to spot confirmed payments that aren't on it."
 OUTCOMES = {
-    "receipt": "Last receipt",
-    "unknown_layout": "Last receipt in an unknown layout",
-    "unlisted_sender": "Last receipt that was dropped for its sender",
-    "other": "Last other message",
+    "receipt": "Last payment SMS",
+    "unknown_layout": "Last payment SMS in an unknown format",
+    "unlisted_sender": "Last payment SMS ignored (sender not listed)",
+    "other": "Last non-payment message",
 }
 
 
 def parser_of(_subcommand: str) -> Parser:
     example = f"{PROG} set --confirm yes --max-payment 500 --max-day 5000"
-    parser = Parser(PROG, "Show or set how your phone forwards its payment SMS.", f"{PROG}\n{CONNECT}\n{example}")
+    parser = Parser(
+        PROG, "Show or change how your phone forwards payment SMS messages.", f"{PROG}\n{CONNECT}\n{example}"
+    )
     parser.set_defaults(handler=_show)
     common.add_json(parser)
     actions = Actions(parser, lambda _: None)
-    description = "Create the secret address for the phone's app. An earlier address stops working."
+    description = "Create a secret URL for the app on your phone. Any previous URL will stop working."
     connect = actions.add("connect", lambda _: None, description, CONNECT)
     connect.set_defaults(handler=_set, new_key=True)
-    change = actions.add("set", lambda _: None, "Change the senders, the caps, or whether it confirms.", example)
+    change = actions.add("set", lambda _: None, "Change the senders, limits or automatic confirmation.", example)
     change.set_defaults(handler=_set, new_key=False)
     for each in (connect, change):
-        each.add_argument("--sender", metavar="NAME", action="append", help="sender of payment SMS; may be repeated")
-        each.add_argument("--confirm", choices=["yes", "no"], help="confirm exact matches automatically")
-        each.add_argument("--max-payment", metavar="N", help="most that one SMS confirms (at first the highest price)")
         each.add_argument(
-            "--max-day", metavar="N", help="most that SMS confirm in 24 hours (at first 20 times the highest price)"
+            "--sender", metavar="NAME", action="append", help="sender of your payment SMS messages; can be repeated"
+        )
+        each.add_argument("--confirm", choices=["yes", "no"], help="confirm exact matches automatically")
+        each.add_argument(
+            "--max-payment", metavar="N", help="maximum amount one SMS can confirm (initially the highest price)"
+        )
+        each.add_argument(
+            "--max-day",
+            metavar="N",
+            help="maximum total confirmed by SMS in 24 hours (initially 20 times the highest price)",
         )
         add_yes(each)
         common.add_json(each)
-    disconnect = actions.add("disconnect", lambda _: None, "End the phone's address at once.", f"{PROG} disconnect")
+    disconnect = actions.add("disconnect", lambda _: None, "Disable the phone's URL immediately.", f"{PROG} disconnect")
     disconnect.set_defaults(handler=_disconnect)
     return parser
 
@@ -65,12 +73,12 @@ def _set(client: AdminClient, args: argparse.Namespace) -> None:
         new_key=args.new_key,
     )
     if not request.senders:
-        raise UsageWrong(reason="name the sender of your payment SMS with --sender")
+        raise UsageWrong(reason="use --sender to specify who sends your payment SMS messages")
     warnings = []
     if request.confirms and not before.confirms:
         warnings.append(RISK)
     if request.new_key and before.has_key:
-        warnings.append("The phone's present address stops working.")
+        warnings.append("The phone's current URL will stop working.")
     if not warnings or common.confirm_unless_yes(args, warnings, "Continue?"):
         _show(client, args, client.set_forwarder(request))
 
@@ -86,21 +94,21 @@ def _show(client: AdminClient, args: argparse.Namespace, url: str = "") -> None:
         render.print_json(_facts(forwarder) | {"url": url or None})
         return
     if not forwarder.has_key:
-        print(f"No phone is connected. Begin with: {CONNECT}")
+        print(f"No phone is connected. To connect one, run: {CONNECT}")
         return
     if url:
-        print(f"Enter this address in the app as the webhook URL. It is secret, and is shown only now:\n\n  {url}\n")
+        print(f"Enter this as the webhook URL in the app. Keep it secret. It won't be shown again:\n\n  {url}\n")
     print(render.printable(f"Senders: {', '.join(forwarder.senders)}"))
     if forwarder.confirms:
         max_payment = format_money(forwarder.max_payment, forwarder.currency)
         max_day = format_money(forwarder.max_day, forwarder.currency)
-        print(f"Exact matches are confirmed automatically, up to {max_payment} each and {max_day} in 24 hours.")
+        print(f"Exact matches are confirmed automatically, up to {max_payment} per payment and {max_day} in 24 hours.")
     else:
-        print(f"You confirm each payment. Change that with: {PROG} set --confirm yes")
+        print(f"You confirm each payment manually. To change this, run: {PROG} set --confirm yes")
     for one in forwarder.deliveries:
         print(render.printable(f"{OUTCOMES[one.outcome]}: {render.local_time(one.delivered_at)} {one.sender}".strip()))
     if not forwarder.deliveries:
-        print("The phone has delivered nothing yet.")
+        print("Your phone hasn't forwarded any messages yet.")
 
 
 def _facts(forwarder: pb.Forwarder) -> dict[str, object]:

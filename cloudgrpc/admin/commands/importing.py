@@ -35,14 +35,14 @@ PROG = "cloudgrpc admin import"
 def parser_of(_subcommand: str) -> Parser:
     parser = Parser(
         PROG,
-        tr("Copy a folder of this server into a person's drive. A second run adds only what is missing."),
+        tr("Copy a folder on this server to a user's drive. Running it again only adds what's missing."),
         f"{PROG} /mnt/old/Photos --to anna@example.org",
     )
     parser.set_defaults(handler=_run)
-    parser.add_argument("folder", metavar="FOLDER", type=Path, help=tr("folder to copy, which is only read"))
-    parser.add_argument("--to", metavar="ADDRESS", required=True, help=tr("e-mail address of the account"))
+    parser.add_argument("folder", metavar="FOLDER", type=Path, help=tr("folder to copy; it won't be changed"))
+    parser.add_argument("--to", metavar="ADDRESS", required=True, help=tr("account's email address"))
     add_ask_nothing(parser)
-    parser.add_argument("--dry-run", action="store_true", help=tr("only say what it would copy"))
+    parser.add_argument("--dry-run", action="store_true", help=tr("only show what would be copied"))
     parser.add_argument("--json", action="store_true", help=tr("print as JSON"))
     language.add_flag(parser)
     return parser
@@ -52,7 +52,7 @@ def _run(client: AdminClient, args: argparse.Namespace) -> int:
     try:
         return _import(client, args)
     except KeyboardInterrupt:
-        _warn(tr("Interrupted. The same command continues."))
+        _warn(tr("Interrupted. Run the same command again to resume."))
         raise
 
 
@@ -71,7 +71,7 @@ def _import(client: AdminClient, args: argparse.Namespace) -> int:
         raise UserUnknown(user=args.to) from error
 
     with _session(client, args, email, folder) as session:
-        _tell(args, [tr("Reading {folder} …", folder=folder)])
+        _tell(args, [tr("Reading {folder}…", folder=folder)])
         # All files of an export were in a drive, so none is a leftover.
         tree = source.scan(folder, source.Skipped(own_folders, keeps_leftovers=exported is not None))
         plan = planning.compare(session, tree, original_names)
@@ -79,7 +79,7 @@ def _import(client: AdminClient, args: argparse.Namespace) -> int:
         _tell(args, report.before(plan, free, email, exported))
 
         result = copying.ImportResult(tree.failures)
-        if free.fits and not args.dry_run and (args.yes or terminal.confirm_change(tr("Go on?"))):
+        if free.fits and not args.dry_run and (args.yes or terminal.confirm_change(tr("Continue?"))):
             result = copying.copy(session, plan)
             if exported:
                 result.failures += Marks(session, plan).restore(exported)

@@ -24,23 +24,23 @@ PROG = "cloudgrpc admin invite"
 
 def parser_of(_subcommand: str) -> Parser:
     example = f"{PROG} add alice@example.org bob@example.org\n{PROG} add - --yes < class.csv"
-    parser = Parser(PROG, "List the invitations that were not used yet, or change them.", f"{PROG}\n{example}")
+    parser = Parser(PROG, "List or manage pending invitations.", f"{PROG}\n{example}")
     parser.set_defaults(handler=_list)
     common.add_json(parser)
     actions = Actions(parser, lambda _: None)
-    add = actions.add("add", lambda _: None, "Let people create an account, and tell them by mail.", example)
+    add = actions.add("add", lambda _: None, "Invite people by email to create an account.", example)
     add.set_defaults(handler=_add)
     add.add_argument(
         "emails",
         metavar="EMAIL",
         nargs="+",
-        help="their addresses, a list from a mail or spreadsheet, or - for one on stdin",
+        help="email addresses, a list pasted from an email or spreadsheet, or - to read from stdin",
     )
     common.add_no_mail(add)
     add_yes(add)
-    revoke = actions.add("revoke", lambda _: None, "Withdraw an invitation.", f"{PROG} revoke bob@example.org")
+    revoke = actions.add("revoke", lambda _: None, "Revoke an invitation.", f"{PROG} revoke bob@example.org")
     revoke.set_defaults(handler=_revoke)
-    revoke.add_argument("email", metavar="EMAIL", help="the invited address")
+    revoke.add_argument("email", metavar="EMAIL", help="email address that was invited")
     add_yes(revoke)
     return parser
 
@@ -55,7 +55,7 @@ def _list(client: AdminClient, args: argparse.Namespace) -> None:
         rows = [(render.printable(one.email), render.local_time(one.created_at), one.created_by) for one in found]
         render.print_table(("address", "invited", "by"), rows)
     else:
-        print(f"No invitation is open. Invite somebody with: {PROG} add EMAIL")
+        print(f"No pending invitations. To invite someone, run: {PROG} add EMAIL")
 
 
 def _add(client: AdminClient, args: argparse.Namespace) -> None:
@@ -70,7 +70,7 @@ def _add(client: AdminClient, args: argparse.Namespace) -> None:
     if found.emails and (is_list or not found.unclear):
         _invite(client, args, found.emails)
     if found.unclear:
-        raise InvalidField.told(f"No clear address was found in: {render.printable('; '.join(found.unclear))}")
+        raise InvalidField.told(f"Couldn't recognise an email address in: {render.printable('; '.join(found.unclear))}")
 
 
 def _text_of(word: str) -> str:
@@ -96,10 +96,12 @@ def _invite(client: AdminClient, args: argparse.Namespace, emails: list[str]) ->
     if site.has_no_codes:
         print(sign_in_links.ADVICE)
     elif site.settings.join == OPEN:
-        print("Anybody else may join too. Change that with: cloudgrpc admin site set --join invitation")
+        print(
+            "Anyone can sign up without an invitation. To change this, run: cloudgrpc admin site set --join invitation"
+        )
 
 
 def _revoke(client: AdminClient, args: argparse.Namespace) -> None:
-    if common.confirm_unless_yes(args, [], f"Withdraw the invitation of {args.email}?"):
+    if common.confirm_unless_yes(args, [], f"Revoke the invitation for {args.email}?"):
         client.revoke_invitation(args.email)
-        common.print_status(f"Withdrew the invitation of {args.email}.")
+        common.print_status(f"Revoked the invitation for {args.email}.")

@@ -25,13 +25,13 @@ if TYPE_CHECKING:
 
 PROG = "cloudgrpc admin key"
 MAY = {Role.VIEW: "view everything", Role.OPERATE: "view and change everything"}
-TITLES = ["Name", "Role", "Given", "By", "Last used", "State"]
+TITLES = ["Name", "Role", "Created", "By", "Last used", "Status"]
 
 
 def parser_of(_subcommand: str) -> Parser:
     parser = Parser(
         PROG,
-        "Create and revoke admin keys for operators. This needs the gateway's own admin key.",
+        "Create and revoke keys for admins. Requires the gateway's own admin key.",
         f"""
         {PROG} add bob --role operate > bob.key
         {PROG} list
@@ -40,22 +40,22 @@ def parser_of(_subcommand: str) -> Parser:
     )
     actions = Actions(parser, lambda _: parser.print_help())
     actions.added.required = True
-    words = "Create an admin key and print it to standard output. It cannot be shown again."
+    words = "Create an admin key and print it to standard output. It won't be shown again."
     add = actions.add("add", lambda _: None, words, f"{PROG} add bob --role operate > bob.key")
     add.set_defaults(handler=_add)
-    add.add_argument("name", metavar="NAME", help="name of the operator, which appears in events")
-    add.add_argument("--role", choices=[*MAY], required=True, help="view: read only; operate: also make changes")
+    add.add_argument("name", metavar="NAME", help="admin's name, as shown in events")
+    add.add_argument("--role", choices=[*MAY], required=True, help="view: read-only; operate: can also make changes")
     add_yes(add)
     listed = actions.add(
-        "list", lambda _: None, "List all current and revoked keys, without their values.", f"{PROG} list"
+        "list", lambda _: None, "List all active and revoked keys, without their values.", f"{PROG} list"
     )
     listed.set_defaults(handler=_list)
     common.add_json(listed)
     revoke = actions.add(
-        "revoke", lambda _: None, "Revoke a key immediately. Its name cannot be used again.", f"{PROG} revoke bob"
+        "revoke", lambda _: None, "Revoke a key immediately. Its name can't be reused.", f"{PROG} revoke bob"
     )
     revoke.set_defaults(handler=_revoke)
-    revoke.add_argument("name", metavar="NAME", help="name from the list")
+    revoke.add_argument("name", metavar="NAME", help="key name, as shown in the list")
     add_yes(revoke)
     return parser
 
@@ -66,9 +66,12 @@ def _add(client: AdminClient, args: argparse.Namespace) -> None:
         return
     key = client.add_key(args.name, args.role)
     for line in [
-        f"This is the key of {args.name}, which can {MAY[Role(args.role)]}. It cannot be shown again:",
-        "Set it as ADMIN_KEY, or put it in a file with mode 0600 and set CLOUDGRPC_ADMIN_KEY_FILE or [admin] key_file.",
-        f"Revoke it with: {PROG} revoke {shell_quoted(args.name)}",
+        f"Here's the key for {args.name}. It can {MAY[Role(args.role)]}, and won't be shown again:",
+        (
+            "Set it as ADMIN_KEY, or save it in a file with mode 0600 and set CLOUDGRPC_ADMIN_KEY_FILE or [admin] "
+            "key_file."
+        ),
+        f"To revoke it, run: {PROG} revoke {shell_quoted(args.name)}",
     ]:
         print(render.printable(line), file=sys.stderr)
     print(key)
@@ -83,7 +86,7 @@ def _list(client: AdminClient, args: argparse.Namespace) -> None:
         render.print_table(TITLES, [_row(key) for key in keys])
     else:
         print(f"The only key is {OWN_KEY}.")
-        print(f"Create one with: {PROG} add NAME --role operate")
+        print(f"To create another, run: {PROG} add NAME --role operate")
 
 
 def _row(key: pb.AdminKeyInfo) -> list[str]:
@@ -93,7 +96,7 @@ def _row(key: pb.AdminKeyInfo) -> list[str]:
         render.local_time(key.created_at),
         render.printable(key.created_by),
         render.local_time(key.last_used_at) if key.last_used_at else "never",
-        f"revoked {render.local_time(key.revoked_at)}" if key.revoked_at else "good",
+        f"revoked {render.local_time(key.revoked_at)}" if key.revoked_at else "active",
     ]
 
 
@@ -119,8 +122,8 @@ def _revoke(client: AdminClient, args: argparse.Namespace) -> None:
         return
     used = f"last used {render.local_time(found.last_used_at)}" if found.last_used_at else "never used"
     lines = [f"{found.name}: {found.role}, created {render.local_time(found.created_at)} by {found.created_by}, {used}"]
-    if not common.confirm_unless_yes(args, lines, "Revoke it?"):
+    if not common.confirm_unless_yes(args, lines, "Revoke this key?"):
         return
     client.revoke_key(args.name)
-    common.print_status(f"Revoked the key {args.name}. Its name cannot be used again, because events refer to it.")
-    print(f"Create another one with: {PROG} add NAME --role {found.role}")
+    common.print_status(f"Revoked the key {args.name}. Its name can't be reused, because events refer to it.")
+    print(f"To create a new key, run: {PROG} add NAME --role {found.role}")

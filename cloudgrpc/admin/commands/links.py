@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 PROG = "cloudgrpc admin links"
-LINK = "a link's ID, as in a visitor's report, or its address"
+LINK = "link ID (as shown in a visitor's report) or URL"
 
 # This many links are listed before the question.
 MAX_SHOWN = 10
@@ -26,21 +26,23 @@ MAX_SHOWN = 10
 def parser_of(_subcommand: str) -> Parser:
     parser = Parser(
         PROG,
-        "List public links with their use, or end them. Their addresses are not shown.",
+        "List public links and their usage, or disable them. Link URLs aren't shown.",
         f"""
         {PROG} --user alice@example.org
         {PROG} end 8c0e5f2d4b1a49d3a1f0c2b3d4e5f607
         """,
     )
     parser.set_defaults(handler=_list)
-    parser.add_argument("--user", metavar="WHO", default="", help="only those of this account")
-    parser.add_argument("--link", metavar="LINK", default="", help=f"only this one: {LINK}")
+    parser.add_argument("--user", metavar="WHO", default="", help="limit to this account")
+    parser.add_argument("--link", metavar="LINK", default="", help=f"only show this link: {LINK}")
     common.add_json(parser)
-    words = "End one link, or all links of an account. This cannot be undone. Against abuse, see `admin reports`."
+    words = (
+        "Disable one link, or all of an account's links. This can't be undone. To handle abuse, see `admin reports`."
+    )
     end = Actions(parser, lambda _: None).add("end", lambda _: None, words, f"{PROG} end --user alice@example.org")
     end.set_defaults(handler=_end)
     end.add_argument("named", metavar="LINK", nargs="?", default="", help=LINK)
-    end.add_argument("--user", metavar="WHO", default=argparse.SUPPRESS, help="end all links of this account")
+    end.add_argument("--user", metavar="WHO", default=argparse.SUPPRESS, help="disable all of this account's links")
     add_yes(end)
     return parser
 
@@ -51,7 +53,7 @@ def _list(client: AdminClient, args: argparse.Namespace) -> None:
         render.print_json_list(map(link_text.facts, links))
         return
     blocks = [f"{_line(link)}\n  {link_text.terms(link)}; {link_text.use(link)}" for link in links]
-    print("\n".join(blocks) or "There are no such links.")
+    print("\n".join(blocks) or "No links found.")
 
 
 def _end(client: AdminClient, args: argparse.Namespace) -> None:
@@ -59,14 +61,14 @@ def _end(client: AdminClient, args: argparse.Namespace) -> None:
     # The link may be the argument of `end`, or the value of --link before it.
     link = args.named or args.link
     if not link and not args.user:
-        raise UsageWrong(reason="name a link, or an account with --user")
+        raise UsageWrong(reason="specify a link, or use --user to specify an account")
     terminal.check_can_ask(args)
     found = list(client.links(args.user, link))
     if link and not found:
         raise LinkUnknown
-    question = f"End {render.count(len(found), 'link')} permanently?"
+    question = f"Permanently disable {render.count(len(found), 'link')}?"
     if not found or common.confirm_unless_yes(args, [_line(one) for one in found[:MAX_SHOWN]], question):
-        print(f"Ended {render.count(client.end_links(args.user, link) if found else 0, 'link')}.")
+        print(f"Disabled {render.count(client.end_links(args.user, link) if found else 0, 'link')}.")
 
 
 def _line(link: pb.LinkInfo) -> str:

@@ -16,17 +16,25 @@ if TYPE_CHECKING:
 
 
 # The operator confirms each action of the RPC with its own question.
-QUESTIONS = {"stop": "Stop all changes?", "cancel": "Accept changes again?", "take_over": "Take the drive over?"}
+QUESTIONS = {
+    "stop": "Make the server read-only?",
+    "cancel": "Allow changes again?",
+    "take_over": "Take over from the old server?",
+}
 
 
 def parser_of(subcommand: str) -> Parser:
     prog = f"cloudgrpc admin {subcommand}"
-    description = "Stop all changes and make a last backup on the nodes, from which another server takes over."
+    description = (
+        "Make the server read-only and save a final backup on the nodes, so that another server can take over."
+    )
     examples = f"{prog}\n{prog} --cancel\n{prog} --from BACKUP"
     parser = Parser(prog, description, examples)
     parser.set_defaults(handler=_run)
     step_flags = add_move_flags(parser)
-    step_flags.add_argument("--from", dest="backup", metavar="BACKUP", help="take over, on an empty gateway")
+    step_flags.add_argument(
+        "--from", dest="backup", metavar="BACKUP", help="take over from this backup; the gateway must be empty"
+    )
     common.add_json(parser)
     return parser
 

@@ -25,22 +25,22 @@ NEWEST = "newest"
 
 def parser_of(subcommand: str) -> Parser:
     prog = f"cloudgrpc admin {subcommand}"
-    words = "List the moments that can be restored from the nodes, make a whole backup there, or restore a moment."
+    words = "List the restore points on the nodes, create a full backup there, or restore one."
     parser = Parser(prog, words, f"{prog}\n{prog} --now\n{prog} --restore {NEWEST}")
     parser.set_defaults(handler=_run)
     either = parser.add_mutually_exclusive_group()
-    either.add_argument("--now", action="store_true", help="make a whole backup first")
+    either.add_argument("--now", action="store_true", help="create a full backup first")
     either.add_argument(
         "--restore",
         metavar="NAME",
-        help=f"restore this moment to an empty gateway; the name {NEWEST} means the last state",
+        help=f"restore point to load into an empty gateway; use {NEWEST} for the latest",
     )
     parser.add_argument(
         "--lost",
         action="append",
         default=[],
         metavar="NODE",
-        help="with --restore: this node is lost for good, so don't wait for a later backup from it; may be repeated",
+        help="with --restore: don't wait for a newer backup from this permanently lost node; can be repeated",
     )
     add_yes(parser)
     common.add_json(parser)
@@ -54,7 +54,7 @@ def _run(client: AdminClient, args: argparse.Namespace) -> None:
     the gateway did not write, and `unreadable` counts later backups that no key of this gateway opens.
     """
     if args.lost and not args.restore:
-        raise UsageWrong(reason="--lost needs --restore")
+        raise UsageWrong(reason="--lost requires --restore")
     listing = client.node_backups(make_first=args.now)
     if args.restore:
         _restore(client, listing, args)
@@ -66,9 +66,9 @@ def _run(client: AdminClient, args: argparse.Namespace) -> None:
         return
     else:
         if listing.backups:
-            render.print_table(["Name", "Made", "Size", "Whole", "Nodes"], [_row(one) for one in listing.backups])
+            render.print_table(["Name", "Created", "Size", "Complete", "Nodes"], [_row(one) for one in listing.backups])
         else:
-            print("The nodes that are online have no backup.")
+            print("No backups found on the nodes that are online.")
         for line in _doubts(listing):
             common.print_status(line)
     for backup in listing.backups:
@@ -82,7 +82,8 @@ def gap_line(made_at: str, gap_until: str) -> str:
     start = render.local_time(made_at)
     end = render.local_time(gap_until)
     return tr(
-        "The change log has a gap after {start}. Of the changes until {end}, only money and revocations return.",
+        "The change log has a gap from {start} to {end}. Only payments and revocations can be restored from that "
+        "period.",
         start=start,
         end=end,
     )
@@ -100,10 +101,10 @@ def _restore(client: AdminClient, listing: pb.ListNodeBackupsResponse, args: arg
         _check_is_newest(listing, args.lost)
     # The end of an earlier list is no longer listed once the log has gone on, but the gateway may still find it.
     name = chosen.name if chosen else args.restore
-    title = f"Backup of {render.local_time(chosen.made_at)}" if chosen else f"Backup {render.printable(name)}"
-    lines = [title, "The gateway must be empty. It will be read-only."]
+    title = f"Backup from {render.local_time(chosen.made_at)}" if chosen else f"Backup {render.printable(name)}"
+    lines = [title, "The gateway must be empty. After the restore, it will be read-only."]
     if not (chosen and chosen.is_whole):
-        lines.append("Files that were permanently deleted since then may be incomplete.")
+        lines.append("Files that have been permanently deleted since this backup may be incomplete.")
     if common.confirm_unless_yes(args, lines, "Restore the backup?"):
         database.show_restored(client, client.restore_from_nodes(name, args.lost))
 
@@ -114,22 +115,24 @@ def _check_is_newest(listing: pb.ListNodeBackupsResponse, lost_ids: Collection[s
         raise NoBackupFound
     first = listing.backups[0]
     if doubts := _doubts(listing, lost_ids):
-        way_on = f"To go back to {render.local_time(first.made_at)}: cloudgrpc admin backups --restore {first.name}"
+        way_on = (
+            f"To restore to {render.local_time(first.made_at)}, run: cloudgrpc admin backups --restore {first.name}"
+        )
         raise NodesTooFew.told(" ".join([*doubts, way_on]))
 
 
 def _doubts(listing: pb.ListNodeBackupsResponse, lost_ids: Collection[str] = ()) -> list[str]:
     """Return the reasons for which there may be a later backup than those listed."""
     awaited_ids = [node_id for node_id in listing.nodes_missing if node_id not in lost_ids]
-    missing = f"These nodes do not answer, and may have a later backup: {', '.join(awaited_ids)}."
-    later = render.count(listing.unreadable, "later backup")
-    unreadable = f"No master key of this gateway opens {later}; look for a newer recovery kit."
+    missing = f"These nodes aren't responding and may have a newer backup: {', '.join(awaited_ids)}."
+    later = render.count(listing.unreadable, "newer backup")
+    unreadable = f"None of this gateway's master keys can decrypt {later}. Look for a more recent recovery kit."
     return [*([missing] if awaited_ids else []), *([unreadable] if listing.unreadable else [])]
 
 
 def _row(backup: pb.NodeBackupInfo) -> list[str]:
     made = render.local_time(backup.made_at)
-    whole = "yes" if backup.is_whole else "not sure"
+    whole = "yes" if backup.is_whole else "unknown"
     if backup.is_abandoned:
         made += f" (abandoned, expires {render.local_time(backup.expires_at)})" if backup.expires_at else " (abandoned)"
     return [backup.name, made, format_size(backup.size_bytes), whole, ", ".join(backup.node_ids)]

@@ -22,15 +22,17 @@ if TYPE_CHECKING:
 
 # `--wait` stops waiting for a node that has been silent for this long. A node may be silent during its whole trial.
 SILENCE_S = 600
-WORDS = "Upgrade nodes to the server's release: one at a time, while all files stay readable. A failed one goes back."
+WORDS = "Upgrade nodes to the server's release, one at a time. Files stay readable, and failed upgrades roll back."
 
 
 def add(actions: Actions, prog: str) -> None:
     parser = actions.add("upgrade", lambda _: None, WORDS, f"{prog} upgrade --wait\n{prog} upgrade node3")
     parser.set_defaults(handler=_upgrade)
-    parser.add_argument("node_ids", metavar="ID", nargs="*", help="names of nodes (default: all)")
-    parser.add_argument("--wait", action="store_true", help="wait until it is over; exit code 1 if a node failed")
-    parser.add_argument("--cancel", action="store_true", help="cancel the upgrades that are not over")
+    parser.add_argument("node_ids", metavar="ID", nargs="*", help="node names (default: all)")
+    parser.add_argument(
+        "--wait", action="store_true", help="wait for the upgrade to finish; exit code is 1 if any node failed"
+    )
+    parser.add_argument("--cancel", action="store_true", help="cancel unfinished upgrades")
     add_yes(parser)
 
 
@@ -43,13 +45,13 @@ def _upgrade(client: AdminClient, args: argparse.Namespace) -> int:
     listing = client.node_listing()
     wanted = listing.offered_version
     if not wanted:
-        raise UsageWrong(reason="this server keeps no release for nodes; install one with: cloudgrpc upgrade RELEASE")
+        raise UsageWrong(reason="this server has no release for nodes; to install one, run: cloudgrpc upgrade RELEASE")
     nodes = [client.node(node_id) for node_id in args.node_ids] or listing.nodes
     node_ids = {node.node_id for node in nodes}
 
     changeable_states = RUNNING if args.cancel else (ALLOWED, FAILED)
     to_change = [node.node_id for node in nodes if node.upgrade in changeable_states and node.version != wanted]
-    question = "Cancel their upgrade?" if args.cancel else f"Upgrade them to {wanted}?"
+    question = "Cancel the upgrade for these nodes?" if args.cancel else f"Upgrade these nodes to {wanted}?"
     if to_change and not common.confirm_unless_yes(args, [", ".join(to_change)], question):
         return Exit.OK
     for node_id in to_change:
@@ -58,7 +60,7 @@ def _upgrade(client: AdminClient, args: argparse.Namespace) -> int:
         common.watch(lambda: _progress(client, node_ids), "the upgrade")
 
     behind = [node for node in client.nodes() if node.node_id in node_ids and node.version != wanted]
-    common.print_status(f"{len(node_ids) - len(behind)} of {len(node_ids)} nodes run {wanted}.")
+    common.print_status(f"Nodes running {wanted}: {len(node_ids) - len(behind)} of {len(node_ids)}.")
     if behind:
         _print_behind(behind, listing.upgrade_line)
     has_failed = any(node.upgrade == FAILED for node in behind)
@@ -70,8 +72,8 @@ def _print_behind(nodes: list[pb.NodeInfo], upgrade_line: str) -> None:
     for node in nodes:
         common.print_status(f"{node.node_id} ({node_text.version(node)}, {node.status}): {node_text.upgrade(node)}")
     if any(node.upgrade in RUNNING for node in nodes):
-        print("Follow it with: cloudgrpc admin --nodes")
-    print("To upgrade a machine by hand, paste this line there:")
+        print("To check progress, run: cloudgrpc admin --nodes")
+    print("To upgrade a machine manually, run this command on it:")
     common.print_status(f"  {upgrade_line}")
 
 

@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 NODE = "node"
 REPAIR = "repair"
 SCRUB = "scrub"
-NODES = "List the nodes with: cloudgrpc admin --nodes"
+NODES = "To list the nodes, run: cloudgrpc admin --nodes"
 
 
 def parser_of(subcommand: str) -> Parser:
@@ -47,25 +47,27 @@ def _node_parser() -> Parser:
     actions = Actions(parser, lambda _: parser.print_help())
     # `added` is argparse's subparsers action. Once it is required, the fallback that prints the help never runs.
     actions.added.required = True
-    words = "Stop storing new chunks on a node, and move its chunks to other nodes. Reads continue to work."
+    words = "Stop storing new chunks on a node and move its chunks to other nodes. Files stay readable."
     drain = _add(actions, "drain", words, f"{prog} drain node3 --wait")
     drain.set_defaults(handler=_drain)
     drain.add_argument(
-        "--wait", action="store_true", help="wait until the node is empty; Ctrl-C stops waiting, not the drain"
+        "--wait", action="store_true", help="wait until the node is empty; Ctrl-C stops waiting, but draining continues"
     )
-    undrain = _add(actions, "undrain", "Cancel the drain of a node.", f"{prog} undrain node3")
+    undrain = _add(actions, "undrain", "Stop draining a node.", f"{prog} undrain node3")
     undrain.set_defaults(handler=_undrain)
-    words = "Remove an empty node. With --lost, remove a node that will never be online again."
+    words = "Remove an empty node. Use --lost to remove a node that will never come back online."
     remove = _add(actions, "remove", words, f"{prog} remove node3\n{prog} remove node3 --lost")
     remove.set_defaults(handler=_remove)
     remove.add_argument(
-        "--lost", action="store_true", help="the node and its chunks are lost; first shows which files are affected"
+        "--lost", action="store_true", help="treat the node and its chunks as lost; shows the affected files first"
     )
-    limit = _add(actions, "limit", "Limit the capacity that a node may offer.", f"{prog} limit node3 500GB")
+    limit = _add(actions, "limit", "Limit how much storage a node can provide.", f"{prog} limit node3 500GB")
     limit.set_defaults(handler=_limit)
-    limit.add_argument("size", metavar="SIZE", type=whole_size, help="such as 500GB; 0GB for no limit")
+    limit.add_argument("size", metavar="SIZE", type=whole_size, help="size limit, such as 500GB; 0GB for no limit")
     # Proofs show that a node still stores its chunks. Its share of new chunks grows as it passes them.
-    words = "Trust a node again that failed its proofs. It earns its share like a new node."
+    words = (
+        "Trust a node again after it failed storage proofs. Like a new node, it gets more chunks as it passes proofs."
+    )
     _add(actions, "trust", words, f"{prog} trust node3").set_defaults(handler=_trust)
     node_upgrades.add(actions, prog)
     return parser
@@ -74,29 +76,31 @@ def _node_parser() -> Parser:
 def _add(actions: Actions, name: str, words: str, examples: str) -> Parser:
     """Add an action with the arguments that all have: the node's ID and --yes."""
     parser = actions.add(name, lambda _: None, words, examples)
-    parser.add_argument("node_id", metavar="ID", help="name of the node, such as node3")
+    parser.add_argument("node_id", metavar="ID", help="node name, such as node3")
     add_yes(parser)
     return parser
 
 
 def _repair_parser() -> Parser:
     prog = f"cloudgrpc admin {REPAIR}"
-    words = "Restore missing copies of chunks now. The cluster also does this automatically."
+    words = "Restore missing chunk copies now. The cluster also does this automatically."
     parser = Parser(prog, words, f"{prog}\n{prog} --now --yes")
     parser.set_defaults(handler=_repair)
-    parser.add_argument("--now", action="store_true", help="do not wait for nodes that just went offline")
+    parser.add_argument("--now", action="store_true", help="don't wait for nodes that just went offline")
     add_yes(parser)
     return parser
 
 
 def _scrub_parser() -> Parser:
     prog = f"cloudgrpc admin {SCRUB}"
-    words = "Read all chunks of one or all nodes and verify their checksums. Damaged copies are restored."
+    words = "Read every chunk on one node or all nodes, verify the checksums, and restore damaged copies."
     parser = Parser(prog, words, f"{prog} node3 --wait\n{prog} --yes")
     parser.set_defaults(handler=_scrub)
-    parser.add_argument("node_id", metavar="NODE", nargs="?", default="", help="name of the node (default: all nodes)")
+    parser.add_argument("node_id", metavar="NODE", nargs="?", default="", help="node name (default: all nodes)")
     parser.add_argument(
-        "--wait", action="store_true", help="wait until the scrub is done; Ctrl-C stops waiting, not the scrub"
+        "--wait",
+        action="store_true",
+        help="wait for the scrub to finish; Ctrl-C stops waiting, but the scrub continues",
     )
     add_yes(parser)
     return parser
@@ -109,13 +113,13 @@ def _drain(client: AdminClient, args: argparse.Namespace) -> None:
     node = nodes.get(args.node_id) or client.node(args.node_id)
     lines = drain_preview(node, list(nodes.values()))
     if not node.draining_since:
-        if not common.confirm_unless_yes(args, lines, "Drain the node?"):
+        if not common.confirm_unless_yes(args, lines, "Drain this node?"):
             return
         reply = client.drain(node.node_id)
-        common.print_status(f"{node.node_id} is being drained: {node_text.drain(reply.node)}.")
+        common.print_status(f"Draining {node.node_id}: {node_text.drain(reply.node)}.")
         if reply.copies_wanted < reply.copies_before:
             copies = f"{reply.copies_wanted} instead of {reply.copies_before}"
-            print(f"Too few nodes remain: each chunk will have {copies} copies.")
+            print(f"There aren't enough nodes left, so the number of copies of each chunk will be {copies}.")
     else:
         common.print_status(
             f"{node.node_id} has been draining since {render.local_time(node.draining_since)}: {node_text.drain(node)}."
@@ -125,7 +129,7 @@ def _drain(client: AdminClient, args: argparse.Namespace) -> None:
         _print_drained(node.node_id, client.nodes())
     else:
         common.print_status(
-            f"Follow it with: cloudgrpc admin node drain {node.node_id} --wait   or: cloudgrpc admin --nodes"
+            f"To check progress, run: cloudgrpc admin node drain {node.node_id} --wait   or: cloudgrpc admin --nodes"
         )
 
 
@@ -134,7 +138,7 @@ def drain_preview(node: pb.NodeInfo, nodes: Sequence[pb.NodeInfo]) -> list[str]:
     accepting = sum(1 for each in others if not each.reason and each.status != node_text.OFFLINE)
     return [
         node_line(node),
-        f"Its copies move to the other nodes, of which {accepting} accept chunks now. Files stay readable.",
+        f"Its copies will move to the other nodes ({accepting} currently accepting chunks). Files will stay readable.",
     ]
 
 
@@ -152,39 +156,42 @@ def _drain_words(client: AdminClient, node_id: str) -> str:
 def _print_drained(node_id: str, nodes: Sequence[pb.NodeInfo]) -> None:
     node = next((each for each in nodes if each.node_id == node_id), None)
     if node is None:
-        common.print_status(f"{node_id} was removed in the meantime.")
+        common.print_status(f"{node_id} was removed while you were waiting.")
     elif not node.draining_since:
-        common.print_status(f"The drain of {node_id} was cancelled in the meantime. The node accepts chunks again.")
+        common.print_status(f"Draining was cancelled while you were waiting. {node_id} is accepting chunks again.")
     else:
         common.print_status(f"{node_id} is empty.")
-        common.print_status(f"Remove it with: cloudgrpc admin node remove {node_id}")
+        common.print_status(f"To remove it, run: cloudgrpc admin node remove {node_id}")
 
 
 def _undrain(client: AdminClient, args: argparse.Namespace) -> None:
     terminal.check_can_ask(args)
     node = client.node(args.node_id)
     if not node.draining_since:
-        common.print_status(f"{node.node_id} is not being drained.")
+        common.print_status(f"{node.node_id} isn't being drained.")
         return
     lines = [
         node_line(node),
         f"It has been draining since {render.local_time(node.draining_since)}: {node_text.drain(node)}.",
     ]
-    if not common.confirm_unless_yes(args, lines, "Cancel the drain?"):
+    if not common.confirm_unless_yes(args, lines, "Stop draining this node?"):
         return
     client.drain(node.node_id, undrain=True)
-    common.print_status(f"{node.node_id} accepts chunks again. Chunks are moved back to it in the background.")
+    common.print_status(f"{node.node_id} is accepting chunks again. Chunks will be moved back to it in the background.")
     print(NODES)
 
 
 def _limit(client: AdminClient, args: argparse.Namespace) -> None:
-    if common.confirm_unless_yes(args, [node_line(client.node(args.node_id))], "Change its limit?"):
+    if common.confirm_unless_yes(args, [node_line(client.node(args.node_id))], "Change this node's limit?"):
         common.print_status(node_line(client.change_node(args.node_id, limit_bytes=args.size)))
 
 
 def _trust(client: AdminClient, args: argparse.Namespace) -> None:
-    lines = [node_line(client.node(args.node_id)), "Its copies count again, so surplus ones elsewhere may be deleted."]
-    if common.confirm_unless_yes(args, lines, "Trust the node?"):
+    lines = [
+        node_line(client.node(args.node_id)),
+        "Its copies will count again, so extra copies on other nodes may be deleted.",
+    ]
+    if common.confirm_unless_yes(args, lines, "Trust this node?"):
         common.print_status(node_line(client.change_node(args.node_id, trust=True)))
 
 
@@ -200,20 +207,22 @@ def _remove(client: AdminClient, args: argparse.Namespace) -> None:
     if preview.copies and not args.lost:
         raise NodeNotEmpty(node_id=node.node_id, copies=f"{preview.copies:,}")
     if not common.confirm_unless_yes(
-        args, [node_line(node), *loss_lines(preview)], "Permanently remove the node from the cluster?"
+        args, [node_line(node), *loss_lines(preview)], "Permanently remove this node from the cluster?"
     ):
         return
     question = f"The files above will be permanently lost. Type {node.node_id} to continue: "
     if preview.chunks_lost and not (args.yes or terminal.confirm_by_name(question, node.node_id)):
         return
     done = client.remove(node.node_id, lost=args.lost)
-    common.print_status(f"Removed {node.node_id}. Its data folder cannot join again, and its certificates are revoked.")
+    common.print_status(
+        f"Removed {node.node_id} and revoked its certificates. Its data folder can't be used to rejoin the cluster."
+    )
     if not done.copies:
-        print("You can now stop its process. Keep its folder for three days: a restore may look for chunks there.")
+        print("You can now stop the node. Keep its folder for three days, in case a restore needs chunks from it.")
         return
     for line in loss_lines(done):
         common.print_status(line)
-    print("Its copies are restored on other nodes. See the progress with: cloudgrpc admin --status")
+    print("Its copies will be restored on other nodes. To check progress, run: cloudgrpc admin --status")
 
 
 def loss_lines(reply: pb.RemoveNodeResponse) -> list[str]:
@@ -221,11 +230,11 @@ def loss_lines(reply: pb.RemoveNodeResponse) -> list[str]:
     if not reply.copies:
         return ["The node has no chunks."]
     if not reply.chunks_lost:
-        return [f"All of its {reply.copies:,} copies also exist on other nodes. No file will be lost."]
-    alone = f"{reply.chunks_lost:,} of its {reply.copies:,} copies are the last good ones"
+        return [f"All of its {reply.copies:,} copies also exist on other nodes. No files will be lost."]
+    alone = f"{reply.chunks_lost:,} of its {reply.copies:,} chunks have no intact copy on any other node"
     rest = reply.files_lost - len(reply.files)
     return [
-        f"{alone}. Permanently incomplete: {render.count(reply.files_lost, 'file')}:",
+        f"{alone}. This will leave {render.count(reply.files_lost, 'file')} permanently incomplete:",
         *(f"  {file}" for file in reply.files),
         *([f"  ... and {rest:,} more"] if rest > 0 else []),
     ]
@@ -233,16 +242,16 @@ def loss_lines(reply: pb.RemoveNodeResponse) -> list[str]:
 
 def _repair(client: AdminClient, args: argparse.Namespace) -> None:
     """Start a repair of missing copies. --now also replaces the copies on nodes that have just gone offline."""
-    hasty = " It does not wait for nodes that just went offline." if args.now else ""
-    if not common.confirm_unless_yes(args, [f"Repair starts now.{hasty}"], "Start the repair?"):
+    hasty = " It won't wait for nodes that just went offline." if args.now else ""
+    if not common.confirm_unless_yes(args, [f"The repair will start immediately.{hasty}"], "Start repair?"):
         return
     reply = client.repair(args.now)
     missing = render.count(reply.chunks_missing, "chunk")
-    print(f"Repair started: {missing} with too few copies, {reply.chunks_lost:,} without any.")
+    print(f"Repair started: {missing} with too few copies, {reply.chunks_lost:,} with none.")
     if reply.chunks_lost:
-        print("See which files are lost with: cloudgrpc admin check")
+        print("To see which files are lost, run: cloudgrpc admin check")
     else:
-        print("See the progress with: cloudgrpc admin --status")
+        print("To check progress, run: cloudgrpc admin --status")
 
 
 def _scrub(client: AdminClient, args: argparse.Namespace) -> None:
@@ -253,28 +262,26 @@ def _scrub(client: AdminClient, args: argparse.Namespace) -> None:
     terminal.check_can_ask(args)
     before = {node.node_id: node for node in ([client.node(args.node_id)] if args.node_id else client.nodes())}
     lines = [node_line(node) for node in before.values()]
-    if not common.confirm_unless_yes(args, lines, "Read all chunks there and verify their checksums?"):
+    if not common.confirm_unless_yes(args, lines, "Read every chunk on the nodes above and verify the checksums?"):
         return
     started = client.scrub(args.node_id)
     if not started:
         print("There are no nodes to scrub.")
         return
-    common.print_status(f"Started a scrub of {', '.join(started)}. Damaged copies are restored automatically.")
+    common.print_status(f"Started scrubbing {', '.join(started)}. Damaged copies will be restored automatically.")
     if not args.wait:
-        print(f"See the progress and results with: {NODES.partition(': ')[2]}")
+        print(f"To see progress and results, run: {NODES.partition(': ')[2]}")
         return
     waited = [each for each in started if each not in before or before[each].status != node_text.OFFLINE]
     for node_id in [each for each in started if each not in waited]:
         common.print_status(
-            f"{node_id} is offline and will be scrubbed when it is back. This command does not wait for it."
+            f"{node_id} is offline and will be scrubbed when it's back online. This command won't wait for it."
         )
     common.watch(lambda: _scrub_words(client, waited, before), "reading")
     found = {node.node_id: node.scrub_bad for node in client.nodes() if node.node_id in waited}
     bad = ", ".join(f"{count:,} on {node_id}" for node_id, count in found.items() if count)
-    common.print_status(
-        f"The scrub is done. Damaged copies: {bad}." if bad else "The scrub is done. All copies are good."
-    )
-    print("List the damaged copies with: cloudgrpc admin --events --type copy.bad" if bad else NODES)
+    common.print_status(f"Scrub finished. Damaged copies: {bad}." if bad else "Scrub finished. All copies are intact.")
+    print("To list the damaged copies, run: cloudgrpc admin --events --type copy.bad" if bad else NODES)
 
 
 def _scrub_words(client: AdminClient, waited: Sequence[str], before: dict[str, pb.NodeInfo]) -> str:

@@ -30,11 +30,11 @@ NAME = "payment"
 QUESTIONS = {
     "reconcile": "Get the status from Campay?",
     "reference": "Set the reference and get the status from Campay?",
-    "refund": "Mark the payment as refunded and take the storage back?",
-    "close": "Close the payment without adding storage?",
+    "refund": "Mark this payment as refunded and remove the purchased storage?",
+    "close": "Close this payment without adding storage?",
 }
-READ_ONLY = "The account uses more than that, so it is read-only until files are deleted."
-PAY_BACK = "This does not transfer money. Refund the buyer through the mobile operator."
+READ_ONLY = "The account is over its quota, so it's read-only until some files are deleted."
+PAY_BACK = "This doesn't send any money. Refund the customer through the mobile network."
 
 
 def _run(client: AdminClient, args: argparse.Namespace) -> None:
@@ -56,7 +56,7 @@ def parser_of(_subcommand: str) -> Parser:
     prog = f"cloudgrpc admin {NAME}"
     parser = Parser(
         prog,
-        "Manage one payment, by its ID or the start of it. The buyer sees the changes in their history.",
+        "Manage a payment by its ID or ID prefix. The customer will see the changes in their history.",
         f"""
         {prog} confirm SGH7K2LM9P --amount 100
         {prog} reconcile 3f9c2a17
@@ -68,24 +68,24 @@ def parser_of(_subcommand: str) -> Parser:
     actions = Actions(parser, lambda _: parser.print_help())
     actions.added.required = True
     claims.add_subcommands(actions)
-    _add(actions, "reconcile", _reconcile, "Get the current status of a payment from Campay.", "3f9c2a17")
-    words = "Set Campay's reference of a payment that has none."
+    _add(actions, "reconcile", _reconcile, "Get a payment's current status from Campay.", "3f9c2a17")
+    words = "Set the Campay reference for a payment that doesn't have one."
     reference = _add(actions, "reference", _reference, words, "3f9c2a17 bcedde9b-62a7-4421-96ac-2e6179552a1a")
-    reference.add_argument("reference", metavar="REFERENCE", help="reference from Campay's list of transactions")
-    words = "Mark a completed payment as refunded, and take the bought storage back."
+    reference.add_argument("reference", metavar="REFERENCE", help="reference from Campay's transaction list")
+    words = "Mark a completed payment as refunded and remove the purchased storage."
     refund = _add(actions, "refund", _refund, words, '3f9c2a17 --reason "bought twice"')
     refund.description = f"{refund.description}\n{PAY_BACK}"
-    words = "Close a payment that will not complete. If the money arrives later, it still counts."
+    words = "Close a payment that won't complete. If the money arrives later, it will still be credited."
     close = _add(actions, "close", _close, words, '3f9c2a17 --reason "unknown to Campay"')
     for each in (refund, close):
-        each.add_argument("--reason", metavar="TEXT", required=True, help="reason, which is shown to the buyer")
+        each.add_argument("--reason", metavar="TEXT", required=True, help="reason shown to the customer")
     return parser
 
 
 def _add(actions: Actions, name: str, change: Change, words: str, example: str) -> Parser:
     parser = actions.add(name, lambda _: None, words, f"cloudgrpc admin {NAME} {name} {example}")
     parser.set_defaults(handler=_run, change=change, name=name)
-    parser.add_argument("payment_id", metavar="ID", help="ID of the payment, or the start of it")
+    parser.add_argument("payment_id", metavar="ID", help="payment ID, or its first few characters")
     add_yes(parser)
     return parser
 
@@ -105,18 +105,16 @@ def _refund(client: AdminClient, before: pb.PaymentRecord, args: argparse.Namesp
     reply = client.refund_payment(before.payment_id, args.reason)
     payment = reply.payment
     if payment.is_gift:
-        print(render.printable(f"Payment {short(payment)} of {payment.email}: {payment.message}"))
+        print(render.printable(f"Payment {short(payment)} from {payment.email}: {payment.message}"))
         print(PAY_BACK)
         return
     taken = format_size(payment.storage_bytes)
     print(
         render.printable(
-            f"Payment {short(payment)} of {payment.email} is marked as refunded. {taken} of storage was taken back."
+            f"Marked payment {short(payment)} from {payment.email} as refunded and removed {taken} of storage."
         )
     )
-    print(
-        f"The buyer's quota is now {format_size(reply.quota_bytes)}, of which {format_size(reply.used_bytes)} is used."
-    )
+    print(f"The customer's quota is now {format_size(reply.quota_bytes)}, with {format_size(reply.used_bytes)} used.")
     if reply.used_bytes > reply.quota_bytes:
         print(READ_ONLY)
     print(PAY_BACK)
@@ -134,4 +132,4 @@ def _print_change(before: pb.PaymentRecord, after: pb.PaymentRecord) -> None:
     message = "" if after.status in OPEN else f" {after.message}"
     print(render.printable(f"Payment {short(after)} {change}.{message}"))
     if after.attention:
-        print(render.printable(f"It needs an operator: {after.attention}"))
+        print(render.printable(f"This payment needs an admin's attention: {after.attention}"))

@@ -19,25 +19,27 @@ if TYPE_CHECKING:
     from cloudgrpc.admin.client import AdminClient
 
 PROG = "cloudgrpc admin places"
-NO_ALERTS = "Nothing tells you when a buyer has paid. Set [alerts] emails or webhook_url, and restart the gateway."
+NO_ALERTS = "You won't be notified when a customer pays. Set [alerts] emails or webhook_url, then restart the gateway."
 
 
 def parser_of(_subcommand: str) -> Parser:
     example = f'{PROG} add "M-Pesa till" 5123456 --holder "Wanjiru Shop" --instruction "Choose Buy Goods"'
-    words = "List or change the numbers to which buyers send money. A change needs the gateway's own admin key."
+    words = "List or change the numbers that customers send money to. Changes require the gateway's own admin key."
     parser = Parser(PROG, words, f"{PROG}\n{example}")
     parser.set_defaults(handler=_list)
     common.add_json(parser)
     actions = Actions(parser, lambda _: None)
-    add = actions.add("add", lambda _: None, "Add a place to pay, or replace the one of this name.", example)
+    add = actions.add("add", lambda _: None, "Add a payment number, or replace one with the same name.", example)
     add.set_defaults(handler=_add)
-    add.add_argument("place", metavar="NAME", help="name by which buyers choose it")
-    add.add_argument("number", metavar="NUMBER", help="phone number, till or account")
-    add.add_argument("--holder", metavar="NAME", required=True, help="name that the buyer's phone shows for it")
-    add.add_argument("--instruction", metavar="TEXT", default="", help="one line that says how to send the money")
-    remove = actions.add("remove", lambda _: None, "Remove a place to pay.", f'{PROG} remove "M-Pesa till"')
+    add.add_argument("place", metavar="NAME", help="name that customers see when choosing where to pay")
+    add.add_argument("number", metavar="NUMBER", help="phone, till or account number")
+    add.add_argument(
+        "--holder", metavar="NAME", required=True, help="account holder's name, as shown on the customer's phone"
+    )
+    add.add_argument("--instruction", metavar="TEXT", default="", help="one-line instruction for sending the money")
+    remove = actions.add("remove", lambda _: None, "Remove a payment number.", f'{PROG} remove "M-Pesa till"')
     remove.set_defaults(handler=_remove)
-    remove.add_argument("place", metavar="NAME", help="its name")
+    remove.add_argument("place", metavar="NAME", help="name of the payment number")
     for each in (add, remove):
         add_yes(each)
     return parser
@@ -53,7 +55,7 @@ def _list(client: AdminClient, args: argparse.Namespace) -> None:
 
 def _add(client: AdminClient, args: argparse.Namespace) -> None:
     new = pb.PaymentPlace(name=args.place, number=args.number, holder=args.holder, instruction=args.instruction)
-    if common.confirm_unless_yes(args, [], f"Let buyers send money to {place_words(new)}?"):
+    if common.confirm_unless_yes(args, [], f"Let customers send money to {place_words(new)}?"):
         others = [place for place in client.places().places if not _has_name(place, args.place)]
         client.set_places([*others, new])
         _show(client.places())
@@ -63,8 +65,8 @@ def _remove(client: AdminClient, args: argparse.Namespace) -> None:
     places = client.places().places
     others = [place for place in places if not _has_name(place, args.place)]
     if len(others) == len(places):
-        raise PlaceUnknown.told(f"No place to pay is called {args.place!r}.")
-    if common.confirm_unless_yes(args, [], f"Remove {args.place}? Its open claims stay."):
+        raise PlaceUnknown.told(f"There's no payment number named {args.place!r}.")
+    if common.confirm_unless_yes(args, [], f"Remove {args.place}? Its open claims will be kept."):
         client.set_places(others)
         _show(client.places())
 
@@ -75,9 +77,9 @@ def _has_name(place: pb.PaymentPlace, name: str) -> bool:
 
 def _show(reply: pb.GetPaymentPlacesResponse) -> None:
     if not reply.places:
-        print(f"There is no place to pay. Add one with: {PROG} add NAME NUMBER --holder NAME")
+        print(f"No payment numbers. To add one, run: {PROG} add NAME NUMBER --holder NAME")
         return
     rows = [[render.printable(text) for text in place_facts(place).values()] for place in reply.places]
-    render.print_table(("Name", "Number", "Holder", "Instruction"), rows)
+    render.print_table(("Name", "Number", "Holder", "Instructions"), rows)
     if not reply.has_alerts:
         print(f"\n{NO_ALERTS}")

@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
 def parser_of(subcommand: str) -> Parser:
     prog = f"cloudgrpc admin {subcommand}"
-    description = "Try again to make the previews and the copies of videos that have failed. An upgrade does this, too."
+    description = "Retry previews and video copies that failed to generate. This also happens when you upgrade."
     parser = Parser(prog, description, prog)
     parser.set_defaults(handler=_retry)
     return parser
@@ -22,4 +22,4 @@ def parser_of(subcommand: str) -> Parser:
 
 def _retry(client: AdminClient, _: argparse.Namespace) -> None:
     count = client.retry_previews()
-    print(f"Files that are tried again in the background: {count}")
+    print(f"Files queued to retry in the background: {count}")

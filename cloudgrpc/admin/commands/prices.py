@@ -32,26 +32,26 @@ def parser_of(_subcommand: str) -> Parser:
         {PROG} set family --size 10GB --price 9000
         {PROG} set monthly --size 10GB --price 500 --days 30
         """
-    parser = Parser(PROG, "List or change the storage tiers. Earlier purchases stay as they are.", examples)
+    parser = Parser(PROG, "List or change the storage tiers. Existing purchases aren't affected.", examples)
     parser.set_defaults(handler=_list)
     common.add_json(parser)
     actions = Actions(parser, lambda _: None)
-    change = actions.add("set", lambda _: None, "Change a tier, or add one.", examples)
+    change = actions.add("set", lambda _: None, "Add or change a tier.", examples)
     change.set_defaults(handler=_set)
-    change.add_argument("tier", metavar="TIER", help="ID of the tier")
+    change.add_argument("tier", metavar="TIER", help="tier ID")
     change.add_argument(
-        "--price", "--xaf", metavar="N", type=int, help="its price, in whole units of the drive's currency"
+        "--price", "--xaf", metavar="N", type=int, help="price, in whole units of the server's currency"
     )
-    change.add_argument("--size", metavar="SIZE", type=whole_size, help="the storage that it adds, such as 10GB")
-    change.add_argument("--days", metavar="N", type=int, help="how long it lasts; 0 for ever")
-    change.add_argument("--name", metavar="NAME", help="its name for buyers")
-    change.add_argument("--description", metavar="TEXT", help="one line about it")
+    change.add_argument("--size", metavar="SIZE", type=whole_size, help="amount of storage it adds, such as 10GB")
+    change.add_argument("--days", metavar="N", type=int, help="number of days it lasts; 0 for no expiry")
+    change.add_argument("--name", metavar="NAME", help="tier name shown to customers")
+    change.add_argument("--description", metavar="TEXT", help="one-line description")
     remove = actions.add("remove", lambda _: None, "Stop selling a tier.", f"{PROG} remove starter")
     remove.set_defaults(handler=_remove)
-    remove.add_argument("tier", metavar="TIER", help="ID of the tier")
-    reset = actions.add("reset", lambda _: None, "Use the tiers of [payments] again.", f"{PROG} reset")
+    remove.add_argument("tier", metavar="TIER", help="tier ID")
+    reset = actions.add("reset", lambda _: None, "Reset the tiers to those set in [payments].", f"{PROG} reset")
     reset.set_defaults(handler=_reset)
-    example = actions.add("example", lambda _: None, "Add example tiers by month and year.", f"{PROG} example")
+    example = actions.add("example", lambda _: None, "Add example monthly and yearly tiers.", f"{PROG} example")
     example.set_defaults(handler=_add_example)
     for each in (change, remove, reset, example):
         add_yes(each)
@@ -77,13 +77,13 @@ def _set(client: AdminClient, args: argparse.Namespace) -> None:
     if before is None and None in (args.price, args.size):
         raise UsageWrong(reason=f"{args.tier!r} is a new tier, so it needs --size and --price")
     if not given:
-        raise UsageWrong(reason="give at least one option, such as --price 1000")
+        raise UsageWrong(reason="specify at least one option, such as --price 1000")
     try:
         tier = pb.TierSetting(**_facts(before or pb.TierSetting(tier_id=args.tier, name=args.tier.title())) | given)
     except ValueError as error:
         raise UsageWrong(reason=str(error)) from error
     former = _words(before, currency) if before else "new"
-    if common.confirm_unless_yes(args, [f"{former} -> {_words(tier, currency)}"], "Sell this?"):
+    if common.confirm_unless_yes(args, [f"{former} -> {_words(tier, currency)}"], "Sell this tier?"):
         # Read again, because another operator may have changed other tiers during the question.
         _print(client.set_tiers((_tiers(client) | {args.tier: tier}).values(), currency))
 
@@ -93,12 +93,12 @@ def _add_example(client: AdminClient, args: argparse.Namespace) -> None:
     if currency != DEFAULT_CURRENCY:
         command = f"{PROG} set monthly --size 10GB --price N --days 30"
         raise UsageWrong(
-            reason=f"the example has prices in {DEFAULT_CURRENCY}; set yours in {currency} with: {command}"
+            reason=f"the example prices are in {DEFAULT_CURRENCY}; to set your own in {currency}, run: {command}"
         )
     example = {tier.tier_id: pb.TierSetting(**_facts(tier)) for tier in EXAMPLE_TIERS}
     lines = [_words(tier, currency) for tier in example.values()]
-    lines.append("These prices are an example. Check them against your costs.")
-    if common.confirm_unless_yes(args, lines, "Sell these too?"):
+    lines.append("These prices are only examples. Check them against your costs.")
+    if common.confirm_unless_yes(args, lines, "Sell these tiers too?"):
         # Existing tiers with the same ID as an example stay as the operator set them.
         tiers = _tiers(client)
         _print(client.set_tiers((tiers | example | tiers).values(), currency))
@@ -109,13 +109,13 @@ def _remove(client: AdminClient, args: argparse.Namespace) -> None:
     if args.tier not in tiers:
         raise TierUnknown(tier_id=repr(args.tier), tiers=", ".join(tiers) or "none")
     currency = _currency(client.site())
-    if common.confirm_unless_yes(args, [_words(tiers[args.tier], currency)], "Stop selling it?"):
+    if common.confirm_unless_yes(args, [_words(tiers[args.tier], currency)], "Stop selling this tier?"):
         kept = [tier for tier in _tiers(client).values() if tier.tier_id != args.tier]
         _print(client.set_tiers(kept, currency))
 
 
 def _reset(client: AdminClient, args: argparse.Namespace) -> None:
-    if common.confirm_unless_yes(args, [], "Take the tiers from the configuration again?"):
+    if common.confirm_unless_yes(args, [], "Reset the tiers to those in the configuration?"):
         _print(client.set_site(["tiers"]))
 
 
@@ -142,7 +142,7 @@ def _words(tier: pb.TierSetting, currency: str) -> str:
 def _print(site: pb.SiteResponse) -> None:
     width = max([10, *(len(tier.tier_id) for tier in site.settings.tiers)])
     lines = [f"{tier.tier_id:<{width}} {_words(tier, _currency(site))}" for tier in site.settings.tiers]
-    for line in lines or ["Nothing is for sale."]:
+    for line in lines or ["No tiers are for sale."]:
         common.print_status(line)
     if "tiers" in site.overridden:
-        print(f"This overrides [payments] tiers. Undo that with: {PROG} reset")
+        print(f"These tiers override [payments] tiers. To undo this, run: {PROG} reset")

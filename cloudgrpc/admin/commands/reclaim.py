@@ -19,10 +19,14 @@ if TYPE_CHECKING:
 
 def parser_of(subcommand: str) -> Parser:
     prog = f"cloudgrpc admin {subcommand}"
-    words = "Free the disk space of permanently deleted files now. Earlier backups can then no longer restore them."
+    words = (
+        "Free up the disk space used by permanently deleted files now. Earlier backups won't be able to restore them."
+    )
     parser = Parser(prog, words, f"{prog} --dry-run\n{prog} --yes")
     parser.set_defaults(handler=_reclaim)
-    parser.add_argument("--dry-run", action="store_true", help="only show what it would free, and what backups lose")
+    parser.add_argument(
+        "--dry-run", action="store_true", help="only show how much space would be freed and what backups would lose"
+    )
     add_yes(parser)
     return parser
 
@@ -35,25 +39,31 @@ def _reclaim(client: AdminClient, args: argparse.Namespace) -> None:
     """
     price = client.reclaim(dry_run=True)
     if not price.disk_bytes:
-        print("There is nothing to free.")
+        print("There's no space to free up.")
         return
-    print(f"Permanently deleted files and abandoned uploads still take {_sizes(price)}.")
-    print("Without them, no earlier backup or database dump can bring those files back. Other files are not affected.")
+    print(f"Permanently deleted files and aborted uploads are still using {_sizes(price)}.")
+    print(
+        "Once this data is deleted, no earlier backup or database dump can restore those files. Other files aren't "
+        "affected."
+    )
     for backup in price.backups:
-        print(f"  The backup of {render.local_time(backup.made_at)} loses {format_size(backup.lost_bytes)} of content.")
+        print(
+            f"  The backup from {render.local_time(backup.made_at)} will lose {format_size(backup.lost_bytes)} of "
+            "content."
+        )
     if not price.backups:
-        print("  No backup within the grace period contains them.")
-    if args.dry_run or not common.confirm_unless_yes(args, [], "Delete them now?"):
+        print("  No backup within the grace period contains these files.")
+    if args.dry_run or not common.confirm_unless_yes(args, [], "Delete this data now?"):
         return
     done = client.reclaim(until_us=price.until_us)
     print(f"Freed {_sizes(done, done.waiting_bytes)}.")
     if done.waiting_bytes:
-        print(f"Another {format_size(done.waiting_bytes)} will be freed when their nodes answer again.")
+        print(f"Another {format_size(done.waiting_bytes)} will be freed when the nodes that store it respond again.")
     if done.backups:
-        print("Make a new backup with: cloudgrpc admin backup FILE")
+        print("To create a new backup, run: cloudgrpc admin backup FILE")
 
 
 def _sizes(price: pb.ReclaimSpaceResponse, waiting_bytes: int = 0) -> str:
     known = f"{format_size(max(0, price.disk_bytes - price.unconfirmed_bytes - waiting_bytes))} on the nodes"
-    unconfirmed = f", and about {format_size(price.unconfirmed_bytes)} that interrupted uploads may have left"
+    unconfirmed = f", plus about {format_size(price.unconfirmed_bytes)} that interrupted uploads may have left behind"
     return known + unconfirmed if price.unconfirmed_bytes else known

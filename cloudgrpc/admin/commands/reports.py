@@ -20,21 +20,21 @@ if TYPE_CHECKING:
 
 PROG = "cloudgrpc admin reports"
 ACTIONS = {
-    "review": "Print an address that opens a reported link for an hour.",
-    "dismiss": "Close the report, and leave the link as it is.",
-    "take-down": "Stop the link, and keep its owner from linking the reported files again.",
-    "restore": "Undo take-down.",
-    "suspend": "Stop all links of the link's owner, and close their reports.",
-    "resume": "Undo suspend.",
+    "review": "Print a URL for reviewing a reported link. It expires in an hour.",
+    "dismiss": "Close the report without changing the link.",
+    "take-down": "Take down the link and block its owner from creating new links to the reported files.",
+    "restore": "Undo a takedown.",
+    "suspend": "Suspend all of the owner's links and close the reports about them.",
+    "resume": "Undo a suspension.",
 }
 ACTIONS_WITH_REASON = {"take-down", "suspend"}
-FILE_HELP = "block this file or folder of the link instead of the reported ones; / for all; repeatable"
+FILE_HELP = "file or folder in the link to block instead of the reported ones; / for all; can be repeated"
 
 
 def parser_of(_subcommand: str) -> Parser:
-    parser = Parser(PROG, "List reported links, and the accounts whose links send most.", PROG)
+    parser = Parser(PROG, "List reported links and the accounts with the most link traffic.", PROG)
     parser.set_defaults(handler=_list)
-    parser.add_argument("--user", metavar="WHO", default="", help="only those of this account")
+    parser.add_argument("--user", metavar="WHO", default="", help="limit to this account")
     common.add_json(parser)
 
     actions = Actions(parser, _add_no_options)
@@ -44,9 +44,9 @@ def parser_of(_subcommand: str) -> Parser:
             example += " --reason phishing"
         action = actions.add(name, _add_no_options, description, example)
         action.set_defaults(handler=_decide, decision=name.replace("-", "_"), reason="", paths=[])
-        action.add_argument("link", metavar="LINK", help="a link's ID or address")
+        action.add_argument("link", metavar="LINK", help="link ID or URL")
         if name in ACTIONS_WITH_REASON:
-            action.add_argument("--reason", metavar="TEXT", required=True, help="the owner is told this")
+            action.add_argument("--reason", metavar="TEXT", required=True, help="reason shown to the owner")
         if name == "take-down":
             action.add_argument("--file", metavar="NAME", dest="paths", action="append", help=FILE_HELP)
     return parser
@@ -63,13 +63,13 @@ def _list(client: AdminClient, args: argparse.Namespace) -> None:
         render.print_json({"reports": facts["reports"], "busiest": facts["busiest"]})
         return
 
-    lines = [] if found.reports else ["No link was reported."]
+    lines = [] if found.reports else ["No links have been reported."]
     for report in found.reports:
         lines += _report_lines(report)
     for traffic in found.busiest:
         today = format_size(traffic.today_bytes)
         total = format_size(traffic.sent_bytes)
-        lines.append(f"Links of {traffic.email}: {today} today, {total} in all")
+        lines.append(f"Link traffic for {traffic.email}: {today} today, {total} in total")
 
     # Visitors typed the notes, so they may contain sequences that would control the terminal.
     for line in lines:
@@ -90,5 +90,10 @@ def _decide(client: AdminClient, args: argparse.Namespace) -> None:
     reply = client.handle_report(args.link, args.decision, args.reason, args.paths)
     print(reply.url or "Done.")
     if args.decision == "take_down" and reply.blocked_count:
-        print(f"The owner can no longer link {render.count(reply.blocked_count, 'content')}, under any name.")
-        print("To spare innocent files or to block others, repeat the command with --file NAME for each file to block.")
+        print(
+            "The owner can no longer create links to the blocked files "
+            f"({render.count(reply.blocked_count, 'unique file')}), even if they're renamed."
+        )
+        print(
+            "To exclude harmless files or block others, run the command again with --file NAME for each file to block."
+        )

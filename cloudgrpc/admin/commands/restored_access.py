@@ -21,23 +21,29 @@ if TYPE_CHECKING:
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 PROG = "cloudgrpc admin restored-access"
-UNKNOWN = "What was ended or taken down after the backup stays so only if the nodes have the change log."
-REVOKED = "Revocations taken over from the nodes"
-LINKS_SUSPENDED = "Links that show a removed file again are suspended, and their owners are asked to check them."
-SHARED_AGAIN = "Members see the removed shared files again, and their owners are asked to remove them once more."
-WAY_BACK = f"Owners can resume theirs under Shared, By me. Resume all with: {PROG} --resume"
+UNKNOWN = "Revocations and takedowns made after the backup only stay in effect if the nodes have the change log."
+REVOKED = "Revocations recovered from the nodes"
+LINKS_SUSPENDED = "Links that would show a removed file again are suspended, and their owners are asked to review them."
+SHARED_AGAIN = "Members can see the removed shared files again. The owners are asked to remove them once more."
+WAY_BACK = f"Owners can resume their own under Shared > By me. To resume all, run: {PROG} --resume"
 
 
 def parser_of(_subcommand: str) -> Parser:
-    words = f"List the links and shares that a restore brought back, or suspend them. {UNKNOWN}"
+    words = f"List or suspend the links and shares restored from a backup. {UNKNOWN}"
     parser = Parser(PROG, words, f"{PROG}\n{PROG} --suspend\n{PROG} --resume --user alice@example.org")
     parser.set_defaults(handler=_run, action="")
     one = parser.add_mutually_exclusive_group()
-    one.add_argument("--suspend", dest="action", action="store_const", const="suspend", help="stop them for now")
-    one.add_argument("--resume", dest="action", action="store_const", const="resume", help="let them work again")
-    one.add_argument("--later", metavar="FILE", type=Path, help="end what has ended according to this later backup")
-    parser.add_argument("--user", metavar="WHO", default="", help="only those of this account")
-    parser.add_argument("--accounts", action="store_true", help="also the accounts; a suspended one cannot sign in")
+    one.add_argument(
+        "--suspend", dest="action", action="store_const", const="suspend", help="suspend the restored links and shares"
+    )
+    one.add_argument(
+        "--resume", dest="action", action="store_const", const="resume", help="resume the suspended links and shares"
+    )
+    one.add_argument(
+        "--later", metavar="FILE", type=Path, help="revoke any access that was revoked in this newer backup"
+    )
+    parser.add_argument("--user", metavar="WHO", default="", help="limit to this account")
+    parser.add_argument("--accounts", action="store_true", help="include accounts; suspended accounts can't sign in")
     add_yes(parser)
     common.add_json(parser)
     return parser
@@ -55,10 +61,10 @@ def warning(client: AdminClient) -> list[str]:
         # An older gateway lacks this RPC.
         return [UNKNOWN]
     working = state.working
-    lines = [UNKNOWN, revocations_line(state.revocations), f"These came back from the backup: {_counted(working)}."]
+    lines = [UNKNOWN, revocations_line(state.revocations), f"Restored from the backup: {_counted(working)}."]
     if working.links or working.shares:
-        lines += [f"List links and shares with: {PROG}", f"Suspend them with: {PROG} --suspend"]
-    return [*lines, f"If you have a later backup, end what has ended there with: {PROG} --later FILE"]
+        lines += [f"To list the links and shares, run: {PROG}", f"To suspend them, run: {PROG} --suspend"]
+    return [*lines, f"If you have a newer backup, apply its revocations by running: {PROG} --later FILE"]
 
 
 def revocations_line(counts: Mapping[str, int]) -> str:
@@ -94,7 +100,7 @@ def _list(client: AdminClient, args: argparse.Namespace) -> None:
     # One page suffices for the backup's time and the counts. `UNKNOWN` warns that access which ended after the backup
     # stays ended only if the nodes have the journal.
     state = client.restored_access(args.user, with_accounts=args.accounts, page_size=1)
-    print(f"From the backup of {render.local_time(state.backup_made_at)}. {UNKNOWN}")
+    print(f"Restored from the backup created {render.local_time(state.backup_made_at)}. {UNKNOWN}")
     print(f"Not suspended: {_counted(state.working)}. Suspended: {_counted(state.suspended)}.")
 
 
@@ -130,22 +136,30 @@ def _apply_later(client: AdminClient, args: argparse.Namespace) -> None:
     The file of --later is not restored: `is_later` makes the gateway only compare with it.
     """
     if args.user or args.accounts:
-        raise UsageWrong(reason="--later applies to all accounts, links and shares; leave out --user and --accounts")
+        raise UsageWrong(
+            reason="--later applies to all accounts, links and shares, so it can't be used with --user or --accounts"
+        )
     terminal.check_can_ask(args)
     content = backup_file.read(args.later)
     made_at = render.local_time(content.made_at)
     lines = [
-        f"Links and shares get the state that they had on {made_at}. Those that had ended are ended permanently.",
-        "Accounts that were disabled, closed, removed or given another address are disabled. No file changes.",
+        (
+            f"Links and shares will be set to their state on {made_at}. Any that were no longer active will be "
+            "permanently revoked."
+        ),
+        (
+            "Accounts that were disabled, closed or removed, or whose email address changed, will be disabled. No "
+            "files will change."
+        ),
     ]
-    if not common.confirm_unless_yes(args, lines, "Apply the later backup?"):
+    if not common.confirm_unless_yes(args, lines, "Apply the newer backup?"):
         return
     with metered(args.later.name, content.size) as meter:
         ended = client.restore(backup_file.pieces(args.later, meter), is_later=True).ended
     if args.json:
         render.print_json(_facts(ended))
     else:
-        print(f"Ended or disabled: {_counted(ended)}. What ended after {made_at} is still unknown.")
+        print(f"Revoked or disabled: {_counted(ended)}. Revocations made after {made_at} are still unknown.")
 
 
 def _counted(counts: pb.AccessCounts) -> str:

@@ -32,12 +32,12 @@ FORMULA = ("=", "+", "-", "@")
 
 
 def parser_of(_subcommand: str) -> Parser:
-    about = "Show revenue by month, what runs out soon, how many renew, and free against paid storage."
+    about = "Show monthly revenue, plans expiring soon, renewals, and free versus paid storage."
     parser = Parser(PROG, about, f"{PROG}\n{PROG} --csv > receipts.csv")
     parser.set_defaults(handler=_run)
     form = parser.add_mutually_exclusive_group()
     form.add_argument("--json", action="store_true", help="print as JSON")
-    form.add_argument("--csv", action="store_true", help="print all receipts instead, by number, for the accountant")
+    form.add_argument("--csv", action="store_true", help="print all receipts instead, sorted by number, for accounting")
     return parser
 
 
@@ -74,13 +74,13 @@ def _show(report: pb.ShopReportResponse) -> None:
         ]
         render.print_table(titles, rows, right=titles[1:])
     else:
-        print("Nothing was sold yet.")
-    print(f"\nRenewed: {report.periods_renewed:,} of {report.periods_ended:,} periods that ended in the last year")
+        print("No sales yet.")
+    print(f"\nRenewed: {report.periods_renewed:,} of {report.periods_ended:,} plan periods that ended in the last year")
     for name, group in (("Free", report.free), ("Paying", report.paying)):
         sizes = f"{format_size(group.used_bytes)} of {format_size(group.quota_bytes)} used"
         print(f"{name}: {render.count(group.accounts, 'account')}, {sizes}")
     if report.ending:
-        print("\nRunning out within 14 days:")
+        print("\nExpiring within 14 days:")
     for plan in report.ending:
         common.print_status(f"  {render.local_time(plan.until)}  {format_size(plan.storage_bytes):>9}  {plan.email}")
 

@@ -15,22 +15,22 @@ if TYPE_CHECKING:
     from cloudgrpc.admin.client import AdminClient
 
 PROG = "cloudgrpc admin sign-in-link"
-ADVICE = f"This drive sends no mail. Give each person a link to sign in with: {PROG} ADDRESS"
+ADVICE = f"This server doesn't send email. To create a sign-in link for each user, run: {PROG} ADDRESS"
 
 
 def parser_of(_subcommand: str) -> Parser:
     parser = Parser(
         PROG,
-        "Print a link and a QR code that sign a person in once, within an hour. Create the account if there is none."
-        " The account's earlier link ends. This needs the gateway's own admin key.",
+        "Print a single-use sign-in link and QR code that expire in an hour. Creates the account if it doesn't exist, "
+        "and disables its previous sign-in link. Requires the gateway's own admin key.",
         f"""
         {PROG} alice@example.org
         {PROG} lea --name "Lea Ndi"
         """,
     )
     parser.set_defaults(handler=_make)
-    parser.add_argument("who", metavar="ADDRESS", help="e-mail address, or a user name for a person who has none")
-    parser.add_argument("--name", metavar="NAME", default="", help="name of the person, if the account is new")
+    parser.add_argument("who", metavar="ADDRESS", help="email address, or a username for someone without one")
+    parser.add_argument("--name", metavar="NAME", default="", help="user's name, if the account is new")
     common.add_json(parser)
     return parser
 
@@ -54,5 +54,5 @@ def _make(client: AdminClient, args: argparse.Namespace) -> None:
     if link.url:
         print(qr_code.for_terminal(link.url, has_colors=sys.stdout.isatty()))
         print(link.url, *link.other_urls, sep="\n")
-    print(f"Where a code is asked for, type: {link.code}")
-    print(f"It works once, until {render.local_time(link.expires_at)}. Give it only to {link.email}.")
+    print(f"If asked for a code, enter: {link.code}")
+    print(f"It can be used once and expires on {render.local_time(link.expires_at)}. Only share it with {link.email}.")

@@ -36,7 +36,7 @@ TRANSLATIONS = {
 }
 RESETTABLE = (*SETTINGS, "text_translations", "terms_translations")
 LONG_TEXTS = ("text", *OWN_TERMS, *TRANSLATIONS)
-NEW_PRICES = "Prices are not converted. Set new ones with: cloudgrpc admin price set"
+NEW_PRICES = "Prices aren't converted to the new currency. Set new prices with: cloudgrpc admin price set"
 
 
 def parser_of(_subcommand: str) -> Parser:
@@ -46,61 +46,74 @@ def parser_of(_subcommand: str) -> Parser:
         {PROG} set --join domain --domains example.org,example.cm
         {PROG} set --name "Ndi Drive" --logo logo.png
         """
-    parser = Parser(PROG, "Show or change the drive's country, who may join, and how it presents itself.", examples)
+    parser = Parser(PROG, "Show or change the site's country, who can sign up, and its branding.", examples)
     parser.set_defaults(handler=_show)
     common.add_json(parser)
     actions = Actions(parser, lambda _: None)
-    change = actions.add("set", lambda _: None, 'Override [site] for all gateways. "" removes a value.', examples)
+    change = actions.add(
+        "set", lambda _: None, 'Override [site] settings on all gateways. Use "" to clear a value.', examples
+    )
     change.set_defaults(handler=_set)
-    change.add_argument("--sells", choices=("yes", "no"), help="whether the drive sells storage")
+    change.add_argument("--sells", choices=("yes", "no"), help="whether the site sells storage")
     change.add_argument(
-        "--country", metavar="CODE", help="where you sell, such as KE; proposes its currency and time zone"
+        "--country", metavar="CODE", help="country you sell in, such as KE; also suggests a currency and time zone"
     )
-    change.add_argument("--currency", metavar="CODE", help="such as KES; a change needs new prices")
-    change.add_argument("--time-zone", metavar="ZONE", help="such as Africa/Nairobi")
-    change.add_argument("--join", choices=RULES, help="who may create an account; existing accounts stay")
-    change.add_argument("--domains", metavar="LIST", help="e-mail domains for --join domain, with commas between")
-    change.add_argument("--blocked-domains", metavar="LIST", help="e-mail domains that need an invitation to join")
-    change.add_argument("--name", metavar="NAME", help="name of the drive on its pages")
-    change.add_argument("--text", metavar="TEXT", help="plain text on the sign-in page")
+    change.add_argument(
+        "--currency", metavar="CODE", help="currency, such as KES; if you change it, you'll need to set new prices"
+    )
+    change.add_argument("--time-zone", metavar="ZONE", help="time zone, such as Africa/Nairobi")
+    change.add_argument("--join", choices=RULES, help="who can create an account; doesn't affect existing accounts")
+    change.add_argument("--domains", metavar="LIST", help="comma-separated email domains for --join domain")
+    change.add_argument("--blocked-domains", metavar="LIST", help="email domains that need an invitation to sign up")
+    change.add_argument("--name", metavar="NAME", help="site name shown in the web app")
+    change.add_argument("--text", metavar="TEXT", help="plain text shown on the sign-in page")
     for code in own_texts.besides_english():
-        change.add_argument(_flag(f"text_{code}"), metavar="TEXT", help=f"--text in the language {code}")
-    change.add_argument("--terms-url", metavar="URL", help="address of your terms")
-    change.add_argument("--logo", metavar="FILE", help=f"PNG, JPEG, WebP or SVG of at most {LOGO_BYTES >> 10} KB")
+        change.add_argument(_flag(f"text_{code}"), metavar="TEXT", help=f"translation of --text ({code})")
+    change.add_argument("--terms-url", metavar="URL", help="URL of your terms")
+    change.add_argument("--logo", metavar="FILE", help=f"PNG, JPEG, WebP or SVG file, up to {LOGO_BYTES >> 10} KB")
     change.add_argument(
-        "--seller-name", metavar="NAME", help="your name, on receipts and for people who need more storage"
+        "--seller-name", metavar="NAME", help="your name, shown on receipts and to users who need more storage"
     )
-    change.add_argument("--seller-address", metavar="TEXT", help="your postal address on receipts, in one line")
-    change.add_argument("--seller-tax-id", metavar="ID", help="your tax number on receipts")
-    change.add_argument("--contact-email", metavar="EMAIL", help="where people get help by mail")
-    change.add_argument("--contact-phone", metavar="NUMBER", help="where people get help by phone")
-    change.add_argument("--contact-whatsapp", metavar="NUMBER", help="where people get help by WhatsApp")
+    change.add_argument("--seller-address", metavar="TEXT", help="your postal address on one line, shown on receipts")
+    change.add_argument("--seller-tax-id", metavar="ID", help="your tax ID, shown on receipts")
+    change.add_argument("--contact-email", metavar="EMAIL", help="support email address")
+    change.add_argument("--contact-phone", metavar="NUMBER", help="support phone number")
+    change.add_argument("--contact-whatsapp", metavar="NUMBER", help="support WhatsApp number")
     change.add_argument(
         "--server-countries",
         metavar="TEXT",
-        help="countries of your servers; publishes template terms that a lawyer must read",
+        help="countries your servers are in; publishes the terms template, which a lawyer must review",
     )
     change.add_argument("--terms-en", metavar="TEXT", help="your own terms in English, instead of the template")
     for code in own_texts.besides_english():
-        change.add_argument(_flag(f"terms_{code}"), metavar="TEXT", help=f"your own terms in the language {code}")
+        change.add_argument(_flag(f"terms_{code}"), metavar="TEXT", help=f"translation of your own terms ({code})")
     for flag in map(_flag, LONG_TEXTS):
-        change.add_argument(f"{flag}-file", metavar="FILE", help=f"{flag} from a text file, or - for stdin")
+        change.add_argument(f"{flag}-file", metavar="FILE", help=f"read {flag} from a text file, or - for stdin")
     add_yes(change)
-    reset = actions.add("reset", lambda _: None, "Use the values of [site] again.", f"{PROG} reset name logo")
+    reset = actions.add("reset", lambda _: None, "Reset settings to their values in [site].", f"{PROG} reset name logo")
     reset.set_defaults(handler=_reset)
     reset.add_argument("names", metavar="SETTING", nargs="+", choices=RESETTABLE, help=", ".join(RESETTABLE))
     add_yes(reset)
-    actions.add("terms", lambda _: None, "Print the terms or their template.", f"{PROG} terms").set_defaults(
+    actions.add("terms", lambda _: None, "Print your terms or the terms template.", f"{PROG} terms").set_defaults(
         handler=_terms
     )
-    example = f'{PROG} announce --en "We stop on Sunday at 8." --fr "Arrêt dimanche à 8 h."'
-    announce = actions.add("announce", lambda _: None, "Write to everybody, in the page and by mail.", example)
+    example = f'{PROG} announce --en "Offline on Sunday at 8." --fr "Arrêt dimanche à 8 h."'
+    announce = actions.add(
+        "announce", lambda _: None, "Send an announcement to all users, in the web app and by email.", example
+    )
     announce.set_defaults(handler=_announce)
-    announce.add_argument("--en", metavar="TEXT", default="", help="text in English; a single text goes to everybody")
-    for code in own_texts.besides_english():
-        announce.add_argument(_flag(code), metavar="TEXT", default="", help=f"text in the language {code}")
     announce.add_argument(
-        "--essential", action="store_true", help="mail even people who stopped announcements: new terms, a closure"
+        "--en",
+        metavar="TEXT",
+        default="",
+        help="message in English; if you give only one language, everyone gets that version",
+    )
+    for code in own_texts.besides_english():
+        announce.add_argument(_flag(code), metavar="TEXT", default="", help=f"translation of the message ({code})")
+    announce.add_argument(
+        "--essential",
+        action="store_true",
+        help="also email users who unsubscribed from announcements (use this for new terms or a closure)",
     )
     add_yes(announce)
     return parser
@@ -131,16 +144,18 @@ def _announce(client: AdminClient, args: argparse.Namespace) -> None:
     further = {
         code: typed_text.from_argument(getattr(args, code), _flag(code)) for code in own_texts.further_languages()
     }
-    if common.confirm_unless_yes(args, [english, french, *filter(None, further.values())], "Send this to everybody?"):
+    if common.confirm_unless_yes(
+        args, [english, french, *filter(None, further.values())], "Send this announcement to all users?"
+    ):
         count = client.announce(english, french, translations=further, is_essential=args.essential)
-        common.print_status(f"Accounts that see it now: {count}. The mails follow.")
+        common.print_status(f"Accounts notified: {count}. Emails will follow.")
 
 
 def _set(client: AdminClient, args: argparse.Namespace) -> None:
     values = {name: getattr(args, name) for name in (*SETTINGS, *TRANSLATIONS) if getattr(args, name) is not None}
     values |= _texts(args, values)
     if not values:
-        raise UsageWrong(reason="give at least one option, such as --join invitation")
+        raise UsageWrong(reason="specify at least one option, such as --join invitation")
     site = client.site(with_countries="country" in values)
     values = values | _proposed_region(site, values)
     before = _facts(site)
@@ -157,7 +172,7 @@ def _set(client: AdminClient, args: argparse.Namespace) -> None:
         values["sells"] = args.sells == "yes"
     if "logo" in values:
         values["logo"] = _read_logo(Path(args.logo)) if args.logo else b""
-    if common.confirm_unless_yes(args, lines, "Change the site?"):
+    if common.confirm_unless_yes(args, lines, "Change these site settings?"):
         _print(client.set_site(**values))
 
 
@@ -173,10 +188,10 @@ def _texts(args: argparse.Namespace, values: dict[str, Any]) -> dict[str, str]:
         if path is None:
             continue
         if name in values:
-            raise UsageWrong(reason=f"give {name} either as text or as a file")
+            raise UsageWrong(reason=f"specify {name} as text or as a file, not both")
         texts[name] = typed_text.from_file(path, name)
         if not texts[name].strip():
-            raise LocalFile(path=path, reason="it is empty")
+            raise LocalFile(path=path, reason="it's empty")
     return texts
 
 
@@ -190,7 +205,7 @@ def _proposed_region(site: pb.SiteResponse, values: dict[str, Any]) -> dict[str,
 
 
 def _reset(client: AdminClient, args: argparse.Namespace) -> None:
-    if common.confirm_unless_yes(args, [], f"Take {', '.join(args.names)} from the configuration again?"):
+    if common.confirm_unless_yes(args, [], f"Reset {', '.join(args.names)} to match the configuration?"):
         _print(client.set_site(args.names))
 
 
@@ -222,6 +237,6 @@ def _words(value: object) -> str:
 
 def _print(site: pb.SiteResponse) -> None:
     for name, value in _facts(site).items():
-        common.print_status(f"{name:<16} {_words(value)}{'  (set by an operator)' if name in site.overridden else ''}")
+        common.print_status(f"{name:<16} {_words(value)}{'  (set by an admin)' if name in site.overridden else ''}")
     if is_selling(site.settings) and site.settings.currency and not site.settings.tiers:
-        print(f"Nothing is for sale. Set prices in {site.settings.currency} with: cloudgrpc admin price set")
+        print(f"No plans are for sale. Set prices in {site.settings.currency} with: cloudgrpc admin price set")

@@ -31,23 +31,31 @@ TEXT_FIELDS = "transaction_id amount currency payer occurred_at source sender ho
 
 def parser_of(_subcommand: str) -> Parser:
     example = f"{PROG} add statement.pdf --confirm"
-    parser = Parser(PROG, "List the unused money on your numbers, and the payments in doubt.", f"{PROG}\n{example}")
+    parser = Parser(
+        PROG, "List unused transactions on your payment numbers, and payments that need checking.", f"{PROG}\n{example}"
+    )
     parser.set_defaults(handler=_list)
-    parser.add_argument("--search", metavar="TEXT", default="", help="part of an ID, or of a payer's name or number")
+    parser.add_argument(
+        "--search", metavar="TEXT", default="", help="search by part of an ID, payer name or payer number"
+    )
     common.add_json(parser)
     actions = Actions(parser, lambda _: None)
 
-    add = actions.add("add", lambda _: None, "Add the transactions of a statement, or of your own SMS.", example)
+    add = actions.add(
+        "add", lambda _: None, "Import transactions from a statement or your payment SMS messages.", example
+    )
     add.set_defaults(handler=_add)
     add.add_argument(
-        "file", metavar="FILE", help="text, CSV, workbook or PDF; a password is asked for, or read from stdin"
+        "file",
+        metavar="FILE",
+        help="text, CSV, spreadsheet or PDF file; if it needs a password, enter it at the prompt or pass it on stdin",
     )
-    add.add_argument("--confirm", action="store_true", help="confirm the claims that match exactly")
+    add.add_argument("--confirm", action="store_true", help="confirm claims that match exactly")
     common.add_json(add)
 
-    keep = actions.add("keep", lambda _: None, "End the alarm about a payment, and keep it.", f"{PROG} keep 3f9c2a17")
+    keep = actions.add("keep", lambda _: None, "Keep a payment and dismiss its alert.", f"{PROG} keep 3f9c2a17")
     keep.set_defaults(handler=_keep)
-    keep.add_argument("payment", metavar="ID", help="ID of the payment, or the start of it")
+    keep.add_argument("payment", metavar="ID", help="payment ID, or its first few characters")
     return parser
 
 
@@ -60,9 +68,9 @@ def _list(client: AdminClient, args: argparse.Namespace) -> None:
     if listing.transactions:
         _print_table(listing.transactions)
     else:
-        print("No unused transaction was found.")
+        print("No unused transactions found.")
     if listing.has_more:
-        print("Find older ones with --search.")
+        print("Use --search to find older transactions.")
     _print_doubts(listing)
 
 
@@ -78,9 +86,9 @@ def _add(client: AdminClient, args: argparse.Namespace) -> None:
         counts = {"recognised": recognised, "added": reply.added, "matched": len(matched)}
         render.print_json({**counts, **_doubt_facts(listing)})
         return
-    print(f"Transactions recognised: {recognised}. New incoming ones: {reply.added}.")
+    print(f"Transactions recognised: {recognised}. New incoming transactions: {reply.added}.")
     if reply.comparison.rounded_ids:
-        print("A spreadsheet has rounded some IDs. Use the file as you downloaded it.")
+        print("Some transaction IDs were rounded by a spreadsheet app. Use the original file you downloaded.")
     print(f"Claims {'confirmed' if args.confirm else 'that --confirm would confirm'}: {len(matched)}.")
     _print_doubts(listing)
 
@@ -97,24 +105,24 @@ def _import(client: AdminClient, statement: bytes) -> pb.ImportTransactionsRespo
     try:
         return client.import_transactions(statement, password="")
     except StatementLocked:
-        password = getpass.getpass("Password of the statement: ") if terminal.can_ask() else sys.stdin.readline()
+        password = getpass.getpass("Statement password: ") if terminal.can_ask() else sys.stdin.readline()
         return client.import_transactions(statement, password.strip())
 
 
 def _keep(client: AdminClient, args: argparse.Namespace) -> None:
     payment = client.payment(args.payment)
     client.keep_payment(payment.payment_id)
-    common.print_status(f"Payment {short(payment)} of {payment.email} stays as it is.")
+    common.print_status(f"Kept payment {short(payment)} from {payment.email} unchanged.")
 
 
 def _print_doubts(listing: pb.ListTransactionsResponse) -> None:
     if listing.unchecked:
-        print(f"\nConfirmed by SMS, and in no statement yet: {listing.unchecked_count}. The oldest are:")
+        print(f"\nPayments confirmed by SMS but not in a statement yet: {listing.unchecked_count}. The oldest are:")
         _print_table(listing.unchecked)
     if listing.alarms:
-        print("\nThese were confirmed, but are reversed or missing from your statement:")
+        print("\nThese confirmed payments were reversed or are missing from your statement:")
         _print_table(listing.alarms)
-        print(f"Decide with: cloudgrpc admin payment refund ID --reason TEXT   or: {PROG} keep ID")
+        print(f"Resolve each one with: cloudgrpc admin payment refund ID --reason TEXT   or: {PROG} keep ID")
 
 
 def _print_table(transactions: Sequence[pb.IncomingTransaction]) -> None:
@@ -124,9 +132,9 @@ def _print_table(transactions: Sequence[pb.IncomingTransaction]) -> None:
 def _row(transaction: pb.IncomingTransaction) -> list[str]:
     notes = [transaction.source, "reversed" if transaction.is_reversed else transaction.alarm]
     if transaction.payment_id:
-        notes.append(f"payment {transaction.payment_id[:8]} of {transaction.email}")
+        notes.append(f"payment {transaction.payment_id[:8]} from {transaction.email}")
     elif transaction.hold:
-        notes.append(f"held: {transaction.hold.replace('_', ' ')}")
+        notes.append(f"on hold: {transaction.hold.replace('_', ' ')}")
     cells = [
         render.local_time(transaction.occurred_at),
         transaction.transaction_id,

@@ -25,20 +25,26 @@ PROG = "cloudgrpc admin voucher"
 
 def parser_of(_subcommand: str) -> Parser:
     examples = f'{PROG} add basic --count 20 --note "Kiosk in Kribi"\n{PROG} add basic --gift'
-    parser = Parser(PROG, "List, create or revoke codes that are each worth a tier.", f"{PROG}\n{examples}")
+    parser = Parser(
+        PROG, "List, create or revoke vouchers. Each voucher can be redeemed for a plan.", f"{PROG}\n{examples}"
+    )
     parser.set_defaults(handler=_list)
     actions = Actions(parser, lambda _: None)
-    add = actions.add("add", lambda _: None, "Create vouchers. Their codes are shown only this once.", examples)
+    add = actions.add("add", lambda _: None, "Create vouchers. The codes are only shown once.", examples)
     add.set_defaults(handler=_add)
-    add.add_argument("tier", metavar="TIER", help="ID of the tier")
-    add.add_argument("--count", metavar="N", type=small_number, default=1, help="how many (default: 1)")
-    add.add_argument("--note", metavar="TEXT", default="", help="one line for operators, such as who sells them")
-    add.add_argument("--gift", action="store_true", help="count no revenue when they are redeemed")
-    listing = actions.add("list", lambda _: None, "List the vouchers, newest first.", f"{PROG} list --json")
+    add.add_argument("tier", metavar="TIER", help="tier ID")
+    add.add_argument(
+        "--count", metavar="N", type=small_number, default=1, help="number of vouchers to create (default: 1)"
+    )
+    add.add_argument(
+        "--note", metavar="TEXT", default="", help="one-line note for admins, such as who sells the vouchers"
+    )
+    add.add_argument("--gift", action="store_true", help="don't count the vouchers as revenue when they're redeemed")
+    listing = actions.add("list", lambda _: None, "List vouchers, newest first.", f"{PROG} list --json")
     listing.set_defaults(handler=_list)
-    revoke = actions.add("revoke", lambda _: None, "End an unused voucher.", f"{PROG} revoke 3f9c2a17b04e")
+    revoke = actions.add("revoke", lambda _: None, "Revoke an unused voucher.", f"{PROG} revoke 3f9c2a17b04e")
     revoke.set_defaults(handler=_revoke)
-    revoke.add_argument("voucher", metavar="ID", help="ID of the voucher")
+    revoke.add_argument("voucher", metavar="ID", help="voucher ID")
     for each in (parser, add, listing):
         common.add_json(each)
     for each in (add, revoke):
@@ -51,9 +57,9 @@ def _list(client: AdminClient, args: argparse.Namespace) -> None:
     if args.json:
         render.print_json_list(map(_facts, found))
     elif found:
-        render.print_table(("ID", "Created", "Worth", "Payment", "Note"), [_row(one) for one in found])
+        render.print_table(("ID", "Created", "Value", "Payment", "Note"), [_row(one) for one in found])
     else:
-        print(f"There are no vouchers. Create some with: {PROG} add TIER")
+        print(f"No vouchers yet. Create some with: {PROG} add TIER")
 
 
 def _add(client: AdminClient, args: argparse.Namespace) -> None:
@@ -63,14 +69,14 @@ def _add(client: AdminClient, args: argparse.Namespace) -> None:
     if args.json:
         render.print_json_list(_facts(one) | {"code": one.code} for one in made)
         return
-    common.print_status(f"Each is worth {_worth(made[0])}. The codes are not shown again.")
+    common.print_status(f"Each voucher is worth {_worth(made[0])}. These codes won't be shown again.")
     render.print_table(("Code", "ID"), [(one.code, one.voucher_id) for one in made])
 
 
 def _revoke(client: AdminClient, args: argparse.Namespace) -> None:
-    if common.confirm_unless_yes(args, [], f"Revoke the voucher {args.voucher}?"):
+    if common.confirm_unless_yes(args, [], f"Revoke voucher {args.voucher}?"):
         client.revoke_voucher(args.voucher)
-        common.print_status(f"Revoked the voucher {args.voucher}.")
+        common.print_status(f"Voucher {args.voucher} revoked.")
 
 
 def _worth(voucher: pb.VoucherInfo) -> str:

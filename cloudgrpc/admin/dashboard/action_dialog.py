@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from textual.app import ComposeResult
     from textual.binding import BindingType
 
-WAITING = Choice(["Asking the gateway …"], {})
+WAITING = Choice(["Contacting the gateway…"], {})
 
 
 class ActionDialog(ModalScreen[None]):
@@ -50,7 +50,7 @@ class ActionDialog(ModalScreen[None]):
 
     def compose(self) -> ComposeResult:
         with Vertical() as box:
-            box.border_subtitle = "Enter continues, Esc closes"
+            box.border_subtitle = "Enter to continue, Esc to close"
             yield Static()
             yield OptionList(compact=True)
             yield Input(compact=True)

@@ -48,20 +48,20 @@ def _confirm(lines: Sequence[str], change: Callable[[], Step]) -> Choice:
 
 def of_cluster(client: AdminClient) -> Step:
     def repair(*, now: bool) -> Step:
-        return _confirm(["Start the repair?"], lambda: f"Repair started. {client.repair(now).message}")
+        return _confirm(["Start repair?"], lambda: f"Repair started. {client.repair(now).message}")
 
     options: dict[str, Callable[[], Step]] = {
         "Repair": partial(repair, now=False),
-        "Repair, without waiting for offline nodes": partial(repair, now=True),
+        "Repair without waiting for offline nodes": partial(repair, now=True),
         "Scrub all nodes": partial(_scrub, client, ""),
     }
-    return Choice(["The whole cluster"], options)
+    return Choice(["Cluster actions"], options)
 
 
 def of_node(node_id: str, client: AdminClient) -> Step:
     node = client.node(node_id)
     options: dict[str, Callable[[], Step]] = {
-        "Cancel the drain" if node.draining_since else "Drain": partial(_drain, client, node),
+        "Cancel drain" if node.draining_since else "Drain": partial(_drain, client, node),
         "Scrub": partial(_scrub, client, node_id),
         "Remove": partial(_remove, client, node),
     }
@@ -71,16 +71,16 @@ def of_node(node_id: str, client: AdminClient) -> Step:
 def _drain(client: AdminClient, node: pb.NodeInfo) -> Step:
     is_back = bool(node.draining_since)
     lines = (
-        [nodes.node_line(node), "Cancel the drain?"]
+        [nodes.node_line(node), "Stop draining this node?"]
         if is_back
-        else [*nodes.drain_preview(node, client.nodes()), "Drain the node?"]
+        else [*nodes.drain_preview(node, client.nodes()), "Drain this node?"]
     )
     return _confirm(lines, lambda: client.drain(node.node_id, undrain=is_back).message)
 
 
 def _scrub(client: AdminClient, node_id: str) -> Step:
     question = f"Read all chunks on {node_id or 'all nodes'} and verify their checksums?"
-    return _confirm([question], lambda: f"Started a scrub of {', '.join(client.scrub(node_id)) or 'no node'}.")
+    return _confirm([question], lambda: f"Scrub started on {', '.join(client.scrub(node_id)) or 'no nodes'}.")
 
 
 def _remove(client: AdminClient, node: pb.NodeInfo) -> Step:
@@ -94,20 +94,20 @@ def _remove(client: AdminClient, node: pb.NodeInfo) -> Step:
         raise NodeNotEmpty(node_id=node.node_id, copies=f"{preview.copies:,}")
     lines = [nodes.node_line(node), *nodes.loss_lines(preview)]
     if not preview.chunks_lost:
-        return _confirm([*lines, "Permanently remove the node from the cluster?"], lambda: remove().message)
+        return _confirm([*lines, "Permanently remove this node from the cluster?"], lambda: remove().message)
     question = f"The files above will be permanently lost. Type {node.node_id} to continue:"
     return Prompt([*lines, question], lambda typed: remove().message if typed == node.node_id else UNCHANGED)
 
 
 def of_user(who: str, client: AdminClient) -> Step:
     user = client.account(who)
-    options: dict[str, Callable[[], Step]] = {"Change the quota": partial(_ask_quota, client, user)}
+    options: dict[str, Callable[[], Step]] = {"Change quota": partial(_ask_quota, client, user)}
     if user.disabled_at:
         options["Enable"] = lambda: _confirm(
-            [user.email, "Enable the account again?"], lambda: client.set_disabled(user.user_id, False, "").message
+            [user.email, "Re-enable this account?"], lambda: client.set_disabled(user.user_id, False, "").message
         )
     else:
-        options["Disable"] = lambda: Prompt(["Reason, which is shown to the user:"], partial(_disable, client, user))
+        options["Disable"] = lambda: Prompt(["Reason (shown to the user):"], partial(_disable, client, user))
     return Choice([user.email], options)
 
 
@@ -126,13 +126,13 @@ def _ask_quota(client: AdminClient, user: pb.UserInfo, *faults: str) -> Step:
 
 
 def _disable(client: AdminClient, user: pb.UserInfo, reason: str) -> Step:
-    lines = [*accounts.disable_preview(user), "Disable the account?"]
+    lines = [*accounts.disable_preview(user), "Disable this account?"]
     return _confirm(lines, lambda: client.set_disabled(user.user_id, True, reason).message)
 
 
 def of_payments(shown: Sequence[pb.PaymentRecord], client: AdminClient) -> Step:
     options = {_payment_line(each): partial(_of_payment, client, each.payment_id) for each in shown}
-    return Choice(["Which payment?"], options) if options else "There are no payments."
+    return Choice(["Select a payment:"], options) if options else "No payments found."
 
 
 def _of_payment(client: AdminClient, payment_id: str) -> Step:
@@ -143,14 +143,14 @@ def _of_payment(client: AdminClient, payment_id: str) -> Step:
         question = [*lines, payments.QUESTIONS[name]]
         return lambda: Prompt([prompt], lambda typed: _confirm(question, partial(change, typed)))
 
-    reason = "Reason, which is shown to the buyer:"
+    reason = "Reason (shown to the customer):"
     if payment.status == State.COMPLETED:
         refund = asking("refund", reason, lambda typed: client.refund_payment(payment_id, typed).message)
         return Choice([*lines, payments.PAY_BACK], {"Mark as refunded": refund})
     options = {
-        "Get the status from Campay": lambda: client.reconcile_payment(payment_id).message,
-        "Set the reference": asking(
-            "reference", "Campay's reference:", lambda typed: client.set_payment_reference(payment_id, typed).message
+        "Get status from Campay": lambda: client.reconcile_payment(payment_id).message,
+        "Set reference": asking(
+            "reference", "Campay reference:", lambda typed: client.set_payment_reference(payment_id, typed).message
         ),
         "Close": asking("close", reason, lambda typed: client.close_payment(payment_id, typed).message),
     }

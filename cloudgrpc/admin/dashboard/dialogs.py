@@ -37,7 +37,7 @@ class AskWho(ModalScreen[str]):
 
     def compose(self) -> ComposeResult:
         with Vertical():
-            yield Static(Text("Account, by e-mail address or ID (Esc goes back):", LABEL))
+            yield Static(Text("Enter an email address or account ID (Esc to go back):", LABEL))
             yield Input(placeholder="alice@example.org", compact=True)
 
     def on_input_submitted(self, event: Input.Submitted) -> None:

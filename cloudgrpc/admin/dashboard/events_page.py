@@ -56,11 +56,11 @@ class EventsPage(Page):
         self._type = ""
         groups = sorted({f"{kind.partition('.')[0]}." for kind in KINDS})
         self._filter = Input(
-            placeholder="all types, or one such as node. or copy.bad",
+            placeholder="all types (enter a type or prefix, such as copy.bad or node.)",
             suggester=SuggestFromList([*groups, *sorted(KINDS)]),
             compact=True,
         )
-        self._title = Title("Events", [("/", "filter by type"), ("End", "the newest")])
+        self._title = Title("Events", [("/", "filter by type"), ("End", "jump to latest")])
         self._drawn = Drawn(is_long=True)
         self._scroll = VerticalScroll(self._drawn)
 

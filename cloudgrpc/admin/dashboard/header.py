@@ -110,6 +110,6 @@ def warnings(messages: Sequence[str], width: int, limit: int) -> Text:
     """
     each = [fitted(Text(f"! {printable(warning)}", WARN), width) for warning in messages]
     if len(each) > limit:
-        more = f"  (and {len(each) - limit} more: ?)"
+        more = f"  ({len(each) - limit} more: press ?)"
         each = [*each[: limit - 1], fitted(each[limit - 1], width - len(more)) + Text(more, FAINT)]
     return lines(each)

@@ -138,7 +138,7 @@ def _graph(label: str, values: Sequence[float], span: str, style: str, width: in
     heading = Text.assemble(
         (f"{label} ", LABEL),
         (charts.speed(now), f"bold {style}"),
-        (f"   at most {charts.speed(maximum)}" + (f", {span}" if span else ""), FAINT),
+        (f"   peak {charts.speed(maximum)}" + (f", {span}" if span else ""), FAINT),
     )
     return [fitted(heading, width), *(Text(line, style) for line in charts.graph(values, width, TALL - 1))]
 
@@ -148,14 +148,14 @@ def _nodes(nodes: Sequence[pb.NodeInfo], width: int, maximum: int) -> list[Text]
     if not nodes:
         return [
             section("Nodes", width),
-            Text("no node has joined yet; start one with: cloudgrpc node node1 9001 2", WARN),
+            Text("no nodes yet; start one with: cloudgrpc node node1 9001 2", WARN),
         ]
     bar_cells = WIDE_BAR if width >= WIDE else node_text.BAR
     head, *rows = charts.aligned(node_text.titles(nodes), node_text.rows(nodes, bar_cells), node_text.RIGHT)
     all_fit = len(nodes) <= maximum - 1
     order = range(len(nodes)) if all_fit else sorted(range(len(nodes)), key=lambda at: node_text.is_well(nodes[at]))
     shown = [_node(nodes[at], rows[at], width) for at in order][: maximum - 1 if all_fit else maximum - 2]
-    more = [] if all_fit else [Text(f"and {len(nodes) - len(shown)} more: press n", FAINT)]
+    more = [] if all_fit else [Text(f"{len(nodes) - len(shown)} more (press n to see all)", FAINT)]
     return [fitted(Text(head, f"bold {LABEL}"), width), *shown, *more]
 
 

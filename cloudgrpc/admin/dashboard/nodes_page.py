@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from cloudgrpc.admin.dashboard.poller import ClusterSnapshot
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
-WHY = "Why"
+WHY = "Reason"
 
 # A node's bar has this width.
 BAR = 12

@@ -53,7 +53,7 @@ class PaymentsPage(Page):
         self._scroll = VerticalScroll(self._drawn)
 
     def compose(self) -> ComposeResult:
-        yield Title("Payments", [("r", "refresh"), ("a", "ask Campay, refund, close")])
+        yield Title("Payments", [("r", "refresh"), ("a", "check status, refund, close")])
         yield self._scroll
 
     def question(self) -> Question:
@@ -81,19 +81,19 @@ class PaymentsPage(Page):
 
 def sales(answer: Sales, width: int) -> list[Text]:
     shown = labelled(_today(answer.today), width)
-    shown.append(section("Needs an operator", width))
+    shown.append(section("Needs attention", width))
     if answer.waiting:
         rows = [
             [short(each), render.printable(each.email), render.printable(each.attention)] for each in answer.waiting
         ]
-        waiting = table(["ID", "Who", "Why"], rows, width)
+        waiting = table(["ID", "Account", "Reason"], rows, width)
         for line in waiting[1:]:
             line.stylize(WARN)
         shown += waiting
     else:
         shown += [Text("nothing", FAINT)]
-    shown.append(section("Newest payments", width))
-    titles = ["ID", "When", "Tier", "Amount", "Status", "Who"]
+    shown.append(section("Recent payments", width))
+    titles = ["ID", "Date", "Plan", "Amount", "Status", "Account"]
     shown += (
         table(titles, [_row(each) for each in answer.newest], width, ["Amount"])
         if answer.newest
@@ -112,7 +112,7 @@ def _today(totals: pb.PaymentTotalsResponse) -> Iterator[tuple[str, str]]:
         yield "Unclear", f"{totals.unclear:,}"
     if totals.mode:
         yield (
-            "At Campay",
+            "Campay balance",
             format_money(totals.balance_xaf, totals.currency) if totals.HasField("balance_xaf") else "not available",
         )
 

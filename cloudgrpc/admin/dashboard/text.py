@@ -91,7 +91,7 @@ def event_line(event: pb.SystemEvent, width: int, form: str, run: int = 1) -> Te
         (event_text.moment(event, form), FAINT),
         (f" {event_text.weight(event).value} ", style),
         (event_text.kind(event), style or LABEL),
-        (f" {run:,} times{_on_node(event)}, last: " if run > 1 else " ", style),
+        (f" {run:,} times{_on_node(event)}, latest: " if run > 1 else " ", style),
         (event_text.message(event), style),
     )
     return fitted(line, width)

@@ -52,7 +52,7 @@ class UsersPage(Page):
     def __init__(self, client: AdminClient) -> None:
         super().__init__(id="users")
         self._client = client
-        self._search = Input(placeholder="part of the address or name", compact=True)
+        self._search = Input(placeholder="search by email address or name", compact=True)
         self._table = Table()
         self._title = Title("Users", [("/", "search"), ("Enter", "details"), ("a", "act")])
 
@@ -76,8 +76,8 @@ class UsersPage(Page):
         bar = BAR if self.is_wide else 0
         rows = {user.user_id: user_text.row(user, now, bar) for user in answer}
         self._table.show_rows(user_text.titles(bar), rows, user_text.RIGHT)
-        cut = f"first {MAX_USERS}; search for others" if len(answer) == MAX_USERS else ""
-        nobody = "no user found" if self._search.value else "no users yet"
+        cut = f"showing the first {MAX_USERS}; search to find others" if len(answer) == MAX_USERS else ""
+        nobody = "no users found" if self._search.value else "no users yet"
         self._title.say("Users", cut if answer else nobody)
 
     def offer(self) -> actions.Offer | None:
@@ -140,7 +140,7 @@ class UserPage(Page):
         return partial(actions.of_user, self.who)
 
     def refused(self, error: CloudError) -> None:
-        self._title.say("User", render.printable(f"{error} Press d to enter another one."))
+        self._title.say("User", render.printable(f"{error} Press d to look up another user."))
         self._drawn.draw(Text())
 
 
@@ -157,9 +157,9 @@ def _details(reply: pb.UserDetailsResponse, width: int) -> list[Text]:
     sessions = [user_view.session(each, now) for each in reply.sessions]
     payments = [receipt.row(each) for each in reply.payments]
     for title, titles, rows, right in (
-        ("Open sessions", ["Last used", "From", "Client"], sessions, []),
-        ("Newest payments", receipt.TITLES, payments, receipt.FIGURES),
-        ("Newest files", ["Size", "Changed", "Name"], files, ["Size"]),
+        ("Active sessions", ["Last used", "From", "Client"], sessions, []),
+        ("Recent payments", receipt.TITLES, payments, receipt.FIGURES),
+        ("Recent files", ["Size", "Modified", "Name"], files, ["Size"]),
     ):
         if rows:
             shown += [section(title, width), *table(titles, rows, width, right)]

@@ -24,32 +24,31 @@ def before(plan: Plan, space: Space, email: str, exported: ExportedAccount | Non
     top = plan.top
     size = size_words(plan.missing_bytes)
     yield tr(
-        "From {folder} to {drive_path} in the drive of {email}.",
+        "Import from {folder} to {drive_path} in {email}'s drive.",
         folder=top.path,
         drive_path=top.drive_path,
         email=email,
     )
     yield tr("Files to copy: {total} ({size})", total=len(plan.missing), size=size)
     if plan.present:
-        yield tr("Files already there: {count}", count=len(plan.present))
+        yield tr("Files already on the server: {count}", count=len(plan.present))
     if exported:
-        yield tr("This is an export. Its albums, favourites and dates come along.")
+        yield tr("This folder is an export, so its albums, favourites and dates will be imported too.")
+    yield from _examples(tr("Skipped system files:"), [_shown(plan, path) for path in plan.tree.excluded])
     yield from _examples(
-        tr("Skipped, as they belong to a system:"), [_shown(plan, path) for path in plan.tree.excluded]
-    )
-    yield from _examples(
-        tr("Skipped links that lead outside, special files and unfinished downloads:"),
+        tr("Skipped links pointing outside the folder, special files and incomplete downloads:"),
         [_shown(plan, path) for path in plan.tree.left_out],
     )
     yield from _examples(
-        tr("Stored under another name:"), [f"{_shown(plan, path)} → {name}" for path, name in plan.renamed.items()]
+        tr("Will be saved under a different name:"),
+        [f"{_shown(plan, path)} → {name}" for path, name in plan.renamed.items()],
     )
-    yield from _examples(tr("Unreadable:"), list(map(say, plan.tree.failures)))
-    yield from _examples(tr("Other people see what is added to these folders:"), plan.shared)
+    yield from _examples(tr("Couldn't be read:"), list(map(say, plan.tree.failures)))
+    yield from _examples(tr("Other people will be able to see anything added to these folders:"), plan.shared)
     quota = size_words(space.quota_free_bytes)
     nodes = size_words(space.nodes_free_bytes)
     yield tr(
-        "Free: {quota} in the quota, and {nodes} on the nodes (copies of each file: {copies}).",
+        "Free space: {quota} in the account's quota and {nodes} on the nodes (copies per file: {copies}).",
         quota=quota,
         nodes=nodes,
         copies=space.copies,
@@ -66,14 +65,14 @@ def after(plan: Plan, result: ImportResult) -> Iterator[str]:
         size=size,
     )
     yield from _examples(
-        tr("Groups of equal files, which the owner can tidy up on the page for storage:"),
+        tr("Groups of duplicates, which the owner can clean up on the Storage page:"),
         [" = ".join(_shown(plan, path) for path in group[:MAX_SHOWN]) for group in result.equal],
     )
     if result.failures:
         yield tr("NOT imported:")
         yield from (f"  {say(failure)}" for failure in result.failures)
         yield from dict.fromkeys(map(advice_of, result.failures))
-        yield tr("Keep the source. The same command tries again what is missing.")
+        yield tr("Don't delete the source folder. Run the same command again to retry the missing files.")
 
 
 def as_json(plan: Plan, space: Space, email: str, result: ImportResult) -> dict[str, object]:
@@ -101,14 +100,20 @@ def _verdict(space: Space, email: str) -> str:
     if space.fits and space.needed_bytes > space.replicable_bytes:
         size = size_words(space.replicable_bytes)
         return tr(
-            "Warning: only {size} fit with all copies. The rest gets fewer copies until you add a disk.", size=size
+            "Warning: there's only enough space to store {size} with all copies. The rest will have fewer copies "
+            "until you add a disk.",
+            size=size,
         )
     if space.fits:
-        return tr("Everything fits.")
+        return tr("There's enough space for everything.")
     if space.needed_bytes > space.nodes_free_bytes:
-        return tr("It does not fit on the nodes, so nothing is copied. Add a disk, or import a smaller folder.")
+        return tr(
+            "There isn't enough space on the nodes, so nothing will be copied. Add a disk or import a smaller folder."
+        )
     return tr(
-        "It exceeds the quota, so nothing is copied. Raise that with: cloudgrpc admin quota {email} SIZE", email=email
+        "This import exceeds the account's quota, so nothing will be copied. Increase the quota with: cloudgrpc admin "
+        "quota {email} SIZE",
+        email=email,
     )
 
 
@@ -117,7 +122,7 @@ def _examples(title: str, lines: Sequence[str]) -> Iterator[str]:
         yield f"{title} {len(lines)}"
         yield from (f"  {line}" for line in lines[:MAX_SHOWN])
     if len(lines) > MAX_SHOWN:
-        yield tr("  … (--json lists all)")
+        yield tr("  … (use --json for the full list)")
 
 
 def _shown(plan: Plan, path: Path) -> str:

@@ -48,11 +48,11 @@ def check(folder: Path, own_folders: Collection[Path]) -> None:
         raise local_fault(error, folder) from error
     if not folder.name or folder in own_folders or _is_node(folder):
         raise UsageWrong(
-            reason=tr("{folder} holds the drive itself; name a folder with a person's files", folder=folder)
+            reason=tr("{folder} contains the server's own data; choose a folder of personal files", folder=folder)
         )
     if _is_whole_export(folder):
         raise UsageWrong(
-            reason=tr("{folder} is the export of a whole drive; name one account's folder in it", folder=folder)
+            reason=tr("{folder} is an export of an entire server; choose one account's folder inside it", folder=folder)
         )
 
 
@@ -75,7 +75,7 @@ def read_export(folder: Path) -> ExportedAccount | None:
     except (OSError, ValueError) as error:
         raise local_fault(error, path) from error
     if exported.cloudgrpc_export > exported_account.FORMAT:
-        raise LocalFile(path=path, reason=tr("needs a newer CloudGrpc"))
+        raise LocalFile(path=path, reason=tr("this export requires a newer version of CloudGrpc"))
     return exported
 
 
@@ -89,7 +89,7 @@ def check_inside(top: Path, path: Path, opened: os.stat_result) -> None:
     except OSError as error:
         raise local_fault(error, path) from error
     if not is_inside:
-        raise LocalFile(path=path, reason=tr("was replaced during the import"))
+        raise LocalFile(path=path, reason=tr("the file was replaced during the import"))
 
 
 def _state_without_links(top: Path, path: Path) -> os.stat_result:

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 # These are the file permissions of all users except the owner.
 OTHERS = 0o077
 
-ELSEWHERE = "Move the file off this machine to a private place. Anyone who has it has full access."
+ELSEWHERE = "Move the file off this machine and keep it somewhere private. Anyone with this file has full access."
 
 
 def backup(config: Config, args: argparse.Namespace, role_args: argparse.Namespace) -> None:
@@ -33,17 +33,20 @@ def backup(config: Config, args: argparse.Namespace, role_args: argparse.Namespa
     write_for_operator(file, secrets_backup.archive_of(kit.files), invocation)
     _print_line(f"Saved to {file}: {', '.join(kit.files)}.")
     if invocation.service_home and file.stat().st_dev == config.data_folder.stat().st_dev:
-        _print_line("A file on the server's own disk ends no warning. A recovery code does: cloudgrpc secrets code")
+        _print_line(
+            "This file is on the server's own disk, so it won't clear the backup warning. To clear it, get a recovery "
+            "code: cloudgrpc secrets code"
+        )
     else:
         with invocation.as_service():
             secrets_backup.record_backup(config, file, kit.fingerprints)
     for key in NAMES:
         if not is_generated(config, key) and key in {MASTER, DIGEST}:
-            _print_line(f"Not included, so back it up separately: the {NAMES[key]} key, {secret_place(config, key)}.")
+            _print_line(f"The {NAMES[key]} key ({secret_place(config, key)}) isn't included. Back it up separately.")
     for line in [
         ELSEWHERE,
-        "Without the master key no stored file can be read, not even with a backup of the metadata.",
-        f"Restore it to a data folder without secrets:   cloudgrpc secrets restore {file.name}",
+        "Stored files can't be read without the master key, even if you have a metadata backup.",
+        f"To restore to a data folder that has no secrets, run:   cloudgrpc secrets restore {file.name}",
     ]:
         _print_line(line)
 
@@ -57,10 +60,13 @@ def restore(config: Config, args: argparse.Namespace, role_args: argparse.Namesp
         settings_paths = secrets_backup.unpack_settings(config, kit)
     _print_line(f"Restored to {config.data_folder}: {', '.join(names)}.")
     for path in settings_paths:
-        _print_line(f"The earlier settings are in {path}. To use them, move that file to where you start the gateway.")
+        _print_line(
+            f"Your previous settings are in {path}. To use them, move that file to the folder you start the gateway "
+            "from."
+        )
     if args.file.is_file() and args.file.stat().st_mode & OTHERS:
         _print_line(f"Other users can read {args.file}. Restrict access with: chmod 600 {args.file}")
-    _print_line("If the database is lost too, start the gateway and the nodes, then run: cloudgrpc admin backups")
+    _print_line("If you also lost the database, start the gateway and nodes, then run: cloudgrpc admin backups")
 
 
 def write_for_operator(path: Path, content: bytes, invocation: Invocation) -> None:

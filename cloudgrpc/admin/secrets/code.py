@@ -25,7 +25,7 @@ def create(config: Config, args: argparse.Namespace, role_args: argparse.Namespa
     invocation: Invocation = role_args.invocation
     sheet = args.sheet and invocation.folder / args.sheet
     if not (sheet or args.json or terminal.can_ask()):
-        raise UsageWrong(reason=tr("without a terminal, add --sheet FILE or --json"))
+        raise UsageWrong(reason=tr("use --sheet FILE or --json when running without a terminal"))
     if sheet and sheet.exists():
         raise NameTaken.told(tr("{sheet} already exists.", sheet=sheet))
     with invocation.as_service():
@@ -39,7 +39,7 @@ def create(config: Config, args: argparse.Namespace, role_args: argparse.Namespa
         code = SealingKeys(folder_of(config)).new_code()
     if sheet:
         write_for_operator(sheet, recovery_sheet.text(code, config.web.public_url).encode(), invocation)
-        _tell(tr("Print {sheet}, and then delete it.", sheet=sheet))
+        _tell(tr("Print {sheet}, then delete the file.", sheet=sheet))
     if args.json:
         render.print_json({"code": code})
     _ask_for_confirmation()
@@ -65,9 +65,12 @@ def offer_replacement(config: Config, invocation: Invocation) -> None:
     """Offer a new code. Call this before a new secret exists, which a leaked code would reveal too."""
     if SealingKeys(folder_of(config)).in_use() is None:
         return
-    _tell("Your recovery code opens the new secret too. Replace a leaked code first: cloudgrpc secrets code")
+    _tell(
+        "Your recovery code will also unlock the new secret. If the code has been leaked, replace it first: cloudgrpc "
+        "secrets code"
+    )
     if terminal.can_ask() and terminal.confirm("Replace the recovery code now?") and not hand_over(config, invocation):
-        raise UsageWrong(reason="the new recovery code is not confirmed, so no secret was added")
+        raise UsageWrong(reason="the new recovery code wasn't confirmed, so no secret was added")
 
 
 def _confirm(config: Config, invocation: Invocation, code: str) -> None:
@@ -76,26 +79,27 @@ def _confirm(config: Config, invocation: Invocation, code: str) -> None:
         earlier = keys.confirmed()
         keys.confirm(code)
         is_replaced = earlier not in {None, keys.confirmed()}
-    print(tr("The recovery code is confirmed."))
+    print(tr("Recovery code confirmed."))
     if is_replaced:
         print(
             tr(
-                "Each node changes to it within seconds, or when it is next online. Until then it needs the old code.\n"
-                "If somebody had the old code and a node's disk, also replace the secrets:"
-                "  sudo cloudgrpc secrets add master"
+                "Each node will switch to the new code within seconds, or when it's next online. Until then, it still "
+                "needs the old code.\n"
+                "If someone had both the old code and a node's disk, replace the secrets too:  sudo cloudgrpc secrets "
+                "add master"
             )
         )
 
 
 def _ask_for_confirmation() -> None:
-    _tell(tr("The new code is not confirmed yet. Once it is in a safe place, run:  sudo cloudgrpc secrets confirm"))
+    _tell(tr("The new code isn't confirmed yet. Store it somewhere safe, then run:  sudo cloudgrpc secrets confirm"))
 
 
 def _name_configured_keys(config: Config) -> None:
     for key in (MASTER, DIGEST):
         if not is_generated(config, key):
             name = "[{}] {}".format(*key)
-            _tell(tr("You have set {name} yourself, so keep a separate copy of that key.", name=name))
+            _tell(tr("You set {name} yourself, so keep a separate copy of that key.", name=name))
 
 
 def _tell(line: str) -> None:

@@ -34,11 +34,14 @@ def show(config: Config, args: argparse.Namespace, _role_args: argparse.Namespac
     print()
     backup = last(config)
     if sealed_fingerprints(config):
-        print("The recovery code is confirmed, and a node has its sealed kit.")
+        print("The recovery code is confirmed, and its encrypted recovery kit is stored on a node.")
     elif SealingKeys(folder_of(config)).confirmed():
-        print("The recovery code is confirmed, but no node has its sealed kit yet. Start or upgrade a node.")
+        print(
+            "The recovery code is confirmed, but its encrypted recovery kit isn't stored on any node yet. Start or "
+            "upgrade a node."
+        )
     else:
-        print("No recovery code is confirmed. Get one: cloudgrpc secrets code")
+        print("You don't have a confirmed recovery code. Get one with: cloudgrpc secrets code")
     if backup.made_at:
         age = charts.ago(_utc_time(backup.made_at), now)
         print(f"The last backup was created {age}: {render.printable(backup.file)}")
@@ -56,7 +59,7 @@ def _row(each: SecretStatus, saved: set[str], now: datetime) -> list[str]:
         backed_up = "yes" if _is_saved(each, saved) else "no"
     return [
         each.name,
-        *(first or ["not yet created"]),
+        *(first or ["not created yet"]),
         ", ".join(others),
         charts.ago(_utc_time(each.changed_at), now) if each.changed_at else "",
         backed_up,

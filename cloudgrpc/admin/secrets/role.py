@@ -56,19 +56,22 @@ def build_parser() -> Parser:
 
 
 def _add_list(actions: Actions) -> None:
-    words = "List the secrets, their locations and fingerprints, but not their values."
+    words = "List secrets with their locations and fingerprints. Their values aren't shown."
     listed = actions.add("list", lambda _: None, words, f"{PROG} list\n{PROG} list --json")
     listed.set_defaults(module="listing", handler="show")
     common.add_json(listed)
 
 
 def _add_code(actions: Actions) -> None:
-    words = "Get a recovery code, which opens the sealed kit on each node. Once confirmed, it replaces the earlier one."
+    words = (
+        "Get a recovery code that unlocks the encrypted recovery kit on each node. Once confirmed, it replaces the "
+        "previous code."
+    )
     code = actions.add("code", lambda _: None, words, f"{PROG} code\n{PROG} code --sheet /media/stick/sheet.txt")
     code.set_defaults(module="code", handler="create")
-    code.add_argument("--sheet", metavar="FILE", type=Path, help="write the code into a new file, for printing")
+    code.add_argument("--sheet", metavar="FILE", type=Path, help="save the code to a new file for printing")
     common.add_json(code)
-    words = "Confirm a new recovery code, or check your sheet. It reads the code from standard input."
+    words = "Confirm a new recovery code, or check your recovery sheet. The code is read from standard input."
     confirm = actions.add("confirm", lambda _: None, words, f"{PROG} confirm\n{PROG} confirm --language fr")
     confirm.set_defaults(module="code", handler="confirm")
     for parser in (code, confirm):
@@ -76,42 +79,49 @@ def _add_code(actions: Actions) -> None:
 
 
 def _add_rotation(actions: Actions) -> None:
-    words = "Accept another secret beside the current one. Without --from, a new one is created."
+    words = "Accept another secret alongside the current one. Generates a new secret unless you use --from."
     add = actions.add("add", lambda _: None, words, f"{PROG} add cluster\n{PROG} add cluster --from -")
     add.set_defaults(module="rotation", handler="add")
     _add_name(add)
     add.add_argument(
-        "--from", dest="source", metavar="FILE", help="file with the secret; - asks for it or reads standard input"
+        "--from",
+        dest="source",
+        metavar="FILE",
+        help="file containing the secret, or - to enter it at a prompt or read it from standard input",
     )
-    words = "Use an accepted secret from now on. The previous one is still accepted."
+    words = "Switch to an accepted secret. The previous secret will still be accepted."
     use = actions.add("use", lambda _: None, words, f"{PROG} use cluster 1f0c88d2")
     use.set_defaults(module="rotation", handler="use")
-    words = "Stop accepting an old secret that is no longer used."
+    words = "Stop accepting an old secret that's no longer in use."
     remove = actions.add("remove", lambda _: None, words, f"{PROG} remove cluster 9b1de340")
     remove.set_defaults(module="rotation", handler="remove")
     for parser in (use, remove):
         _add_name(parser)
-        parser.add_argument("fingerprint", metavar="FINGERPRINT", help=f"fingerprint from: {PROG} list")
+        parser.add_argument(
+            "fingerprint", metavar="FINGERPRINT", help=f"the secret's fingerprint, as shown by: {PROG} list"
+        )
     add_yes(remove)
 
 
 def _add_copies(actions: Actions) -> None:
-    words = "Save the secrets, the settings and any certificate authority to an unencrypted file. Keep it elsewhere."
+    words = (
+        "Save the secrets, settings and certificate authority (if any) to an unencrypted file. Store it somewhere else."
+    )
     backup = actions.add("backup", lambda _: None, words, f"{PROG} backup /media/stick/drive-secrets.tar")
     backup.set_defaults(module="backup", handler="backup")
-    backup.add_argument("file", metavar="FILE", type=Path, help="new file, readable only by you")
-    words = "Restore the secrets to a data folder that has none, before you start the gateway there."
+    backup.add_argument("file", metavar="FILE", type=Path, help="file to create; only you will be able to read it")
+    words = "Restore secrets to a data folder that has none. Do this before you start the gateway there."
     restore = actions.add("restore", lambda _: None, words, f"{PROG} restore /media/stick/drive-secrets.tar")
     restore.set_defaults(module="backup", handler="restore")
     restore.add_argument(
         "file",
         metavar="FILE",
         type=Path,
-        help="a kit file, or a node's recovery.sealed or folder, which needs the code",
+        help="a recovery kit file, or a node's folder or recovery.sealed file (these two require the recovery code)",
     )
 
 
 def _add_name(parser: Parser) -> None:
     parser.add_argument(
-        "name", choices=NAMES, help="cluster authenticates the gateway and the nodes; master encrypts files"
+        "name", choices=NAMES, help="cluster (authenticates the gateway and nodes) or master (encrypts files)"
     )

@@ -31,8 +31,8 @@ PROG = "cloudgrpc secrets"
 MASTER = "master"
 STDIN = "-"
 OTHER_MACHINES = {
-    "cluster": "every machine whose gateway or nodes do not share this data folder",
-    MASTER: "every other gateway on the same database",
+    "cluster": "every machine whose gateway or nodes don't share this data folder",
+    MASTER: "every other gateway that uses the same database",
 }
 
 
@@ -46,15 +46,15 @@ def add(config: Config, args: argparse.Namespace, role_args: argparse.Namespace)
         return
     in_use = file.fingerprints()[0]
     if in_use == added:
-        _print_lines([f"{added} is now in use; there was none before."])
+        _print_lines([f"{added} is now in use. There was no previous secret."])
         return
     _print_lines(
         [
             f"{added} is now accepted. {in_use} is still in use.",
             "",
-            f"Next, accept it on {OTHER_MACHINES[args.name]}:",
-            f"  {PROG} add {args.name} --from -     (it is the last line of {file.path})",
-            f"When all of them accept it, run on each:   {PROG} use {args.name} {added}",
+            f"Next, add it on {OTHER_MACHINES[args.name]}:",
+            f"  {PROG} add {args.name} --from -     (the secret is the last line of {file.path})",
+            f"Once they all accept it, run this on each one:   {PROG} use {args.name} {added}",
         ]
     )
 
@@ -72,15 +72,21 @@ def use(config: Config, args: argparse.Namespace, _role_args: argparse.Namespace
     lines = [f"{args.fingerprint} is now in use. {before[0]} is still accepted.", ""]
     if args.name == MASTER:
         lines += [
-            f"A recovery code covers it. A kit file does not, so save a new one:   {PROG} backup FILE",
-            "The gateway now rewraps the keys of all accounts in the background; files do not change. When it is done:",
+            (
+                f"A recovery code covers the new key, but existing recovery kit files don't. Save a new kit:   {PROG} "
+                "backup FILE"
+            ),
+            "The gateway is rewrapping all account keys in the background. Files won't change. When it finishes, run:",
             f"  {PROG} remove {MASTER} {before[0]}",
-            "After that, the recovery code no longer opens earlier backups. To keep them, save a kit file first.",
+            (
+                "After that, the recovery code won't unlock earlier backups. To keep access to them, save a recovery "
+                "kit file first."
+            ),
         ]
     else:
         lines += [
-            f"Next, run on {OTHER_MACHINES[args.name]}:   {PROG} use {args.name} {args.fingerprint}",
-            f"When that is done everywhere, run on each:   {PROG} remove {args.name} {before[0]}",
+            f"Next, run this on {OTHER_MACHINES[args.name]}:   {PROG} use {args.name} {args.fingerprint}",
+            f"Once they've all switched, run this on each one:   {PROG} remove {args.name} {before[0]}",
         ]
     _print_lines(lines)
 
@@ -94,21 +100,23 @@ def remove(config: Config, args: argparse.Namespace, role_args: argparse.Namespa
     file = SecretFile(config, args.name)
     fingerprints = file.fingerprints()
     if rotation.place_of(fingerprints, args.fingerprint) == 0:
-        raise SecretInUse(fingerprint=args.fingerprint, reason="it is in use")
+        raise SecretInUse(fingerprint=args.fingerprint, reason="it's currently in use")
     if args.name == MASTER:
         # Before that, a process may still encrypt a new account's key with the previous master key.
         _wait_until_applied(file)
         if not _release_master_key(config, args, role_args):
             return
     elif not common.confirm_unless_yes(
-        args, [f"Machines that have only {args.fingerprint} will be refused."], "Remove the secret?"
+        args, [f"Machines that only have {args.fingerprint} will be rejected."], "Remove the secret?"
     ):
         return
     _wait_until_applied(file)
     file.remove(args.fingerprint)
     _print_lines([f"{args.fingerprint} is no longer accepted."])
     if args.name == MASTER:
-        _print_lines(["Earlier backups of the metadata now need a kit file that has this secret."])
+        _print_lines(
+            ["To restore earlier metadata backups, you'll now need a recovery kit file that contains this secret."]
+        )
 
 
 def _release_master_key(config: Config, args: argparse.Namespace, role_args: argparse.Namespace) -> bool:
@@ -122,10 +130,11 @@ def _release_master_key(config: Config, args: argparse.Namespace, role_args: arg
             _check_accounts(client, args.fingerprint)
             _back_up_without(client, args.fingerprint)
     except (Unavailable, NotSignedIn, NotOffered) as error:
-        print(render.printable(f"Could not ask the gateway whether it is still needed: {error}"), file=sys.stderr)
         print(
-            f"Files and backups that are encrypted with {args.fingerprint} cannot be read without it.", file=sys.stderr
+            render.printable(f"Couldn't check with the gateway whether this key is still needed: {error}"),
+            file=sys.stderr,
         )
+        print(f"Files and backups encrypted with {args.fingerprint} can't be read without it.", file=sys.stderr)
         return common.confirm_unless_yes(args, [], "Remove the secret anyway?")
     return True
 
@@ -133,7 +142,7 @@ def _release_master_key(config: Config, args: argparse.Namespace, role_args: arg
 def _check_accounts(client: AdminClient, key_id: str) -> None:
     needed = sum(key.accounts for key in client.master_keys() if key.key_id == key_id)
     if needed:
-        reason = f"it wraps the keys of {render.count(needed, 'account')}, which the gateway is rewrapping"
+        reason = f"the gateway is still rewrapping the keys of {render.count(needed, 'account')} protected by it"
         raise SecretInUse(fingerprint=key_id, reason=reason)
 
 
@@ -144,11 +153,13 @@ def _back_up_without(client: AdminClient, key_id: str) -> None:
     """
     if not client.status().backup_made_at and not client.node_backups().backups:
         return
-    print("Making a backup on the nodes that does not need this key …", file=sys.stderr, flush=True)
+    print("Creating a backup on the nodes that doesn't need this key…", file=sys.stderr, flush=True)
     try:
         client.node_backups(make_first=True)
     except CloudError as error:
-        reason = f"the backup on the nodes may need it, and a new one failed: {str(error).rstrip('.')}"
+        reason = (
+            f"the backup on the nodes may still need it, and creating a new backup failed: {str(error).rstrip('.')}"
+        )
         raise SecretInUse(fingerprint=key_id, reason=reason) from error
 
 
@@ -167,7 +178,9 @@ def _read_secret(source: str) -> str:
             raise LocalFile(path=source, reason=system_reason(error)) from error
     lines = rotation.lines_of(text)
     if len(lines) != 1:
-        raise UsageWrong(reason=f"--from {source} must contain one line with one secret, not {len(lines)}")
+        raise UsageWrong(
+            reason=f"--from {source} must contain exactly one line with one secret (found {len(lines)} lines)"
+        )
     return lines[0]
 
 
@@ -178,7 +191,7 @@ def _wait_until_applied(file: SecretFile) -> None:
     """
     wait_s = file.unsettled_s()
     if wait_s:
-        words = f"Waiting {math.ceil(wait_s)} s until all processes have applied the last change …"
+        words = f"Waiting {math.ceil(wait_s)} s for all processes to apply the last change…"
         print(words, file=sys.stderr, flush=True)
         time.sleep(wait_s)
 

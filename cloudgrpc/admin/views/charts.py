@@ -85,7 +85,7 @@ def ago(moment: str, now: datetime) -> str:
 
 def left(seconds: float) -> str:
     """Format the remaining time. `seconds`: negative if it is unknown."""
-    return "time left not yet known" if seconds < 0 else f"about {age(seconds)} left"
+    return "estimating time left" if seconds < 0 else f"about {age(seconds)} left"
 
 
 def latency(milliseconds: float) -> str:

@@ -41,7 +41,7 @@ class EventsOptions:
 def wanted(args: argparse.Namespace, now: datetime | None = None) -> EventsOptions:
     """Convert the command-line options of this view. `now`: the cluster's time, once known. Raises: UsageWrong."""
     if args.lines is not None and args.lines < 0:
-        raise UsageWrong(reason="-n must be a whole number; 0 means all")
+        raise UsageWrong(reason="-n must be a whole number (use 0 to show all)")
     start = start_of(args.since, now)
     # With --since, print all events from there on, unless -n limits them.
     usual = LINES if start is None else 0
@@ -58,7 +58,7 @@ def start_of(word: str | None, now: datetime | None = None) -> Start | None:
         return None
     if word.isascii() and word.isdigit():
         if int(word) >= LARGEST_ID:
-            raise UsageWrong(reason=f"{word} is not an event ID")
+            raise UsageWrong(reason=f"{word} isn't a valid event ID")
         return Start(after_id=int(word))
     return Start(since=dates.start(word, now or datetime.now(UTC)))
 
@@ -75,7 +75,7 @@ def show(client: AdminClient, view: EventsOptions) -> None:
     if not seen:
         print("No events found.")
     elif view.start is None and view.lines == seen:
-        print(f"... only the newest {view.lines}; -n 0 shows all", file=sys.stderr)
+        print(f"Showing only the latest {view.lines}. Use -n 0 to show all.", file=sys.stderr)
 
 
 def tell(event: pb.SystemEvent) -> None:

@@ -41,7 +41,7 @@ def show(client: AdminClient, view: MonitorOptions) -> None:
     newest = client.status().last_event_id
     start = view.start or Start(after_id=newest)
     if not view.is_json and view.start is None:
-        print(f"Waiting for events from {client.address}; press Ctrl-C to stop.", file=sys.stderr)
+        print(f"Waiting for events from {client.address}. Press Ctrl-C to stop.", file=sys.stderr)
     for event in follow(client, view.kinds, start, _notice):
         if view.is_json:
             print(json.dumps(event_text.facts(event)), flush=True)
@@ -51,6 +51,6 @@ def show(client: AdminClient, view: MonitorOptions) -> None:
 
 def _notice(error: CloudError | None) -> None:
     if error is None:
-        print("Connected again. The events since then follow.", file=sys.stderr)
+        print("Reconnected. Showing events since the connection was lost.", file=sys.stderr)
     else:
-        print(render.printable(f"{error} Trying again until it answers."), file=sys.stderr)
+        print(render.printable(f"{error} Retrying until the gateway responds."), file=sys.stderr)

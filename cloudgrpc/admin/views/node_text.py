@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
-TITLES = ["Node", "State", "Way", "Zone", "Health", "Full", "Used", "Chunks", "Latency", "Seen"]
+TITLES = ["Node", "Status", "Connection", "Zone", "Health", "Usage", "Used", "Chunks", "Latency", "Seen"]
 RIGHT = ["Health", "Used", "Chunks", "Latency", "Seen"]
 
 # The bar that shows how full a node is has this width.
@@ -24,15 +24,15 @@ BAR = 5
 
 ONLINE = "online"
 OFFLINE = "offline"
-WAYS = {INBOUND: "inbound: the gateway calls its address", TUNNEL: "tunnel: the node connects to the gateway"}
+WAYS = {INBOUND: "inbound: the gateway connects to the node", TUNNEL: "tunnel: the node connects to the gateway"}
 UPGRADES = {
-    upgrades.BY_HAND: "cannot be upgraded from the server",
-    upgrades.REFUSED: "its holder refuses upgrades from the server",
+    upgrades.BY_HAND: "can't be upgraded from the server",
+    upgrades.REFUSED: "its owner doesn't allow upgrades from the server",
     upgrades.ALLOWED: "can be upgraded",
-    upgrades.FETCHING: "fetches the upgrade",
-    upgrades.WAITING: "waits for its turn, and until all its files can be read from other nodes",
-    upgrades.SWITCHING: "tries the upgrade",
-    upgrades.FAILED: "the upgrade failed: {reason}",
+    upgrades.FETCHING: "downloading the upgrade",
+    upgrades.WAITING: "waiting for its turn and for all its files to be readable from other nodes",
+    upgrades.SWITCHING: "testing the new version",
+    upgrades.FAILED: "upgrade failed: {reason}",
 }
 
 
@@ -41,7 +41,11 @@ def titles(nodes: Sequence[pb.NodeInfo], bar: int = BAR) -> list[str]:
 
     Omit the way if no node needs a tunnel, the zone if no node has one, and the bar if its width is 0.
     """
-    is_shown = {"Way": any(one.way == TUNNEL for one in nodes), "Zone": any(one.zone for one in nodes), "Full": bar}
+    is_shown = {
+        "Connection": any(one.way == TUNNEL for one in nodes),
+        "Zone": any(one.zone for one in nodes),
+        "Usage": bar,
+    }
     return [title for title in TITLES if is_shown.get(title, True)]
 
 
@@ -83,11 +87,11 @@ def why(node: pb.NodeInfo, now: datetime) -> str:
 def details(node: pb.NodeInfo, now: datetime) -> Iterator[tuple[str, str]]:
     """Yield all details of a node as pairs of label and text.
 
-    "Way" says whether the gateway calls the node or uses its tunnel. "Compared" is the last comparison of the node's
-    inventory with the metadata, and "Collecting" is its garbage collection.
+    "Connection" says whether the gateway calls the node or uses its tunnel. "Inventory" is the last comparison of the
+    node's inventory with the metadata, and "Auto cleanup" is its garbage collection.
     """
     yield "Node", printable(node.node_id)
-    yield "State", state(node)
+    yield "Status", state(node)
     yield "Accepts data", f"no: {printable(node.reason)}" if node.reason else "yes"
     yield "Health", f"{charts.meter(node.health_score, 1, 10)} {charts.health(node.health_score)}"
     full = percent(node.storage_used, node.storage_capacity)
@@ -96,9 +100,9 @@ def details(node: pb.NodeInfo, now: datetime) -> Iterator[tuple[str, str]]:
     yield "Chunks", f"{node.chunk_count:,}"
     yield "Address", f"{printable(node.host)}:{node.port}" + (f", {node.cpu_cores} cores" if node.cpu_cores else "")
     if node.way:
-        yield "Way", WAYS.get(node.way) or printable(node.way)
+        yield "Connection", WAYS.get(node.way) or printable(node.way)
     yield "Zone", printable(node.zone) or "none"
-    yield "Latency", charts.latency(node.latency_ms) if node.latency_ms >= 0 else "not yet measured"
+    yield "Latency", charts.latency(node.latency_ms) if node.latency_ms >= 0 else "not measured yet"
     yield "Errors", f"{node.error_rate:.1%} of recent requests"
     yield "Last seen", f"{charts.age(node.heartbeat_age_s)} ago"
     if node.offline_since:
@@ -106,8 +110,8 @@ def details(node: pb.NodeInfo, now: datetime) -> Iterator[tuple[str, str]]:
     if node.draining_since:
         yield "Draining", f"since {local_time(node.draining_since)}: {drain(node)}"
     yield "Scrub", scrub(node, now)
-    yield "Compared", f"with the metadata {charts.ago(node.inventory_at, now)}"
-    yield "Collecting", "yes" if node.collecting else "stopped: unused chunks are kept, see the events"
+    yield "Inventory", f"last compared with metadata: {charts.ago(node.inventory_at, now)}"
+    yield "Auto cleanup", "yes" if node.collecting else "stopped: unused chunks aren't being deleted (see events)"
     yield "Registered", local_time(node.registered_at)
     yield "Metrics", printable(node.metrics_address) or "none"
     yield "Instance", printable(node.instance_id)
@@ -116,17 +120,17 @@ def details(node: pb.NodeInfo, now: datetime) -> Iterator[tuple[str, str]]:
 def drain(node: pb.NodeInfo) -> str:
     """Describe what is left of a drain. Stuck copies are damaged and have no good copy, so they cannot move."""
     if not node.copies_left:
-        return "empty and can be removed"
-    copies = "1 copy has" if node.copies_left == 1 else f"{node.copies_left:,} copies have"
+        return "empty and ready to remove"
+    copies = "1 copy" if node.copies_left == 1 else f"{node.copies_left:,} copies"
     if not node.copies_stuck:
-        return f"{copies} yet to move, {charts.left(node.drain_seconds_left)}"
+        return f"{copies} to move, {charts.left(node.drain_seconds_left)}"
     stuck = (
-        f"{node.copies_stuck:,} of them cannot be moved"
+        f"{node.copies_stuck:,} of which can't be moved"
         if node.copies_left > node.copies_stuck
-        else "and cannot be moved"
+        else "which can't be moved"
     )
-    way = "list them with admin check, then stop the node and remove it with --lost"
-    return f"{copies} yet to move, {stuck}: they are damaged, and there is no good copy; {way}"
+    way = "run admin check to list the damaged copies, then stop the node and remove it with --lost"
+    return f"{copies} remaining, {stuck} (damaged, with no good copy available); {way}"
 
 
 def scrub(node: pb.NodeInfo, now: datetime) -> str:
@@ -159,17 +163,17 @@ def _notes(node: pb.NodeInfo, now: datetime) -> Iterator[str]:
     `reason` says why the node accepts no new chunks. `collecting` is false while its garbage collection is stopped.
     """
     if node.offline_since:
-        cause = ": it sends heartbeats, but no gateway can read from it" if node.unreachable else ""
+        cause = ": it's sending heartbeats, but no gateway can read from it" if node.unreachable else ""
         yield f"offline for {charts.ago(node.offline_since, now).removesuffix(' ago')}{cause}"
     elif node.reason and not node.draining_since:
-        yield f"accepts no new chunks: {printable(node.reason)}"
+        yield f"not accepting new chunks: {printable(node.reason)}"
     if node.draining_since:
         yield f"draining: {drain(node)}"
     if node.upgrade in {*upgrades.RUNNING, upgrades.FAILED}:
         yield upgrade(node)
     if not node.collecting:
-        yield "unused chunks are kept, see the events"
+        yield "unused chunks aren't being deleted (see events)"
     if 0 < node.scrub_progress < 1:
         yield f"scrub: {scrub(node, now)}"
     elif node.scrub_bad:
-        yield f"the last scrub found damaged copies: {node.scrub_bad:,}"
+        yield f"damaged copies found in the last scrub: {node.scrub_bad:,}"

@@ -32,7 +32,7 @@ def show(client: AdminClient, is_json: bool) -> None:
         render.print_json([facts(node) for node in nodes])
         return
     if not nodes:
-        print("No node has joined yet. Start one with: cloudgrpc node node1 9001 2")
+        print("No nodes yet. Start one with: cloudgrpc node node1 9001 2")
         return
     rows = [[*row, node_text.version(node)] for row, node in zip(node_text.rows(nodes), nodes, strict=True)]
     head, *lines = charts.aligned([*node_text.titles(nodes), "Version"], rows, node_text.RIGHT)

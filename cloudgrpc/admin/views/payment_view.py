@@ -25,8 +25,8 @@ if TYPE_CHECKING:
 
 LABEL_LETTERS = 14
 LINES = 20
-OFF = "Storage cannot be bought now: there is no place to pay, and the gateway has no Campay account"
-TITLES = ["ID", "When", "Tier", "Amount", "Status", "From", "Who"]
+OFF = "Customers can't buy storage: no payment number is set up, and the gateway has no Campay account"
+TITLES = ["ID", "Date", "Plan", "Amount", "Status", "From", "Account"]
 DAYS = 14
 FULL = "█"
 EIGHTHS = " ▏▎▍▌▋▊▉"
@@ -53,7 +53,7 @@ def wanted(args: argparse.Namespace, now: datetime | None = None) -> PaymentsOpt
     if args.status is not None and args.status not in [*State]:
         raise UsageWrong(reason=f"--status must be one of {', '.join(State)}, not {args.status!r}")
     if args.lines is not None and args.lines < 0:
-        raise UsageWrong(reason="-n must be a whole number; 0 means all")
+        raise UsageWrong(reason="-n must be a whole number (use 0 to show all)")
     since = dates.start(args.since, now) if args.since else ""
     until = dates.period_end(args.until, now) if args.until else ""
     # `until` is exclusive, so the last included second is one second earlier.
@@ -76,7 +76,7 @@ def show(client: AdminClient, view: PaymentsOptions) -> None:
     _show_payments(client, view)
     if not view.wanted.only_attention and totals.attention:
         waiting = PaymentFilter("", view.wanted.user, view.wanted.since, view.wanted.until, only_attention=True)
-        print(f"\n{render.styled('Needs an operator', render.BOLD)}")
+        print(f"\n{render.styled('Needs attention', render.BOLD)}")
         _show_waiting(client.payments(waiting))
     _show_totals(totals)
     _show_revenue(totals, view.last_day)
@@ -91,9 +91,9 @@ def _show_payments(client: AdminClient, view: PaymentsOptions) -> None:
     table = StreamTable(TITLES, right=["Amount"])
     table.add([_row(payment) for payment in (found[: view.lines] if view.lines else found)])
     if not found:
-        print("No payments.")
+        print("No payments found.")
     elif view.lines and len(found) > view.lines:
-        print(f"... only the newest {view.lines}; -n 0 shows all")
+        print(f"Showing only the latest {view.lines}. Use -n 0 to show all.")
 
 
 def _row(payment: pb.PaymentRecord) -> list[str]:
@@ -109,7 +109,7 @@ def _row(payment: pb.PaymentRecord) -> list[str]:
 
 
 def _show_waiting(payments: Iterable[pb.PaymentRecord]) -> None:
-    table = StreamTable(["ID", "When", "Who", "Amount", "Status", "Why"], right=["Amount"])
+    table = StreamTable(["ID", "Date", "Account", "Amount", "Status", "Reason"], right=["Amount"])
     rows = [
         [
             short(payment),
@@ -123,7 +123,7 @@ def _show_waiting(payments: Iterable[pb.PaymentRecord]) -> None:
     ]
     table.add(rows)
     if not rows:
-        print("No payment needs an operator.")
+        print("No payments need attention.")
 
 
 def _show_totals(totals: pb.PaymentTotalsResponse) -> None:
@@ -134,7 +134,7 @@ def _show_totals(totals: pb.PaymentTotalsResponse) -> None:
     lines = [
         ("Payments", f"{count:,}" + (f": {by_status}" if by_status else "")),
         ("Unclear", f"{totals.unclear:,}"),
-        ("For operators", f"{totals.attention:,}"),
+        ("To review", f"{totals.attention:,}"),
         ("Success rate", f"{totals.success_rate:.1%} of finished payments" if has_ended else "no finished payments"),
         ("Revenue", format_money(totals.revenue_xaf, totals.currency)),
         ("Refunded", format_money(totals.refunded_xaf, totals.currency)),
@@ -149,7 +149,7 @@ def _show_totals(totals: pb.PaymentTotalsResponse) -> None:
         lines += [
             ("Fees", format_money(totals.fees_xaf, totals.currency)),
             ("Collected", f"{format_money(totals.collected_xaf, totals.currency)} after fees"),
-            ("At Campay", balance),
+            ("Campay balance", balance),
         ]
     print()
     for label, words in lines:

@@ -50,12 +50,15 @@ def chosen(args: argparse.Namespace) -> str:
     name = _selected_view(flags)
     if name == "status" and args.status:
         raise UsageWrong(
-            reason=f"--status {args.status} selects payments and needs --payments; --status alone shows the cluster"
+            reason=(
+                f"--status {args.status} filters payments, so it requires --payments; for cluster status, use --status "
+                "on its own"
+            )
         )
     if name == "payments" and args.status == "":
-        raise UsageWrong(reason="with --payments, --status needs a payment status, such as completed")
+        raise UsageWrong(reason="with --payments, --status requires a payment status, such as completed")
     if foreign := sorted(flags - VIEWS[name].flags - {name}):
-        raise UsageWrong(reason=f"--{name} cannot be combined with --{', --'.join(foreign)}")
+        raise UsageWrong(reason=f"--{name} can't be combined with --{', --'.join(foreign)}")
     return name
 
 

@@ -23,12 +23,12 @@ RESTORED = "restored"
 class State(Enum):
     """The states of the cluster and their descriptions, the worst first. If several apply, the first one is shown."""
 
-    LOST = "data is lost"
-    RESTORED = "restored from a backup, read-only"
-    MOVING = "moves to another server, read-only"
-    NO_WRITES = "too few nodes accept chunks"
+    LOST = "data loss detected"
+    RESTORED = "restored from backup, read-only"
+    MOVING = "moving to another server, read-only"
+    NO_WRITES = "not enough writable nodes"
     MISSING = "copies are missing"
-    DISK_LOW = "the server's own disk is nearly full"
+    DISK_LOW = "the server's local disk is almost full"
     HEALTHY = "healthy"
 
 
@@ -76,12 +76,12 @@ def chunks(counts: pb.ChunkCounts) -> str:
 
 def copies(counts: pb.ChunkCounts) -> str:
     instead = f" instead of {counts.copies_promised}" if counts.copies_wanted < counts.copies_promised else ""
-    return f"{counts.copies_wanted} per chunk{instead}, {counts.write_quorum} required for a write"
+    return f"{counts.copies_wanted} per chunk{instead}, {counts.write_quorum} required per write"
 
 
 def repair(counts: pb.ChunkCounts) -> str:
     if not counts.copies_missing:
-        return "nothing to do"
+        return "nothing to repair"
     missing = f"{counts.copies_missing:,} " + ("copy" if counts.copies_missing == 1 else "copies")
     pace = f" at {charts.speed(counts.repair_bytes_s)}" if counts.repair_bytes_s > 0 else ""
     return f"{missing}, {format_size(counts.bytes_missing)}{pace}, {charts.left(counts.repair_seconds_left)}"
@@ -96,12 +96,12 @@ def encryption(status: pb.SystemStatusResponse) -> str:
     if not left:
         return "all data"
     done = percent(status.total_chunks - left, status.total_chunks)
-    return f"encrypting earlier data: {done}, {size} left"
+    return f"encrypting existing data: {done}, {size} left"
 
 
 def nodes(status: pb.SystemStatusResponse) -> str:
     away = status.total_nodes - status.online_nodes
-    return f"{status.online_nodes} online" + (f", {away} away" if away else "")
+    return f"{status.online_nodes} online" + (f", {away} offline" if away else "")
 
 
 def people(status: pb.SystemStatusResponse) -> str:
@@ -110,7 +110,7 @@ def people(status: pb.SystemStatusResponse) -> str:
 
 
 def content(status: pb.SystemStatusResponse) -> str:
-    return f"{count(status.total_files, 'file')}, {count(status.uploads, 'upload')} now"
+    return f"{count(status.total_files, 'file')}, {status.uploads:,} uploading"
 
 
 def payments(status: pb.SystemStatusResponse) -> str:
@@ -122,7 +122,7 @@ def payments(status: pb.SystemStatusResponse) -> str:
     )
     waiting = status.payments_attention
     verb = "needs" if waiting == 1 else "need"
-    waits = f"; {waiting:,} {verb} an operator" if waiting else ""
+    waits = f"; {waiting:,} {verb} admin attention" if waiting else ""
     return words + waits + (f" ({', '.join(kinds)})" if kinds else "")
 
 

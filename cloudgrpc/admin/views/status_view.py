@@ -37,9 +37,9 @@ COUNTED_LATELY = timedelta(minutes=1)
 DISK_PARTS = {
     "live_bytes": "live data",
     "history_bytes": "versions and trash",
-    "deleted_bytes": "deleted but kept",
-    "replica_bytes": "second copies",
-    "other_bytes": "unfinished uploads and overhead",
+    "deleted_bytes": "deleted but retained",
+    "replica_bytes": "extra copies",
+    "other_bytes": "incomplete uploads and overhead",
     "free_bytes": "free",
 }
 
@@ -81,7 +81,7 @@ def _lines(status: pb.SystemStatusResponse, address: str, now: datetime) -> Iter
     for part, words in DISK_PARTS.items() if status.HasField("disk") else ():
         yield "", f"{format_size(getattr(status.disk, part)):>9}  {words}", ""
     if status.disk.saved_bytes:
-        yield "Compression", f"saves {format_size(status.disk.saved_bytes)}", ""
+        yield "Compression", f"{format_size(status.disk.saved_bytes)} saved", ""
     label, taken_bytes = status_text.allocation(status)
     yield label, _bar(taken_bytes, status.promisable_bytes), ""
     if status.HasField("zone_safe_bytes"):
@@ -89,7 +89,7 @@ def _lines(status: pb.SystemStatusResponse, address: str, now: datetime) -> Iter
     yield "Nodes", status_text.nodes(status), ""
     yield "Chunks", status_text.chunks(status.chunks), ""
     if status.chunks.counted_at and now - datetime.fromisoformat(status.chunks.counted_at) >= COUNTED_LATELY:
-        yield "", f"counted in turns, the oldest part {charts.ago(status.chunks.counted_at, now)}", ""
+        yield "", f"counted in stages, oldest count from {charts.ago(status.chunks.counted_at, now)}", ""
     yield "Copies", status_text.copies(status.chunks), ""
     if status.accepted_risk in RISK_WORDS:
         yield "Accepted risk", RISK_WORDS[status.accepted_risk], ""
@@ -111,14 +111,14 @@ def _lines(status: pb.SystemStatusResponse, address: str, now: datetime) -> Iter
 
 def _backup(status: pb.SystemStatusResponse, now: datetime) -> str:
     if any(concern.coded.code == DatabaseBehind.code for concern in status.concerns):
-        return "the nodes are ahead of the database"
+        return "nodes are ahead of the database"
     if not status.backup_made_at:
-        return "none on the nodes"
+        return "no backup on the nodes"
     if status.backup_lag_s >= 1:
-        return f"the nodes are {status.backup_lag_s:,.0f} s behind"
+        return f"nodes are {status.backup_lag_s:,.0f} s behind"
     if now - datetime.fromisoformat(status.backup_made_at) < timedelta(seconds=1):
-        return "the nodes have every change"
-    return f"the nodes have every change up to {render.local_time(status.backup_made_at)}"
+        return "nodes are up to date"
+    return f"nodes are up to date as of {render.local_time(status.backup_made_at)}"
 
 
 def _bar(part: int, whole: int) -> str:

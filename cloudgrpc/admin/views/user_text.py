@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
-TITLES = ["Who", "Full", "Used", "Files", "Signed in", "State and name"]
+TITLES = ["Account", "Usage", "Used", "Files", "Signed in", "Status and name"]
 RIGHT = ["Used", "Files", "Signed in"]
 
 # The bar that shows the used quota has this width.
@@ -23,7 +23,7 @@ BAR = 5
 
 def titles(bar: int = BAR) -> list[str]:
     """Return the titles of the table's columns. Omit the bar if its width is 0."""
-    return [title for title in TITLES if title != "Full" or bar]
+    return [title for title in TITLES if title != "Usage" or bar]
 
 
 def row(user: pb.UserInfo, now: datetime, bar: int = BAR) -> list[str]:
@@ -46,25 +46,25 @@ def notes(user: pb.UserInfo) -> Iterator[str]:
     if user.closes_at:
         yield f"closed, files will be deleted on {local_time(user.closes_at)}"
     if user.storage_used > user.storage_allocated:
-        yield "over its quota, read-only"
+        yield "over quota, read-only"
 
 
 def details(reply: pb.UserDetailsResponse, now: datetime) -> Iterator[tuple[str, str]]:
     """Yield the details of an account as pairs of label and text."""
     user = reply.user
-    yield "Who", f"{printable(user.email)}, {printable(user.name)}"
+    yield "Account", f"{printable(user.email)}, {printable(user.name)}"
     yield "ID", user.user_id
-    yield "State", "; ".join(notes(user)) or "open"
+    yield "Status", "; ".join(notes(user)) or "active"
     full = percent(user.storage_used, user.storage_allocated)
     used = f"{charts.sizes(user.storage_used, user.storage_allocated)}, {full}"
     yield "Used", f"{charts.meter(user.storage_used, user.storage_allocated, 10)} {used}"
-    kept = [(reply.trash_bytes, "in the trash"), (reply.version_bytes, "in older versions")]
-    kept += [(user.reserved_bytes, "reserved by running uploads")]
+    kept = [(reply.trash_bytes, "in the trash"), (reply.version_bytes, "in previous versions")]
+    kept += [(user.reserved_bytes, "reserved for uploads in progress")]
     if words := ", ".join(f"{format_size(size)} {where}" for size, where in kept if size):
-        yield "Of that", words
+        yield "Including", words
     yield "Content", f"{count(user.file_count, 'file')}, {count(reply.folder_count, 'folder')}"
-    yield "Enrolled", local_time(user.created_at)
-    sessions = count(user.sessions, "open session")
+    yield "Signed up", local_time(user.created_at)
+    sessions = count(user.sessions, "active session")
     yield "Signed in", f"{charts.ago(user.last_login, now)}, {sessions}"
 
 

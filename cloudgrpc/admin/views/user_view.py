@@ -49,9 +49,9 @@ def show(client: AdminClient, view: UserOptions) -> None:
         (each.file_id[:12], format_size(each.file_size), render.local_time(each.modified_at), name(each))
         for each in reply.files
     ]
-    _table("Newest files", ["ID", "Size", "Changed", "Name"], files[:FILES], ["Size"])
-    _table("Open sessions", ["Last used", "From", "Client"], [session(each, now) for each in reply.sessions])
-    _table("Newest payments", receipt.TITLES, [receipt.row(each) for each in reply.payments], receipt.FIGURES)
+    _table("Recent files", ["ID", "Size", "Modified", "Name"], files[:FILES], ["Size"])
+    _table("Active sessions", ["Last used", "From", "Client"], [session(each, now) for each in reply.sessions])
+    _table("Recent payments", receipt.TITLES, [receipt.row(each) for each in reply.payments], receipt.FIGURES)
     events = user_text.events(reply)[-EVENTS:]
     if events:
         print(f"\n{styled('Events', BOLD)}")

@@ -41,4 +41,4 @@ def show(client: AdminClient, view: UsersOptions) -> None:
         seen += len(page)
         table.add([user_text.row(user, now) for user in page])
     if not seen:
-        print(f"No account matches {render.printable(view.search)}." if view.search else "There are no accounts yet.")
+        print(f"No accounts match {render.printable(view.search)}." if view.search else "No accounts yet.")

@@ -87,7 +87,7 @@ class LinkShares:
             raise SessionNeeded
         fields = await ocs.fields_of(request)
         if fields.get("shareType") != str(LINK_SHARE):
-            raise InvalidField(field="shareType", reason="must be a link; share with people in the drive's page")
+            raise InvalidField(field="shareType", reason="must be a link; to share with people, use the web app")
         entry_id = await self._resources.id_at(DavRequest(caller, _names(fields.get("path", ""))))
         # Positions are always hidden, because an app has no way to ask for that.
         options = _options(fields) | {"hide_position": True}
@@ -154,9 +154,9 @@ def _options(fields: Mapping[str, str]) -> dict[str, object]:
     if "name" in fields:
         options.setdefault("label", fields["name"])
     if fields.get("hideDownload", "").lower() == "true":
-        raise InvalidField(field="hideDownload", reason="is not offered")
+        raise InvalidField(field="hideDownload", reason="isn't supported")
     if fields.get("note"):
-        raise InvalidField(field="note", reason="is not offered")
+        raise InvalidField(field="note", reason="isn't supported")
     if "publicUpload" in fields:
         options["access"] = "upload" if fields["publicUpload"].lower() == "true" else "read"
     # Nextcloud has five permission bits, and only those for reading and creating count here.
@@ -171,7 +171,7 @@ def _end_of(day: str) -> str:
     try:
         return datetime.combine(date.fromisoformat(day[:10]), time(23, 59, 59), UTC).isoformat()
     except ValueError as error:
-        raise InvalidField(field="expireDate", reason="must be a day such as 2030-01-31") from error
+        raise InvalidField(field="expireDate", reason="must be a date, such as 2030-01-31") from error
 
 
 def _share(caller: Caller, link: ListedLink, entry: Resource, url: str) -> object:

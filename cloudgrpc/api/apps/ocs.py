@@ -51,7 +51,7 @@ async def fields_of(request: Request) -> dict[str, str]:
     try:
         fields = msgspec.json.decode(body, type=dict[str, str | int | bool | None])
     except (msgspec.DecodeError, UnicodeError) as error:
-        raise InvalidField(field="body", reason="must be a JSON object of texts and numbers") from error
+        raise InvalidField(field="body", reason="must be a JSON object with string or number values") from error
     return {**request.query_params, **{name: str(value) for name, value in fields.items() if value is not None}}
 
 

@@ -50,7 +50,7 @@ def search_in(body: bytes) -> Query:
     """Return what a search asks for. Conditions that no app relies on are ignored. Raises: InvalidField."""
     search = bodies.parse(body, f"{DAV}searchrequest").find(f"{DAV}basicsearch")
     if search is None:
-        raise InvalidField(field="body", reason="must contain a basicsearch")
+        raise InvalidField(field="body", reason="must contain a basicsearch element")
     query = Query(bodies.wanted_by(search.iterfind(f"{DAV}select/{DAV}prop/*")))
     query.scope = search.findtext(f"{DAV}from/{DAV}scope/{DAV}href", "").strip()
     query.limit = min(MAX_RESULTS, _number(search, f"{DAV}limit/{DAV}nresults") or MAX_RESULTS)
@@ -113,5 +113,5 @@ def _moment(text: str) -> int:
     try:
         moment = datetime.fromisoformat(text)
     except ValueError as error:
-        raise InvalidField(field="literal", reason="must be a date, or seconds since 1970") from error
+        raise InvalidField(field="literal", reason="must be a date or a Unix timestamp in seconds") from error
     return int(moment.replace(tzinfo=moment.tzinfo or UTC).timestamp()) * SECOND_US

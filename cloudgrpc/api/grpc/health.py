@@ -55,7 +55,7 @@ class HealthReporter:
             try:
                 await self.beat()
             except Exception:
-                log.exception("the health check failed and will be retried")
+                log.exception("health check failed; will retry")
             await asyncio.sleep(EVERY_S)
 
     async def beat(self) -> None:

@@ -99,7 +99,7 @@ class Identities(grpc.aio.ServerInterceptor):
             raise _logged(context, error)
         named_node = node_named(request, context) if roles == ONLY_NODES else ""
         if roles == ONLY_NODES and named_node != presented.identity.name:
-            needed = f"node {named_node!r}, which the request names"
+            needed = f"node {named_node!r} (named in the request)"
             raise _logged(context, IdentityWrong(method=name, needed=needed, shown=presented.identity.host))
         CALLER.set(presented)
 
@@ -124,7 +124,7 @@ def _read(pem: bytes) -> PresentedCertificate | None:
 
 
 def _logged(context: Context, error: CloudError) -> CloudError:
-    log.warning("refused %s: %s", context.peer(), error)
+    log.warning("rejected %s: %s", context.peer(), error)
     return error
 
 

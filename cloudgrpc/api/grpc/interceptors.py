@@ -228,7 +228,7 @@ class ClusterSecret(grpc.aio.ServerInterceptor):
             return handler
 
         async def refuse(_request: object, context: Context) -> NoReturn:
-            log.warning("refused %s from %s: wrong cluster secret", details.method, context.peer())
+            log.warning("rejected %s from %s: incorrect cluster secret", details.method, context.peer())
             # No earlier interceptor may have recorded the caller.
             if not VISITOR.get().host:
                 VISITOR.set(visitor_of(context.peer(), "", "", behind_proxy=False))
@@ -267,7 +267,7 @@ def _guarded_parser(parse: Callable[[bytes], object], method: str) -> Callable[[
         except InvalidField as error:
             return error.with_traceback(None)
         except DecodeError:
-            return InvalidField(field="message", reason="cannot be read")
+            return InvalidField(field="message", reason="couldn't be parsed")
 
     return parsed
 

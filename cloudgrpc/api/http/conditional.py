@@ -72,7 +72,7 @@ def select(request: Request, current: Validators, size_bytes: int, headers: Mapp
     if conditions.may_join_versions(current):
         return _failed()
     if not wanted:
-        error = InvalidField(field="Range", reason=f"is past the end of the file, which has {size_bytes} bytes")
+        error = InvalidField(field="Range", reason=f"is beyond the end of the file ({size_bytes} bytes)")
         response = _error(error, HTTPStatus.REQUESTED_RANGE_NOT_SATISFIABLE)
         response.headers.update({"Content-Range": f"bytes */{size_bytes}", "ETag": headers["ETag"]})
         return response

@@ -68,7 +68,7 @@ class FileDownload:
         opened = await self._downloads.open(person, file_id, 0)
         file = opened.file
         if file.modified_at > since_at:
-            raise Missing(what="This address")
+            raise Missing(what="This URL")
         return await self.answer(request, opened, file_etags(file.digest, file.version_id), file.modified_at // 10**6)
 
     async def answer(self, request: Request, opened: Opened, etags: tuple[str, ...], modified_s: int) -> Response:

@@ -59,4 +59,4 @@ def _parsed(body: bytes) -> ForwardedSms:
         return msgspec.json.decode(body, type=ForwardedSms, strict=False)
     except (msgspec.DecodeError, UnicodeDecodeError, RecursionError):
         # The cause is left out, because it could quote a private text.
-        raise InvalidField(field="body", reason='must be JSON with the texts "from" and "text"') from None
+        raise InvalidField(field="body", reason='must be JSON with the string fields "from" and "text"') from None

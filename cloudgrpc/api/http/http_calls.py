@@ -197,7 +197,7 @@ async def body_of(request: Request, max_bytes: int, patience_s: float) -> bytes:
                 body += piece
                 pieces += 1
                 if pieces > TINY_PIECES + len(body) // TINY_BYTES:
-                    raise InvalidField(field="body", reason="comes in too many tiny chunks")
+                    raise InvalidField(field="body", reason="was sent in too many small chunks")
                 if len(body) > max_bytes:
                     raise BodyTooLarge(most=limit)
     except (TimeoutError, ClientDisconnect) as error:

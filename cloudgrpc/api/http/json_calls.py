@@ -100,7 +100,9 @@ class JsonCall:
         """
         message = await message_in(request, self._request, await self._max_bytes(request))
         if getattr(message, TOKEN, "") or is_access_key(getattr(getattr(message, "metadata", None), TOKEN, "")):
-            raise InvalidField(field="sessionToken", reason="is not allowed here, because the session is in a cookie")
+            raise InvalidField(
+                field="sessionToken", reason="isn't allowed here because the session token is sent in a cookie"
+            )
         if self._takes_session_token:
             setattr(message, TOKEN, self._calls.cookie.token_in(request))
         answer = await self._answered(message)
@@ -136,7 +138,7 @@ class JsonCall:
             if self._name != LOGOUT:
                 raise
             # The session had already ended.
-            return pb.LogoutResponse(success=True, message="You are signed out.")
+            return pb.LogoutResponse(success=True, message="You've been signed out.")
 
 
 async def message_in(request: Request, message_type: type[M], max_bytes: int = UNCHECKED_BYTES) -> M:

@@ -52,7 +52,7 @@ class _Figures(Collector):
         return []
 
     def collect(self) -> Iterable[Metric]:
-        yield _gauge("build_info", "The version that runs.", {__version__: 1}, "version")
+        yield _gauge("build_info", "Version currently running.", {__version__: 1}, "version")
         yield from self._meters.registry.collect()
         yield from self._metrics
 
@@ -78,14 +78,14 @@ class GatewayFigures(_Figures):
         try:
             status = await self._reading.ask()
         except (CloudError, TimeoutError) as error:
-            log.warning("metrics lack the figures from the database: %s", str(error) or "it is too slow")
+            log.warning("couldn't collect database metrics: %s", str(error) or "timed out")
             # A timeout may only mean that the first count of a large database still runs.
             is_up = isinstance(error, TimeoutError) and (await self.look()).can_answer
             from_database = []
         else:
             is_up = True
             from_database = [*_of_status(status), *_of_nodes(status.nodes)]
-        self._metrics = [_single("database_up", "Whether the database answers.", is_up), *lanes, *from_database]
+        self._metrics = [_single("database_up", "Whether the database is responding.", is_up), *lanes, *from_database]
 
     async def close(self) -> None:
         await self._reading.close()
@@ -104,20 +104,22 @@ class NodeFigures(_Figures):
         try:
             self._metrics = await self._reading.ask()
         except (CloudError, TimeoutError) as error:
-            log.warning("metrics lack the figures from the disk: %s", str(error) or "it does not answer")
-            self._metrics = [_single("disk_up", "Whether the disk answers.", 0)]
+            log.warning("couldn't collect disk metrics: %s", str(error) or "no response")
+            self._metrics = [_single("disk_up", "Whether the disk is responding.", 0)]
 
     async def _disk(self) -> list[Metric]:
         usage = await self._store.usage()
         disk = await self._store.free_space()
         return [
-            _single("disk_up", "Whether the disk answers.", 1),
-            _single("disk_used_bytes", "Bytes of the chunks kept.", usage.used_bytes),
-            _single("disk_capacity_bytes", "Bytes of chunks that are kept at most.", self._store.capacity_bytes),
-            _single("disk_free_bytes", "Bytes free on the disk itself.", disk.free_bytes),
-            _single("disk_chunks", "Chunks kept.", usage.chunk_count),
-            _single("disk_quarantined_chunks", "Damaged chunks that were put aside.", disk.quarantined),
-            _single("disk_read_only", "Whether no new chunks are taken.", usage.read_only),
+            _single("disk_up", "Whether the disk is responding.", 1),
+            _single("disk_used_bytes", "Total size of stored chunks, in bytes.", usage.used_bytes),
+            _single(
+                "disk_capacity_bytes", "Maximum total size of stored chunks, in bytes.", self._store.capacity_bytes
+            ),
+            _single("disk_free_bytes", "Free space on the underlying disk, in bytes.", disk.free_bytes),
+            _single("disk_chunks", "Number of stored chunks.", usage.chunk_count),
+            _single("disk_quarantined_chunks", "Number of damaged chunks in quarantine.", disk.quarantined),
+            _single("disk_read_only", "Whether the disk is rejecting new chunks.", usage.read_only),
         ]
 
 
@@ -125,72 +127,109 @@ def _of_status(status: Status) -> Iterator[Metric]:
     figures = status.figures
     count = status.count
     states = {"whole": count.whole, "missing": count.missing, "lost": count.lost}
-    yield _gauge("chunks", "Chunks that files need: whole, missing or lost.", states, "state")
-    yield _single("chunks_unreadable", "Missing chunks whose copies are all on offline nodes.", count.unreachable)
-    yield _single("copies_missing", "Copies that are to be made.", count.copies_missing)
-    yield _single("copies_missing_bytes", "Bytes of the copies that are to be made.", count.bytes_missing)
-    yield _single("copies_wanted", "Copies that a chunk is to have.", count.copies_wanted)
-    yield _single("copies_promised", "Copies that a chunk has when there are enough nodes.", status.copies_promised)
-    disk = {part.removesuffix("_bytes"): size for part, size in status.disk.items()}
-    yield _gauge("pool_bytes", "Disk space of all nodes, by its use.", disk, "part")
-    yield _single("compression_saved_bytes", "Disk space that compression saves on all nodes.", count.saved_bytes)
-    yield _single("unsealed_chunks", "Chunks that are not encrypted.", count.unsealed)
-    yield _single("unsealed_bytes", "Bytes of the chunks that are not encrypted.", count.bytes_unsealed)
-    yield _single("counted_timestamp_seconds", "When chunks, files and payments were counted.", count.counted_at / 1e6)
-    yield _single("can_write", "Whether enough nodes take new chunks.", status.can_write)
+    yield _gauge("chunks", "Number of chunks used by files, by state: whole, missing or lost.", states, "state")
     yield _single(
-        "restored", "Whether the database came from a backup and is not reconciled.", status.mode == "restored"
+        "chunks_unreadable", "Number of missing chunks whose copies are all on offline nodes.", count.unreachable
     )
-    yield _single("health_ratio", "The health of the cluster, 0 to 1.", status.health)
-    warnings = GaugeMetricFamily("cloudgrpc_warnings", "Warnings for operators.", labels=["code", "gravity"])
+    yield _single("copies_missing", "Number of chunk copies that still need to be made.", count.copies_missing)
+    yield _single(
+        "copies_missing_bytes",
+        "Total size of the chunk copies that still need to be made, in bytes.",
+        count.bytes_missing,
+    )
+    yield _single("copies_wanted", "Current target number of copies per chunk.", count.copies_wanted)
+    yield _single("copies_promised", "Number of copies per chunk when there are enough nodes.", status.copies_promised)
+    disk = {part.removesuffix("_bytes"): size for part, size in status.disk.items()}
+    yield _gauge("pool_bytes", "Disk space across all nodes, by type of use.", disk, "part")
+    yield _single("compression_saved_bytes", "Disk space saved by compression across all nodes.", count.saved_bytes)
+    yield _single("unsealed_chunks", "Number of unencrypted chunks.", count.unsealed)
+    yield _single("unsealed_bytes", "Total size of unencrypted chunks, in bytes.", count.bytes_unsealed)
+    yield _single(
+        "counted_timestamp_seconds", "When chunks, files and payments were last counted.", count.counted_at / 1e6
+    )
+    yield _single("can_write", "Whether enough nodes are accepting new chunks.", status.can_write)
+    yield _single(
+        "restored",
+        "Whether the database was restored from a backup and hasn't been reconciled yet.",
+        status.mode == "restored",
+    )
+    yield _single("health_ratio", "Cluster health, from 0 to 1.", status.health)
+    warnings = GaugeMetricFamily("cloudgrpc_warnings", "Number of admin warnings.", labels=["code", "gravity"])
     for code, kind in Concern.entries().items():
         warnings.add_metric([code, kind.gravity], sum(code in {one.code, one.symptom.code} for one in status.concerns))
     yield warnings
     yield _single("accounts", "Accounts.", figures.users)
-    yield _single("accounts_disabled", "Accounts that an operator shut out.", figures.disabled_users)
-    yield _single("sessions", "Sessions in force.", figures.sessions)
-    yield _single("clock_confirmed", "0 while nothing expired is deleted.", int(figures.clock.is_confirmed))
+    yield _single("accounts_disabled", "Number of accounts disabled by an admin.", figures.disabled_users)
+    yield _single("sessions", "Number of active sessions.", figures.sessions)
     yield _single(
-        "backup_timestamp_seconds", "The nodes have every change up to this time.", figures.backups.made_at / 1e6
+        "clock_confirmed",
+        "Whether the clock is confirmed. While this is 0, expired items aren't deleted.",
+        int(figures.clock.is_confirmed),
     )
-    yield _single("backup_failed", "Whether the last backup onto the nodes failed.", bool(figures.backups.failure))
-    yield _single("uploads", "Uploads under way.", figures.uploads)
-    yield _single("files", "Files, without the trash.", count.files)
-    yield _single("used_bytes", "Bytes that count in the quotas.", figures.used_bytes)
-    yield _single("allocated_bytes", "The sum of all quotas.", figures.allocated_bytes)
-    yield _single("capacity_bytes", "Bytes that all nodes keep at most.", figures.capacity_bytes)
     yield _single(
-        "promised_bytes", "The sum of all quotas, with what payments under way bring.", figures.promised_bytes
+        "backup_timestamp_seconds",
+        "Time up to which all changes are backed up to the nodes.",
+        figures.backups.made_at / 1e6,
     )
-    yield _single("zone_safe_bytes", "Bytes of files that fit with each copy in another zone.", status.zone_safe_bytes)
-    yield _single("promisable_bytes", "The highest sum of quotas that the nodes allow.", status.promisable_bytes)
+    yield _single("backup_failed", "Whether the last backup to the nodes failed.", bool(figures.backups.failure))
+    yield _single("uploads", "Number of uploads in progress.", figures.uploads)
+    yield _single("files", "Number of files, excluding the trash.", count.files)
+    yield _single("used_bytes", "Storage that counts towards quotas, in bytes.", figures.used_bytes)
+    yield _single("allocated_bytes", "Sum of all quotas.", figures.allocated_bytes)
+    yield _single("capacity_bytes", "Total capacity of all nodes, in bytes.", figures.capacity_bytes)
+    yield _single(
+        "promised_bytes", "Sum of all quotas, including storage from pending payments.", figures.promised_bytes
+    )
+    yield _single(
+        "zone_safe_bytes", "File capacity with each copy in a different zone, in bytes.", status.zone_safe_bytes
+    )
+    yield _single("promisable_bytes", "Maximum sum of quotas that the nodes can support.", status.promisable_bytes)
     payments = {str(state): count.payments.get(state, 0) for state in State}
-    yield _gauge("payments", "Payments of all time, by status.", payments, "status")
-    yield _single("payments_attention", "Payments that wait for an operator.", figures.payments_attention)
+    yield _gauge("payments", "All-time number of payments, by status.", payments, "status")
+    yield _single("payments_attention", "Number of payments that need admin attention.", figures.payments_attention)
     revenue = {status.currency: 0} | count.revenue
-    yield _gauge("revenue", "What completed payments brought in, by currency.", revenue, "currency")
-    yield _single("revenue_xaf", "The revenue in the drive's currency, whichever that is.", revenue[status.currency])
+    yield _gauge("revenue", "Revenue from completed payments, by currency.", revenue, "currency")
+    yield _single(
+        "revenue_xaf", "Revenue in the server's currency, which isn't necessarily XAF.", revenue[status.currency]
+    )
 
 
 def _of_nodes(nodes: list[NodeView]) -> Iterator[Metric]:
     by_state = {state: sum(node.status == state for node in nodes) for state in NODE_STATES}
-    yield _gauge("nodes", "Nodes, by state.", by_state, "state")
-    yield _per_node("node_health_score", "A node's health, 0 to 1.", nodes, lambda node: node.health.score)
+    yield _gauge("nodes", "Number of nodes, by state.", by_state, "state")
+    yield _per_node("node_health_score", "Node health, from 0 to 1.", nodes, lambda node: node.health.score)
     yield _per_node(
-        "node_unreachable", "Whether a running node cannot be read.", nodes, lambda node: node.health.is_unreachable
+        "node_unreachable",
+        "Whether the node is running but can't be read from.",
+        nodes,
+        lambda node: node.health.is_unreachable,
     )
-    yield _per_node("node_used_bytes", "Bytes on a node.", nodes, lambda node: node.record.row.used_bytes)
     yield _per_node(
-        "node_capacity_bytes", "Bytes that a node keeps at most.", nodes, lambda node: node.record.row.capacity_bytes
+        "node_used_bytes", "Storage used on the node, in bytes.", nodes, lambda node: node.record.row.used_bytes
     )
-    yield _per_node("node_chunks", "Chunks on a node.", nodes, lambda node: node.record.row.chunk_count)
-    yield _per_node("node_latency_seconds", "Time of a small call.", nodes, lambda node: node.health.latency_s)
-    yield _per_node("node_error_ratio", "Calls that failed lately.", nodes, lambda node: node.health.error_rate)
     yield _per_node(
-        "node_heartbeat_age_seconds", "Since its heartbeat.", nodes, lambda node: node.health.heartbeat_age_s
+        "node_capacity_bytes", "Capacity of the node, in bytes.", nodes, lambda node: node.record.row.capacity_bytes
     )
-    yield _per_node("node_scrub_age_seconds", "Since its last complete scrub.", nodes, _scrub_age_s)
-    yield _per_node("node_copies_left", "Copies left on a draining node.", nodes, lambda node: node.copies_left)
+    yield _per_node("node_chunks", "Number of chunks on the node.", nodes, lambda node: node.record.row.chunk_count)
+    yield _per_node(
+        "node_latency_seconds", "Latency of a small request to the node.", nodes, lambda node: node.health.latency_s
+    )
+    yield _per_node(
+        "node_error_ratio",
+        "Fraction of recent requests to the node that failed.",
+        nodes,
+        lambda node: node.health.error_rate,
+    )
+    yield _per_node(
+        "node_heartbeat_age_seconds",
+        "Time since the node's last heartbeat.",
+        nodes,
+        lambda node: node.health.heartbeat_age_s,
+    )
+    yield _per_node("node_scrub_age_seconds", "Time since the node's last complete scrub.", nodes, _scrub_age_s)
+    yield _per_node(
+        "node_copies_left", "Number of chunk copies left on a draining node.", nodes, lambda node: node.copies_left
+    )
 
 
 def _scrub_age_s(node: NodeView) -> float | None:
@@ -202,19 +241,32 @@ def _scrub_age_s(node: NodeView) -> float | None:
 def _of_lanes(database: Database) -> Iterator[Metric]:
     lanes = database.lanes.items()
     queues = {name: lane.waiting + (0 if name == "write" else database.reads.waiting) for name, lane in lanes}
-    yield _gauge("database_queue", "Calls that wait for a thread.", queues, "lane")
-    yield _gauge("database_busy_threads", "Threads at work.", {name: lane.busy for name, lane in lanes}, "lane")
-    yield _gauge("database_threads", "Threads in all.", {name: lane.threads for name, lane in lanes}, "lane")
+    yield _gauge("database_queue", "Number of database calls waiting for a thread.", queues, "lane")
+    yield _gauge(
+        "database_busy_threads", "Number of busy database threads.", {name: lane.busy for name, lane in lanes}, "lane"
+    )
+    yield _gauge(
+        "database_threads", "Total number of database threads.", {name: lane.threads for name, lane in lanes}, "lane"
+    )
 
 
 def _of_turns(pools: Mapping[str, Turns]) -> Iterator[Metric]:
     used = {name: turns.taken / turns.capacity for name, turns in pools.items()}
-    yield _gauge("turns_used_ratio", "How much of a pool of memory or threads is taken.", used, "resource")
+    yield _gauge("turns_used_ratio", "Fraction of a memory or thread pool that is in use.", used, "resource")
     yield _gauge(
-        "turns_waiting", "Calls that wait for a turn.", {name: one.waiting for name, one in pools.items()}, "resource"
+        "turns_waiting",
+        "Number of requests waiting for a memory or thread pool.",
+        {name: one.waiting for name, one in pools.items()},
+        "resource",
     )
-    waits = CounterMetricFamily("cloudgrpc_turn_waits", "Turns that had to be waited for.", labels=["resource"])
-    seconds = CounterMetricFamily("cloudgrpc_turn_wait_seconds", "Time spent waiting for turns.", labels=["resource"])
+    waits = CounterMetricFamily(
+        "cloudgrpc_turn_waits",
+        "Number of times a request had to wait for a memory or thread pool.",
+        labels=["resource"],
+    )
+    seconds = CounterMetricFamily(
+        "cloudgrpc_turn_wait_seconds", "Time spent waiting for a memory or thread pool.", labels=["resource"]
+    )
     for name, turns in pools.items():
         waits.add_metric([name], turns.waits)
         seconds.add_metric([name], turns.waited_s)

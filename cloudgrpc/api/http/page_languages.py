@@ -39,10 +39,10 @@ def _for_old_browsers(code: str) -> str:
     """Return what a browser shows if it cannot run the page."""
     locale = Locale(code)
     too_old = locale.tr(
-        "If this page stays like this, your browser is too old or in its data-saving mode. "
-        "Open it in a recent Chrome, Firefox or Safari."
+        "If this page doesn't load, your browser is out of date or in data-saving mode. Open the page in a recent "
+        "version of Chrome, Firefox or Safari."
     )
-    no_script = locale.tr("CloudGrpc needs JavaScript.")
+    no_script = locale.tr("CloudGrpc requires JavaScript.")
     return (
         f'<div class="too-old" lang="{tag_of(code)}"><p>{html.escape(too_old)}</p></div>'
         f"<noscript>{html.escape(no_script)}</noscript>"

@@ -39,9 +39,11 @@ def attributes(values: Mapping[str, str]) -> pb.FileAttributes:
     time = values.get("modified_ns", "")
     mode = values.get("mode", "")
     if time and not (re.fullmatch("-?[0-9]{1,19}", time) and int(time) in TIME_RANGE_NS):
-        raise InvalidField(field="modified_ns", reason="must be nanoseconds since 1970, in the years 1678 to 2261")
+        raise InvalidField(
+            field="modified_ns", reason="must be a Unix timestamp in nanoseconds, between the years 1678 and 2261"
+        )
     if not re.fullmatch("[0-7]{0,4}", mode):
-        raise InvalidField(field="mode", reason="must be octal, such as 644")
+        raise InvalidField(field="mode", reason="must be an octal number, such as 644")
     return pb.FileAttributes(
         modified_ns=int(time) if time else None,
         mode=int(mode, 8) if mode else None,

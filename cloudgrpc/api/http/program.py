@@ -34,6 +34,6 @@ def routes(upgrades: NodeUpgrades, files: Callable[[], list[Path]]) -> list[Rout
         for path in files():
             if path.name == name:
                 return FileResponse(path)
-        return PlainTextResponse("This drive offers no such file.\n", status_code=404)
+        return PlainTextResponse("This file isn't available on this server.\n", status_code=404)
 
     return [Route(PATH + "{name}", program)]

@@ -41,7 +41,7 @@ class RequestBody:
                 while self._has_more and not self._left:
                     self._left -= len(await self._next())
                 if self._left < 0:
-                    raise InvalidField(field="body", reason="is longer than the rest of the file")
+                    raise InvalidField(field="body", reason="exceeds the remaining size of the file")
             if data:
                 return data
         return NOTHING
@@ -50,7 +50,7 @@ class RequestBody:
         """Read a body whose length may be unknown. Raises: InvalidField if the connection breaks."""
         data = await self.read()
         if self._is_broken:
-            raise InvalidField(field="body", reason="is not complete")
+            raise InvalidField(field="body", reason="is incomplete")
         return data
 
     async def _next(self) -> memoryview:

@@ -26,7 +26,7 @@ def routes(contact: str) -> list[Route]:
 
     async def security_txt(_request: Request) -> PlainTextResponse:
         if not contact:
-            return PlainTextResponse("The operator has set no address for security reports.\n", 404)
+            return PlainTextResponse("The admin hasn't set a contact address for security reports.\n", 404)
         return PlainTextResponse(f"Contact: {uri}\nExpires: {clock.utc_now() + VALID_FOR:%Y-%m-%dT00:00:00Z}\n")
 
     return [Route(PATH, security_txt)]

@@ -36,11 +36,13 @@ def _from_owncloud(text: str) -> tuple[str, str] | None:
         # Clients leave out leading zeros.
         value = value.zfill(HEX_DIGITS[name])
     if not colon or not re.fullmatch(f"[0-9A-F]{{{HEX_DIGITS[name]}}}", value):
-        raise InvalidField(field="OC-Checksum", reason="must be an algorithm, a colon and the checksum in hex")
+        raise InvalidField(
+            field="OC-Checksum", reason="must be an algorithm name followed by a colon and a hexadecimal checksum"
+        )
     return name, value.lower()
 
 
 def _from_content_md5(text: str) -> tuple[str, str]:
     if not re.fullmatch("[A-Za-z0-9+/]{22}==", text):
-        raise InvalidField(field="Content-MD5", reason="must be 16 bytes in Base64")
+        raise InvalidField(field="Content-MD5", reason="must be 16 bytes, Base64-encoded")
     return "MD5", base64.b64decode(text).hex()

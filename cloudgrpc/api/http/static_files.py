@@ -51,7 +51,10 @@ ENCODERS: dict[str, Callable[[bytes], bytes]] = {
 FOREVER = "public, max-age=31536000, immutable"
 
 REVALIDATED = "no-cache"
-MISSING = "<!doctype html><title>CloudGrpc</title><p>The page was not built. Developers: python3 scripts/page.py"
+MISSING = (
+    "<!doctype html><title>CloudGrpc</title><p>The web app hasn't been built. If you're a developer, run: python3 "
+    "scripts/page.py"
+)
 LINK = re.compile(r'(?<=")/static/([\w.-]+)(?=")')
 FACTS = re.compile(r'(<meta name="cloudgrpc" content=")[^"]*')
 
@@ -74,7 +77,7 @@ class StaticFiles:
         """Return a file. `name`: without a slash."""
         file = self._find(name)
         if file is None:
-            return PlainTextResponse("There is no such file.\n", 404)
+            return PlainTextResponse("File not found.\n", 404)
         is_named = request.query_params.get("v") == file.digest
         headers = {
             "Content-Type": file.kind,

@@ -51,7 +51,7 @@ def _wanted_in(request: Request) -> dict[str, RequestedVersion]:
     """Return the requested versions by the names that the request gives them. Raises: InvalidField."""
     names = request.query_params.getlist("id")
     if not 1 <= len(names) <= MAX_THUMBNAILS:
-        raise InvalidField(field="id", reason=f"must be given 1 to {MAX_THUMBNAILS} times")
+        raise InvalidField(field="id", reason=f"must be specified between 1 and {MAX_THUMBNAILS} times")
     wanted = {}
     for name in names:
         file_id, _, version = name.partition(".")

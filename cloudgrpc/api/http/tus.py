@@ -218,7 +218,7 @@ class TusUploads:
         left = session.size_bytes - offset
         length = length_of(request)
         if (length or 0) > left:
-            raise InvalidField(field="Content-Length", reason=f"must be at most {left}, the rest of the file")
+            raise InvalidField(field="Content-Length", reason=f"must be at most {left}, the remaining size of the file")
         if session.upload_id in self._senders:
             raise UploadInUse
         body = RequestBody(request, left)
@@ -289,4 +289,6 @@ def metadata_in(header: str) -> dict[str, str]:
         pairs = [part.strip().partition(" ") for part in header.split(",") if part.strip()]
         return {name: base64.b64decode(value, validate=True).decode() for name, _, value in pairs}
     except ValueError as error:
-        raise InvalidField(field="Upload-Metadata", reason="must be names, each with a value in Base64") from error
+        raise InvalidField(
+            field="Upload-Metadata", reason="must be a list of keys with Base64-encoded values"
+        ) from error

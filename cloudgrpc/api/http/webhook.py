@@ -92,13 +92,13 @@ class Webhook:
     async def answer(self, request: Request) -> Response:
         wait_s = self._limiter.take(self._peer(request))
         if wait_s:
-            return _response(429, "too many calls", {"Retry-After": str(wait_s)})
+            return _response(429, "too many requests", {"Retry-After": str(wait_s)})
         try:
             body = await _body(request)
         except (TimeoutError, ClientDisconnect):
-            return _response(408, "the body did not come")
+            return _response(408, "timed out waiting for the request body")
         if body is None:
-            return _response(413, f"more than {MAX_BYTES} bytes", {"Connection": "close"})
+            return _response(413, f"request body exceeds {MAX_BYTES} bytes", {"Connection": "close"})
         parameters = _parameters(request, body)
         response = await self._process(parameters)
         if response.status_code in (200, 403):
@@ -117,23 +117,23 @@ class Webhook:
         try:
             await self._payments.record_webhook(payment_id, reference, method, names, is_refused=is_refused)
         except CloudError as error:
-            log.info("a webhook call for payment %s was not recorded: %s", payment_id, error)
+            log.info("couldn't record webhook request for payment %s: %s", payment_id, error)
 
     async def _process(self, parameters: dict[str, str]) -> Response:
         """Process a call. The answer is the same for known and unknown payments, so that it reveals nothing."""
         if not self._key:
-            log.warning("a webhook call cannot be checked: [campay] webhook_key is not set")
-            return _response(503, "cannot be checked now")
+            log.warning("can't verify webhook request: [campay] webhook_key isn't set")
+            return _response(503, "can't verify the request right now")
         if not is_signed(parameters.get("signature", ""), self._key):
-            log.warning("a webhook call without a valid signature was refused")
+            log.warning("rejected webhook request without a valid signature")
             return _response(403, UNSIGNED)
         payment_id = _id(parameters.get("external_reference", ""))
         reference = _id(parameters.get("reference", ""))
         try:
             await self._payments.handle_webhook(payment_id, reference)
         except CloudError as error:
-            log.warning("webhook call for payment %s, transaction %s: %s", payment_id, reference, error)
-            return _response(503, "cannot be checked now")
+            log.warning("webhook request for payment %s, transaction %s: %s", payment_id, reference, error)
+            return _response(503, "can't verify the request right now")
         return _response(200, "ok")
 
     def _peer(self, request: Request) -> str:

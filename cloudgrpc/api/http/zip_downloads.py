@@ -52,7 +52,7 @@ MAX_SELECTED = 10_000
 ALL = "files"
 
 ENDING = ".zip"
-LEFT_OUT = Message("This file was left out, because the position where it was taken cannot be removed from it.")
+LEFT_OUT = Message("This file wasn't included because its location data can't be removed.")
 
 # Fewer bytes than this are collected before they are sent.
 PACKET_BYTES = 64 << 10
@@ -80,7 +80,7 @@ class ZipDownload:
         form = await _form(request)
         entry_ids = list(dict.fromkeys(form.get("id", [])))
         if not 1 <= len(entry_ids) <= MAX_SELECTED:
-            raise InvalidField(field="id", reason=f"must be there 1 to {MAX_SELECTED} times")
+            raise InvalidField(field="id", reason=f"must be specified between 1 and {MAX_SELECTED} times")
         selected = [serializers.folder_id(one) for one in entry_ids]
         name = form.get("name", [""])[0]
         return conditional.generated(request, await self.archive(caller, selected, name))
@@ -152,7 +152,7 @@ async def _form(request: Request) -> dict[str, list[str]]:
         text += "&" + (await body_of(request, FORM_BYTES, PATIENCE_S)).decode(errors="replace")
     # These characters are counted first, because each costs the parser a step.
     if text.count("&") + text.count("%") > MAX_SELECTED + FORM_SLACK:
-        raise InvalidField(field="id", reason=f"must be there 1 to {MAX_SELECTED} times")
+        raise InvalidField(field="id", reason=f"must be specified between 1 and {MAX_SELECTED} times")
     return parse_qs(text, keep_blank_values=True)
 
 

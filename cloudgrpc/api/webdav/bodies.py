@@ -55,7 +55,7 @@ def wanted_in(body: bytes) -> Wanted:
 def wanted_by(elements: Iterable[Element], *, is_all: bool = False) -> Wanted:
     names = tuple(dict.fromkeys(one.tag for one in elements))
     if sum(map(len, names)) > ALL_NAMES_LETTERS:
-        _refuse("asks for too many properties")
+        _refuse("requests too many properties")
     return Wanted(names, is_all)
 
 
@@ -82,11 +82,11 @@ def lock_terms_in(body: bytes, seconds: int, *, is_deep: bool) -> LockTerms:
     root = parse(body, "{DAV:}lockinfo")
     scopes = [one.tag for one in root.iterfind("{DAV:}lockscope/*")]
     if scopes not in (["{DAV:}exclusive"], ["{DAV:}shared"]) or root.find("{DAV:}locktype/{DAV:}write") is None:
-        _refuse("must ask for an exclusive or a shared write lock")
+        _refuse("must request an exclusive or shared write lock")
     owner = root.find("{DAV:}owner")
     owner_xml = "" if owner is None else serialized(owner)
     if len(owner_xml) > OWNER_LETTERS:
-        _refuse(f"must describe the owner in at most {OWNER_LETTERS} characters")
+        _refuse(f"must have an owner element of at most {OWNER_LETTERS} characters")
     return LockTerms(scopes == ["{DAV:}exclusive"], is_deep, owner_xml, seconds)
 
 
@@ -109,11 +109,11 @@ def parse(body: bytes, root_name: str) -> Element:
             _refuse(f"must not have more than {MAX_ELEMENTS} elements")
         open_names.append(_qualified(name))
         if len(open_names) > MAX_LEVELS:
-            _refuse(f"must not have more than {MAX_LEVELS} levels")
+            _refuse(f"must not be nested more than {MAX_LEVELS} levels deep")
         builder.start(open_names[-1], {_qualified(key): value for key, value in attributes.items()})
 
     parser = expat.ParserCreate(namespace_separator="}")
-    parser.StartDoctypeDeclHandler = lambda *_: _refuse("must not have a document type")
+    parser.StartDoctypeDeclHandler = lambda *_: _refuse("must not contain a document type declaration")
     parser.StartElementHandler = start
     parser.EndElementHandler = lambda _: builder.end(open_names.pop())
     parser.CharacterDataHandler = builder.data
@@ -121,7 +121,7 @@ def parse(body: bytes, root_name: str) -> Element:
         parser.Parse(body, True)
     except (expat.ExpatError, LookupError, ValueError) as error:
         # An unknown encoding raises LookupError or ValueError.
-        raise InvalidField(field="body", reason=f"is not valid XML ({error})") from error
+        raise InvalidField(field="body", reason=f"isn't valid XML ({error})") from error
     root = builder.close()
     if root.tag != root_name:
         _refuse(f"must be a {root_name.rpartition('}')[2]} element")
@@ -130,7 +130,7 @@ def parse(body: bytes, root_name: str) -> Element:
 
 def _qualified(name: str) -> str:
     if len(name) > NAME_LETTERS:
-        _refuse(f"must not have names of more than {NAME_LETTERS} characters")
+        _refuse(f"must not contain names longer than {NAME_LETTERS} characters")
     return f"{{{name}" if "}" in name else name
 
 

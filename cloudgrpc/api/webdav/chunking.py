@@ -95,7 +95,7 @@ class Chunking:
     async def _put(self, request: Request, caller: Caller) -> Response:
         name = _PART_NAME.fullmatch(request.path_params["part"])
         if name is None:
-            raise InvalidField(field="path", reason="must end with the number of a part")
+            raise InvalidField(field="path", reason="must end with a part number")
         return await self._store(request, caller, _name(request), int(name[1]), name[0])
 
     async def _store(self, request: Request, caller: Caller, name: str, number: int, part_name: str) -> Response:
@@ -117,7 +117,7 @@ class Chunking:
     async def _finish(self, request: Request, caller: Caller) -> Response:
         to = headers.destination_of(request, self._public_url)
         if not to.names:
-            raise InvalidField(field="Destination", reason="must name a file")
+            raise InvalidField(field="Destination", reason="must point to a file")
         dav = headers.dav_request(request, caller, to.names, _MOUNT)
         if not to.may_replace:
             dav = replace(dav, conditions=replace(dav.conditions, http=replace(dav.conditions.http, none_match="*")))
@@ -138,7 +138,9 @@ _FOLDER = "<d:resourcetype><d:collection/></d:resourcetype>"
 def _name(request: Request) -> str:
     name: str = request.path_params["upload"]
     if not _UPLOAD_NAME.fullmatch(name):
-        raise InvalidField(field="path", reason="must name an upload with up to 100 letters, digits, dots and dashes")
+        raise InvalidField(
+            field="path", reason="must contain an upload name of up to 100 letters, digits, dots and dashes"
+        )
     return name
 
 

@@ -53,7 +53,7 @@ def path_of(request: Request) -> tuple[mounts.Mount, Names]:
     path = request.scope["raw_path"].decode("latin-1")
     found = None if "#" in path else mounts.split(path)
     if found is None:
-        raise InvalidField(field="path", reason="is not encoded correctly")
+        raise InvalidField(field="path", reason="isn't encoded correctly")
     return found[0], _decoded(found[1])
 
 
@@ -62,7 +62,7 @@ def dav_request(request: Request, caller: Caller, names: Names, mount: mounts.Mo
     is_by_app = _SYNC_APP.search(request.headers.get("user-agent", "")) is not None
     if is_by_app and caller.key and caller.key.is_for_backups:
         # Apps delete and replace without a condition, so they need the trash and versions.
-        raise DavRefused(path=mount.root, reason="a sync app cannot use a key for backups")
+        raise DavRefused(path=mount.root, reason="sync apps can't use an access key meant for backups")
     makes_parents = request.headers.get("x-nc-webdav-auto-mkcol") == "1"
     conditions = conditions_of(request, names)
     return DavRequest(
@@ -96,7 +96,7 @@ def destination_of(request: Request, public_url: str, *, is_deep: bool = True) -
     address = request.headers.get("destination", "")
     overwrite = request.headers.get("overwrite", "T").upper()
     if not _ADDRESS.fullmatch(address):
-        raise InvalidField(field="Destination", reason="must be an address")
+        raise InvalidField(field="Destination", reason="must be a URL")
     if overwrite not in {"T", "F"}:
         raise InvalidField(field="Overwrite", reason="must be T or F")
     names = _names_in(address)
@@ -104,7 +104,7 @@ def destination_of(request: Request, public_url: str, *, is_deep: bool = True) -
         raise AlbumsReadOnly
     own_hosts = {"", _host(f"http://{request.headers.get('host', '')}/"), _host(f"{public_url}/")}
     if names is None or _host(address) not in own_hosts:
-        raise DavRefused(path=address, reason="it is not in this drive")
+        raise DavRefused(path=address, reason="it's outside your drive")
     return Destination(names, overwrite == "T", type_by_name(names[-1] if names else ""), is_deep)
 
 
@@ -125,7 +125,7 @@ def size_of(request: Request) -> int | None:
 
 def size_in(size: str | None) -> int | None:
     if size is not None and not (size.isascii() and size.isdigit() and len(size) <= SIZE_DIGITS):
-        raise InvalidField(field="length", reason=f"must be a number of at most {SIZE_DIGITS} digits")
+        raise InvalidField(field="length", reason=f"must be a number with at most {SIZE_DIGITS} digits")
     return None if size is None else int(size)
 
 
@@ -134,7 +134,7 @@ def attributes_of(request: Request) -> Attributes:
     if text is None:
         return NO_ATTRIBUTES
     if (moment := time_ns(text)) is None:
-        raise InvalidField(field="X-OC-Mtime", reason="must be seconds since 1970, before the year 2262")
+        raise InvalidField(field="X-OC-Mtime", reason="must be a Unix timestamp in seconds, before the year 2262")
     # An invalid time of creation is ignored, because it matters too little to refuse a file.
     created_ns = time_ns(request.headers.get("x-oc-ctime", ""))
     return Attributes(moment, creation_s=None if created_ns is None else created_ns // 10**9)

@@ -57,7 +57,7 @@ ENTRIES_PER_WRITE = 100
 # While checksums are computed, a line break is sent this often, so that the client keeps waiting.
 KEEP_ALIVE_S = 2.0
 
-FOLDER_TEXT = "This is a WebDAV folder. Open its address in a file manager or another WebDAV client.\n"
+FOLDER_TEXT = "This is a WebDAV folder. Open this URL in a file manager or another WebDAV client.\n"
 _ARCHIVE = re.compile(r"(?:application/)?(?:x-)?(zip|tar)")
 
 
@@ -106,14 +106,16 @@ class Methods:
         if kind is None:
             return conditional.from_memory(request, FOLDER_TEXT.encode(), {**replies.HEADERS, "Content-Type": TEXT})
         if kind[1] != "zip" or "files" in request.query_params or "x-nc-files" in request.headers:
-            return replies.failure(InvalidField(field="Accept", reason="must ask for the whole folder as zip"), 406)
+            return replies.failure(
+                InvalidField(field="Accept", reason="must request the whole folder as a zip file"), 406
+            )
         archive = await self._archives.archive(dav.person, [await self._resources.id_at(dav)])
         return conditional.generated(request, archive)
 
     async def put(self, request: Request, dav: DavRequest) -> Response:
         # A partial upload is refused, because the part would replace the whole file.
         if "content-range" in request.headers:
-            raise InvalidField(field="Content-Range", reason="is not supported; send the whole file")
+            raise InvalidField(field="Content-Range", reason="isn't supported; upload the whole file instead")
         file = incoming(request, dav, headers.size_of(request))
         if file.size_bytes == 0 and _is_finder(request) and not dav.conditions.tokens:
             # Finder announces a file in this way. It holds a lock whenever it writes one, also an empty one.

@@ -56,4 +56,4 @@ def mount_of(scope: Scope) -> Mount | None:
 def check_user(user: str, caller: Caller) -> None:
     """Check the account in an address. With the key of another, an app would replace its files. Raises: Missing."""
     if user.lower() not in {"", caller.account_id, caller.email}:
-        raise Missing(what=f"The drive of {user[:100]}")
+        raise Missing(what=f"The drive for {user[:100]}")

@@ -23,8 +23,8 @@ if TYPE_CHECKING:
 
     from cloudgrpc.client.session import Session
 
-OUTSIDE = "is a link and was skipped, because only relative links within the folder are kept"
-STRAY = "is somebody else's link and was skipped, because it leads to something that was not downloaded with it"
+OUTSIDE = "is a symlink and was skipped because only relative symlinks within the folder are kept"
+STRAY = "is someone else's symlink and was skipped because its target wasn't part of the download"
 _UMASK_LOCK = threading.Lock()
 
 

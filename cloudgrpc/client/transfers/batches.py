@@ -97,7 +97,7 @@ class Batch:
                 raise self._session.gateway.error_of(failure) from failure
         if len(reply.outcomes) != len(sent):
             # `told` creates the error with this message instead of its usual one.
-            raise Internal.told("The gateway did not tell what became of each file.")
+            raise Internal.told("The gateway didn't return a result for every file.")
         for parcel, outcome in zip(sent, reply.outcomes, strict=True):
             parcel.outcome = self._outcome_of(parcel, outcome)
         for parcel in sent:

@@ -32,7 +32,7 @@ UNSEEN = re.compile("[\u200c-\u200f\u202a-\u202e\u206a-\u206f\ufeff]")
 # The name of a partial file is about this much longer than that of its file.
 PART_LETTERS = 20
 
-NO_LINKS = "Windows cannot hold links"
+NO_LINKS = "symlinks aren't supported on Windows"
 
 
 def folded(name: str) -> str:
@@ -45,9 +45,9 @@ def folded(name: str) -> str:
 def windows_fault(name: str) -> str:
     """Return why the disks of Windows cannot hold a name, or ""."""
     if found := FORBIDDEN.search(name):
-        return f"this disk allows no {found[0]} in a name"
+        return f"names on this disk can't contain {found[0]}"
     if name.endswith((".", " ")):
-        return "this disk allows no dot or space at the end of a name"
+        return "names on this disk can't end with a dot or a space"
     return "Windows reserves this name for a device" if DEVICE.fullmatch(name) else ""
 
 
@@ -122,7 +122,7 @@ class DiskFolder:
             return "its path would be too long on this computer"
         # Windows gives files second names such as PROGRA~1, and writing to one would replace that file.
         if "~" in name and files.is_short_name(self._path / name):
-            return "this disk has given its name to another file as a short name"
+            return "its name is already used as another file's short name on this disk"
         return ""
 
     @cached_property
@@ -154,4 +154,4 @@ class DiskFolder:
 
 
 def twin_words(other: str) -> str:
-    return f"this disk cannot tell its name from {other}"
+    return f"this disk treats its name as identical to {other}"

@@ -32,7 +32,7 @@ class Excludes:
             try:
                 self._spec = GitIgnoreSpec.from_lines(map(name_key, patterns), backend="simple")
             except (ValueError, re.error) as error:
-                raise UsageWrong(reason=f"a pattern to exclude is not valid: {error}") from error
+                raise UsageWrong(reason=f"invalid exclude pattern: {error}") from error
 
     def __bool__(self) -> bool:
         return self._spec is not None

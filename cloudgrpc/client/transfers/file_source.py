@@ -303,7 +303,7 @@ def spooled(path: Path, pieces: Iterable[bytes], attributes: Attributes = NO_ATT
                 while written < len(piece):
                     written += copy.write(piece[written:])
         except OSError as error:
-            reason = f"its temporary copy cannot be written ({error.strerror}); set TMPDIR to another folder"
+            reason = f"couldn't write a temporary copy ({error.strerror}); set TMPDIR to a different folder"
             raise LocalFile(path=path, reason=reason) from error
         yield Spool(path, copy.fileno(), attributes)
 

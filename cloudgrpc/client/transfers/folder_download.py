@@ -79,7 +79,7 @@ class RemoteTree:
         if not entry.link_target:
             return ""
         if not HAS_LINKS:
-            return f"was skipped, because {NO_LINKS}"
+            return f"was skipped because {NO_LINKS}"
         if not is_kept_link(entry.link_target, entry.depth):
             return OUTSIDE
         return STRAY if entry.is_foreign and not foreign_links.hops(entry, self.listed) else ""
@@ -109,7 +109,7 @@ def tree_into(places: Places, found: Sequence[RemotePlace], folder: Path, exclud
     wanted: list[RemoteEntry] = []
     for place in found:
         if name_key(place.name) in names:
-            raise UsageWrong(reason=f"two of them have the name {place.name}, and one would replace the other")
+            raise UsageWrong(reason=f"two items are named {place.name}, so one would overwrite the other")
         names.add(name_key(place.name))
         entry = RemoteEntry(place, folder / check_name(place.name, "name") if place.name else folder)
         is_excluded = not place.is_folder and excludes.matches(TOP / place.name, TOP, is_folder=False)
@@ -292,11 +292,11 @@ def _make_folder(path: Path, mode: int | None, is_chosen: bool) -> bool:
     except FileExistsError as error:
         # Only the folder that a person chose may be a link.
         if is_link(path) and not is_chosen:
-            raise LocalFile(path=path, reason="is a link, and downloads do not follow links") from error
+            raise LocalFile(path=path, reason="is a symlink, and downloads don't follow symlinks") from error
         if not is_chosen and is_short_name(path):
             raise LocalFile(path=path, reason=SHORT_NAME) from error
         if not path.is_dir():
-            raise LocalFile(path=path, reason="is a file where a folder is needed") from error
+            raise LocalFile(path=path, reason="is a file, not a folder") from error
         return False
     except OSError as error:
         raise local_fault(error, path) from error
@@ -321,7 +321,7 @@ def _list_folder(places: Places, folder: RemoteEntry, found: RemoteTree, lists: 
                 continue
             entry = RemoteEntry(place, path, folder.depth + 1, is_different=is_new)
             if by_name.setdefault(name_key(place.name), entry) is not entry:
-                found.failures.append(LocalFile(path=path, reason="another file has this name on this computer"))
+                found.failures.append(LocalFile(path=path, reason="another file has the same name on this computer"))
     except Missing as error:
         # The folder was deleted after its parent was listed.
         found.failures.append(error)

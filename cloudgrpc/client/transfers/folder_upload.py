@@ -113,7 +113,7 @@ class TreeUpload:
     def _existing_folder(self, folder: LocalFolder, parent_id: str) -> str:
         reply = _resolve(self._session, parent_id, folder.name)
         if reply.HasField("file"):
-            raise NameTaken(name=f"{folder.drive_path} (a file where a folder is needed)")
+            raise NameTaken(name=f"{folder.drive_path} (a file, not a folder)")
         update_in_drive(self._session, reply.folder, folder.attributes)
         return reply.folder.folder_id
 

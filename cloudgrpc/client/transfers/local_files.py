@@ -97,7 +97,7 @@ def destination(target: Path, name: str | None) -> Path:
             path = target / check_name(name, "filename")
         except InvalidField as error:
             # A name such as "../x" must not lead out of the folder that the person chose.
-            reason = f"the gateway names this file {name!r}, which is no valid file name; choose an output name"
+            reason = f"the gateway returned an invalid file name, {name!r}; specify an output name"
             raise InvalidField(field="filename", reason=reason) from error
         if fault := DiskFolder(target).fault_beside_present(name):
             raise NameUnfit(path=name, reason=fault)
@@ -117,7 +117,7 @@ def mime_type(name: str) -> str:
 def check_local_name(path: Path, name: str) -> str:
     """Return the name unchanged. Raises: LocalFile if the drive cannot store a file or folder with this name."""
     if fault := name_fault(name):
-        raise LocalFile(path=path, reason=f"cannot be uploaded under its name, which {fault}")
+        raise LocalFile(path=path, reason=f"can't be uploaded; its name {fault}")
     return name
 
 
@@ -127,7 +127,7 @@ def name_fault(name: str) -> str:
         name.encode()
         check_name(name, "name")
     except UnicodeEncodeError:
-        return "is not UTF-8"
+        return "isn't valid UTF-8"
     except InvalidField as error:
         return str(error.reason)
     return ""
@@ -136,7 +136,7 @@ def name_fault(name: str) -> str:
 def check_regular(mode: int, path: Path) -> None:
     """Check the mode of a file, as in `os.stat_result`. Raises: LocalFile if it is not a regular file."""
     if not stat.S_ISREG(mode):
-        raise LocalFile(path=path, reason="is a folder" if stat.S_ISDIR(mode) else "is not a regular file")
+        raise LocalFile(path=path, reason="is a folder" if stat.S_ISDIR(mode) else "isn't a regular file")
 
 
 def local_fault(error: OSError | ValueError, path: Path) -> LocalFile:

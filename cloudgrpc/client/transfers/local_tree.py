@@ -102,7 +102,7 @@ def plan(
             found.excluded.append(path)
             continue
         if name_key(name) in names:
-            raise UsageWrong(reason=f"two of the paths have the name {name}, and one would replace the other")
+            raise UsageWrong(reason=f"two items are named {name}, so one would overwrite the other")
         names.add(name_key(name))
         if not path.is_dir():
             found.files.append(_file(path, _state(path), target))
@@ -110,19 +110,19 @@ def plan(
             top = LocalFolder(path, name, target, f"{target.drive_path}/{name}")
             walk(top, found, excludes.within(path), with_links=with_links)
         else:
-            raise UsageWrong(reason=f"{path} is a folder; add -r to upload it with its contents")
+            raise UsageWrong(reason=f"{path} is a folder; add -r to upload it and its contents")
     for path, fault in found.misnamed.items():
-        found.failures.append(LocalFile(path=path, reason=f"cannot be uploaded under its name, which {fault}"))
+        found.failures.append(LocalFile(path=path, reason=f"can't be uploaded; its name {fault}"))
     return found
 
 
 def left_out_words(path: Path, *, with_links: bool = False) -> str:
     """Return a message that says why a path was skipped. `with_links`: as it was for `walk`."""
     if is_part(path.name):
-        return f"{path} is an unfinished download and was skipped"
+        return f"{path} was skipped because it's an incomplete download"
     if with_links and path.is_symlink():
         return f"{path} {OUTSIDE}"
-    return f"{path} is {'a link' if files.is_link(path) else 'not a regular file'} and was skipped"
+    return f"{path} is {'a symlink' if files.is_link(path) else 'not a regular file'} and was skipped"
 
 
 def walk(top: LocalFolder, found: LocalTree, excludes: Excludes = NOTHING, *, with_links: bool = False) -> None:
@@ -177,7 +177,7 @@ def _list_folder(folder: LocalFolder, found: LocalTree, top: Path, excludes: Exc
         elif fault := name_fault(name):
             found.misnamed[path] = fault
         elif by_name.setdefault(name_key(name), path) is not path:
-            found.misnamed[path] = "is that of another file in a different Unicode form"
+            found.misnamed[path] = "matches another file's name in a different Unicode form"
     return list(by_name.values())
 
 

@@ -29,7 +29,9 @@ class Range:
             length = min(self.last or 0, size)
             return size - length, length
         if self.first >= size:
-            raise InvalidField(field="range", reason=f"begins at byte {self.first}, but the file has only {size}")
+            raise InvalidField(
+                field="range", reason=f"starts at byte {self.first}, but the file is only {size} bytes long"
+            )
         end = size if self.last is None else min(self.last + 1, size)
         return self.first, end - self.first
 
@@ -38,10 +40,10 @@ def read_range(word: str) -> Range:
     """Parse the value of --range. Raises: argparse.ArgumentTypeError."""
     found = FORM.fullmatch(word)
     if found is None:
-        raise argparse.ArgumentTypeError(f"{word} is not a range; write it as 0-99, 100- or -50")
+        raise argparse.ArgumentTypeError(f"{word} isn't a valid range; use a format such as 0-99, 100- or -50")
     first, last, tail = (None if part is None else int(part) for part in found.groups())
     if tail is not None:
         return Range(None, tail)
     if first is not None and last is not None and last < first:
-        raise argparse.ArgumentTypeError(f"{word} ends before it begins")
+        raise argparse.ArgumentTypeError(f"the range {word} ends before it starts")
     return Range(first, last)

@@ -86,7 +86,8 @@ class Reuse:
             if old.key in self._local.files:
                 raise
             way_out = (
-                f"With --delete, {self._drive.display_path(old)} is moved instead of copied, which needs no storage."
+                f"With --delete, {self._drive.display_path(old)} would be moved instead of copied, which uses no extra "
+                "storage."
             )
             raise QuotaExceeded.told(f"{error} {way_out}", error.facts) from error
         return existing_file(self._session, request.target_folder_id, request.new_name) or pb.FileEntry()

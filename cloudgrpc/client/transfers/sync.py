@@ -230,7 +230,7 @@ def left_out_words(way: Up | Down, step: Step) -> str:
     if not step.reason:
         return way.source.left_out_words(step.item)
     path = way.drive.display_path(step.item)
-    return f"{path} {'is kept' if isinstance(way, Up) else 'was skipped'}, because {step.reason}"
+    return f"{path} {'was kept' if isinstance(way, Up) else 'was skipped'} because {step.reason}"
 
 
 def doubts(way: Up | Down, *, is_trusting_times: bool) -> list[Item]:

@@ -49,7 +49,7 @@ class LocalSide:
         if path.is_dir():
             walk(LocalFolder(path, "", None, ""), self._tree, excludes, with_links=with_links)
         elif path.exists() or path.is_symlink():
-            raise UsageWrong(reason=f"{path} is not a folder; sync takes two folders")
+            raise UsageWrong(reason=f"{path} isn't a folder; sync requires two folders")
         # Each folder comes before its contents. The list is empty if the folder does not exist.
         self.items = list(self._items())
         self._sorted = sorted(self.items, key=lambda item: item.key)
@@ -67,7 +67,7 @@ class LocalSide:
         """Return a message that says why an item is not transferred."""
         path = self.path.joinpath(*item.names)
         if fault := self._tree.misnamed.get(path):
-            return f"{path} was skipped, because its name {fault}"
+            return f"{path} was skipped: its name {fault}"
         return left_out_words(path, with_links=self._with_links)
 
     def known_checksum(self, key: Key) -> str:
@@ -117,7 +117,7 @@ class LocalSide:
             state = path.lstat()
             known = self.files[item.key]
             if (state.st_size, state.st_mtime_ns) != (known.size, known.modified_ns):
-                raise LocalFile(path=path, reason="changed during the sync and was left alone")
+                raise LocalFile(path=path, reason="changed during the sync, so it wasn't deleted")
             path.unlink()
         except OSError as error:
             raise local_fault(error, path) from error

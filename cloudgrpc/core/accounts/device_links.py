@@ -62,7 +62,7 @@ class DeviceLinks:
 
     def read_stream(self, token: str, now: int) -> StreamRequest:
         """Do as `read`. Raises: Missing."""
-        return self._read(token, StreamRequest, now, STREAM_US, Missing(what="This address"))
+        return self._read(token, StreamRequest, now, STREAM_US, Missing(what="This URL"))
 
     def read_challenge(self, token: str, account_id: str, now: int) -> Challenge:
         """Do as `read` for a challenge that was given to this account. Raises: PasskeyRefused."""

@@ -67,21 +67,25 @@ class Rule:
 
 # YOUNG leaves far more than the ranks above it, because an abuser fills each quiet day, and the next one may be busy.
 RULES = {
-    Rank.OWN_DEVICE: Rule("codes of paying accounts, on a device that they have used before", 0),
-    Rank.PAYING: Rule("other codes of paying accounts", 5),
-    Rank.MONEY: Rule("receipts, reminders and warnings of paying accounts", 12),
-    Rank.OLD: Rule("codes and warnings of accounts older than 30 days", 24),
+    Rank.OWN_DEVICE: Rule("sign-in codes for paying accounts on a device they've used before", 0),
+    Rank.PAYING: Rule("other sign-in codes for paying accounts", 5),
+    Rank.MONEY: Rule("receipts, reminders and warnings for paying accounts", 12),
+    Rank.OLD: Rule("sign-in codes and warnings for accounts more than 30 days old", 24),
     Rank.FIRST: Rule(
-        "a network's first two codes of the day, after the codes for anybody have stopped",
+        "each network's first two sign-in codes of the day, after codes for anyone else have stopped",
         24,
         Cap(Fraction(1, 12), Fraction(1, 12), counts_lower_ranks=False),
     ),
     Rank.YOUNG: Rule(
-        "codes and warnings of accounts younger than 30 days", 48, Cap(Fraction(1), Fraction(1, 4), rounds_up=True)
+        "sign-in codes and warnings for accounts less than 30 days old",
+        48,
+        Cap(Fraction(1), Fraction(1, 4), rounds_up=True),
     ),
-    Rank.NEWCOMER: Rule("codes for anybody", 50, Cap(Fraction(1))),
-    Rank.NEWS: Rule("shares, arrived files, invitations and announcements", 52, Cap(Fraction(1, 2))),
-    Rank.STRANGER: Rule("shares from unpaid accounts younger than 30 days", 60, Cap(Fraction(1, 8))),
+    Rank.NEWCOMER: Rule("sign-in codes for anyone else", 50, Cap(Fraction(1))),
+    Rank.NEWS: Rule(
+        "invitations, announcements, and notifications about shares and received files", 52, Cap(Fraction(1, 2))
+    ),
+    Rank.STRANGER: Rule("share notifications from free accounts less than 30 days old", 60, Cap(Fraction(1, 8))),
 }
 
 

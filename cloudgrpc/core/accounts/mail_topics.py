@@ -25,9 +25,9 @@ class MailTopic:
 # This prefix must stay empty, because the links in mails of release 0.4.0 have none.
 SHARES = MailTopic(
     key_prefix="",
-    footer=Message("To get no more mails about shares: {link}"),
+    footer=Message("Unsubscribe from emails about shares: {link}"),
 )
 ANNOUNCEMENTS = MailTopic(
     key_prefix="announcements-",
-    footer=Message("To get no more announcements by mail: {link}"),
+    footer=Message("Unsubscribe from announcement emails: {link}"),
 )

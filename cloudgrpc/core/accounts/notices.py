@@ -54,7 +54,7 @@ class Notice(Entry):
 
     @classmethod
     def note_for_translators(cls) -> str:
-        return f"In the mail “{cls.subject}”."
+        return f"In the email “{cls.subject}”."
 
     @classmethod
     def page_for(cls, site: SiteSettings) -> str:
@@ -89,7 +89,7 @@ class Shared(Notice):
     page = "/shared"
     rank = Rank.NEWS
     subject = "Shared with you"
-    closing = "This comes from another user, not from the operator. It opens with your e-mail address."
+    closing = "This was shared by another user, not by the admin. Sign in with your email address to open it."
     owner: str
     name: str
 
@@ -100,8 +100,11 @@ class ShareEnded(Notice):
     words = "{owner}: {name}, until {until_at:day}"
     page = "/shared"
     rank = Rank.NEWS
-    subject = "A share has ended"
-    closing = "Your computers keep their copy until that day, and no longer sync it. Copy out what you want to keep."
+    subject = "An item is no longer shared with you"
+    closing = (
+        "Your computers will keep their copy until that date, but it will no longer sync. Copy anything you want to "
+        "keep to another folder."
+    )
     owner: str
     name: str
     until_at: int
@@ -112,18 +115,18 @@ class Received(Notice):
     words = "{path} ({bytes:size})"
     page = "/shared?by=me"
     rank = Rank.NEWS
-    subject = "Files have arrived"
-    closing = "They came through your public links. You can turn these mails off for each link."
+    subject = "You've received files"
+    closing = "These files were uploaded through your public links. You can turn off these emails for each link."
     path: str
     bytes: int
 
 
 class LinksPaused(Notice):
     code = "links_paused"
-    words = "{bytes:size} sent today; paused until {until_at:minute}"
+    words = "{bytes:size} downloaded today. Paused until {until_at:minute}"
     page = "/shared?by=me"
-    subject = "Your links have used their daily allowance"
-    closing = "Visitors are asked to come back. More storage raises the allowance at once."
+    subject = "Your links have reached their daily limit"
+    closing = "Visitors will be asked to come back later. Adding storage raises the limit immediately."
     bytes: int
     until_at: int
 
@@ -132,8 +135,11 @@ class TakenDown(Notice):
     code = "taken_down"
     words = "{name}: {reason}"
     page = "/shared?by=me"
-    subject = "An operator has taken down one of your links"
-    closing = "You keep all files, but no link can give the blocked ones. If this is a mistake, contact the operator."
+    subject = "An admin took down one of your links"
+    closing = (
+        "You still have all your files, but the blocked ones can't be shared through any link. If you think this is a "
+        "mistake, contact the admin."
+    )
     name: str
     reason: str
 
@@ -143,7 +149,7 @@ class LinksSuspended(Notice):
     words = "{reason}"
     page = "/shared?by=me"
     closing = TakenDown.closing
-    subject = "An operator has suspended your links"
+    subject = "An admin suspended your links"
     reason: str
 
 
@@ -151,8 +157,8 @@ class LinksBack(Notice):
     code = "links_back"
     words = "{name}[{name:unless}All links]"
     page = "/shared?by=me"
-    subject = "An operator has lifted a block on your links"
-    closing = "The addresses stay the same."
+    subject = "An admin removed a block on your links"
+    closing = "The link URLs haven't changed."
     name: str
 
 
@@ -162,8 +168,8 @@ class LinkNeedsCheck(Notice):
     page = "/shared?by=me"
     subject = "One of your links was suspended after a restore"
     closing = (
-        "The drive was restored from a backup, so files that were deleted or moved may be in this link again."
-        " Check its files, and then turn it on again."
+        "The server was restored from a backup, so this link may include files that had been deleted or moved. Check "
+        "the files, then enable the link again."
     )
     name: str
 
@@ -174,10 +180,10 @@ class SharedAgain(Notice):
     code = "shared_again"
     words = "{path}"
     page = "/shared?by=me"
-    subject = "Removed files are back in your shares"
+    subject = "Removed files have reappeared in your shares"
     closing = (
-        "The drive was restored from a backup, so files that were deleted or moved since are back here. The people"
-        " with whom you share can see them. Remove again what they should not have."
+        "The server was restored from a backup, so files that were deleted or moved after that backup have reappeared "
+        "here. The people you share with can see them. Remove anything they shouldn't have access to."
     )
     path: str
 
@@ -188,8 +194,10 @@ class ManyDeleted(Notice):
     words_for_one = "{device}: {count} file or folder ({bytes:size})"
     counted_by = "count"
     follows_account = False
-    subject = "A device deleted many files"
-    closing = "They are in your trash. If you did not want this, open the page and press “Bring them back”."
+    subject = "A device deleted a large number of files"
+    closing = (
+        "The files are in your trash. If you didn't mean to delete them, open the web app and select “Restore them”."
+    )
     device: str
     count: int
     bytes: int
@@ -200,14 +208,12 @@ class NearlyFull(Notice):
     page = "/storage"
     is_costly = True
     words = (
-        "{used_bytes:size} of {quota_bytes:size} used.[ To add: {needed_bytes:size}.]"
-        "[ Trash and older versions: {past_bytes:size}.][ {device} could not save {name}]"
+        "{used_bytes:size} of {quota_bytes:size} used.[ You need {needed_bytes:size} more.][ Trash and previous "
+        "versions: {past_bytes:size}.][ {device} couldn't save {name}]"
     )
     subject = "Your storage is nearly full"
-    closing = "Add storage, so that your files and your next photos are saved."
-    closing_without_shop = (
-        "Delete files that you no longer need and empty the trash, or ask the operator for more storage."
-    )
+    closing = "Add storage to keep saving your files and new photos."
+    closing_without_shop = "Delete files you no longer need and empty the trash, or ask the admin for more storage."
     used_bytes: int
     quota_bytes: int
     needed_bytes: int = 0
@@ -218,13 +224,15 @@ class NearlyFull(Notice):
 
 class NearlyFullOfPast(NearlyFull):
     code = "nearly_full_of_past"
-    closing = "You need not buy anything: open the page and press “Make room automatically”."
-    closing_without_shop = "Open the page and press “Make room automatically”, or ask the operator for more storage."
+    closing = "You don't need to buy more storage. Open the web app and select “Free up space automatically”."
+    closing_without_shop = (
+        "Open the web app and select “Free up space automatically”, or ask the admin for more storage."
+    )
 
 
 class DeviceRefused(NearlyFull):
     code = "device_refused"
-    subject = "Storage full: a device cannot save"
+    subject = "Storage full: a device can't save files"
 
 
 class DeviceRefusedForPast(NearlyFullOfPast):
@@ -236,8 +244,8 @@ class FileRefused(Notice):
     code = "file_refused"
     words = "{device}: {name}"
     page = "/account"
-    subject = "A file was not saved"
-    closing = "Its name or its folder was not accepted. Rename or move it on the device."
+    subject = "A file couldn't be saved"
+    closing = "The file's name or folder isn't allowed. Rename or move the file on your device."
     device: str
     name: str
 
@@ -247,8 +255,11 @@ class DeviceAdded(Notice):
     words = "{device}, {added_at:minute}"
     page = "/account"
     follows_account = False
-    subject = "A new device can use your files"
-    closing = "If it is not yours, sign it out under Account, and end its links with it. Then check your other links."
+    subject = "A new device has access to your files"
+    closing = (
+        "If this isn't your device, go to Account, sign it out and disable the links it created. Then check your other "
+        "links."
+    )
     device: str
     added_at: int
 
@@ -258,8 +269,11 @@ class SignInLinkMade(Notice):
     words = "{at:minute}"
     page = "/account"
     follows_account = False
-    subject = "An operator has made a sign-in link for your account"
-    closing = "If you did not ask for it, sign out all other devices under Account. That also ends the link."
+    subject = "An admin created a sign-in link for your account"
+    closing = (
+        "If you didn't request this link, go to Account and sign out all other devices. This will also disable the "
+        "link."
+    )
     at: int
 
 
@@ -268,8 +282,8 @@ class SignInLinkUsed(Notice):
     words = "{at:minute}"
     page = "/account"
     follows_account = False
-    subject = "An operator's sign-in link for your account was used"
-    closing = "If that was not you, sign out all other devices under Account, and ask the operator."
+    subject = "A sign-in link created by an admin was used to access your account"
+    closing = "If this wasn't you, go to Account and sign out all other devices, then contact the admin."
     at: int
 
 
@@ -286,10 +300,10 @@ class DevicePaired(Notice):
 class FilesExported(Notice):
     code = "files_exported"
     words = "Since {at:day}"
-    subject = "The operator keeps a copy of your files"
+    subject = "The admin is keeping a copy of your files"
     closing = (
-        "The copy is outside the drive and is not encrypted. It may be updated regularly, and files that you "
-        "delete can remain in it. Ask the operator how it is kept."
+        "This copy is stored outside the service and isn't encrypted. It may be updated regularly, and files you "
+        "delete may remain in it. Ask the admin how it's stored."
     )
     at: int
 
@@ -299,8 +313,8 @@ class PasskeyAdded(Notice):
     words = "{added_at:minute}"
     page = "/account"
     follows_account = False
-    subject = "A fingerprint or screen lock can now open your account"
-    closing = "If you did not add it, remove it under Account, and sign out the devices that you do not know."
+    subject = "A passkey (fingerprint or screen lock) was added to your account"
+    closing = "If you didn't add this passkey, go to Account, remove it and sign out any devices you don't recognise."
     added_at: int
 
 
@@ -309,7 +323,9 @@ class PhoneSilent(Notice):
     words = "{device}: last photo on {last_at:day}"
     page = "/account"
     subject = "Your phone has stopped backing up"
-    closing = "If you have taken photos since, open the Nextcloud app on the phone and check that Auto upload is on."
+    closing = (
+        "If you've taken photos since then, open the Nextcloud app on your phone and check that Auto upload is on."
+    )
     device: str
     last_at: int
 
@@ -321,8 +337,8 @@ class BackupCheckDue(Notice):
     rank = Rank.NEWS
     subject = "Check that all your photos are backed up"
     closing = (
-        "The Nextcloud app can skip photos that you take away from home. On that phone, open the page and choose "
-        "“Back up this phone”. It sends only the missing photos."
+        "The Nextcloud app can miss photos taken while you're away from home. Open the web app on that phone and "
+        "select “Back up this phone”. Only the missing photos will be uploaded."
     )
     device: str
 
@@ -333,10 +349,10 @@ class ManyOverwritten(Notice):
     words_for_one = "{device}: {count} file"
     counted_by = "count"
     follows_account = False
-    subject = "A device overwrote many files"
+    subject = "A device overwrote a large number of files"
     closing = (
-        "If you did not want this, disconnect the device, open the page and press “Rewind”. "
-        "The earlier versions are protected for 7 days."
+        "If you didn't expect this, disconnect the device, then open the web app and select “Rewind”. The previous "
+        "versions are protected for 7 days."
     )
     device: str
     count: int
@@ -346,10 +362,10 @@ class RewoundByDevice(Notice):
     code = "rewound_by_device"
     words = "{device}: {path} was rewound to {moment:minute}"
     follows_account = False
-    subject = "A device rewound your files"
+    subject = "A device used Rewind on your files"
     closing = (
-        "If you did not want this, disconnect the device, open the trash in the page, press “Rewind” and then "
-        "“Undo the last rewind”. What it replaced is protected for 7 days."
+        "If you didn't expect this, disconnect the device. Then open the trash in the web app and select “Rewind”, "
+        "followed by “Undo last rewind”. Anything the rewind replaced is protected for 7 days."
     )
     device: str
     path: str
@@ -361,14 +377,13 @@ class Receipt(Notice):
     page = "/storage"
     give_up_days = 30
     words = (
-        "[No. {number}][{number:unless}Test] · {paid_at:minute} · {tier_name}, {bytes:size}"
-        " · [from {from_at:minute} to {until_at:minute}][{until_at:unless}for ever]"
-        " · {amount_xaf:number}\u00a0{currency:currency}[ · {seller}]"
+        "[No. {number}][{number:unless}Test] · {paid_at:minute} · {tier_name}, {bytes:size} · [from {from_at:minute} "
+        "to {until_at:minute}][{until_at:unless}forever] · {amount_xaf:number}\xa0{currency:currency}[ · {seller}]"
     )
     # The whole receipt is one tap further, on the page of the storage.
     summary = (
-        "[{number:unless}Test: ]{amount_xaf:number}\u00a0{currency:currency} for {bytes:size},"
-        " [until {until_at:day}][{until_at:unless}for ever]"
+        "[{number:unless}Test: ]{amount_xaf:number}\xa0{currency:currency} for {bytes:size}, [until "
+        "{until_at:day}][{until_at:unless}forever]"
     )
     subject = "Your receipt"
     closing = "Thank you."
@@ -390,11 +405,11 @@ class GiftReceipt(Notice):
     page = "/storage"
     give_up_days = 30
     words = (
-        "[No. {number}][{number:unless}Test] · {paid_at:minute} · gift voucher: {tier_name}, {bytes:size}"
-        " · [{days} days][{days:unless}for ever] · {amount:number}\u00a0{currency:currency}[ · {seller}]"
+        "[No. {number}][{number:unless}Test] · {paid_at:minute} · gift voucher: {tier_name}, {bytes:size} · [{days} "
+        "days][{days:unless}forever] · {amount:number}\xa0{currency:currency}[ · {seller}]"
     )
-    subject = "Your receipt: the gift is ready to send"
-    closing = "Thank you. To send the gift, open it under Storage."
+    subject = "Your receipt: your gift is ready to send"
+    closing = "Thank you. To send your gift, go to Storage and open it."
     number: int
     paid_at: int
     tier_name: str
@@ -409,8 +424,8 @@ class GiftRefunded(Notice):
     code = "gift_refunded"
     words = "{tier_name}, {bytes:size}"
     page = "/storage"
-    subject = "A gift of storage was taken back"
-    closing = "Its buyer got the money back. None of your files was deleted."
+    subject = "Your gifted storage was removed"
+    closing = "The person who bought the gift received a refund. None of your files were deleted."
     tier_name: str
     bytes: int
 
@@ -427,8 +442,8 @@ class Ordered(Notice):
     )
     subject = "Your order"
     closing = (
-        "If you have not paid yet, open your order, check the number, and send exactly this amount. "
-        "Then enter the transaction ID there. Do not pay twice."
+        "If you haven't paid yet, open your order, check the payment number and send this exact amount. Then enter the "
+        "transaction ID in your order. Don't pay twice."
     )
     bytes: int
     amount: int
@@ -446,13 +461,14 @@ class ClaimRefused(Notice):
     page = "/storage"
     give_up_days = 30
     words = (
-        "Transaction[ {transaction_id}][{is_missing:if}: not in the operator's statement]"
-        "[{is_used:if}: counted for another purchase]"
-        "[: {returned_amount:number}\u00a0{currency:currency} arrived, and will be sent back][ ({reason})]"
+        "Transaction[ {transaction_id}][{is_missing:if}: not found on the admin's statement][{is_used:if}: already "
+        "used for another purchase][: {returned_amount:number}\xa0{currency:currency} was received and will be "
+        "refunded][ ({reason})]"
     )
-    subject = "Your payment was not confirmed"
+    subject = "Your payment wasn't confirmed"
     closing = (
-        "No storage was added. If you mistyped the ID, open the payment and correct it. If not, contact the operator."
+        "No storage was added. If you mistyped the transaction ID, open the payment and correct it. Otherwise, contact "
+        "the admin."
     )
     transaction_id: str
     is_missing: bool
@@ -468,10 +484,11 @@ class PlanEnding(Notice):
     page = "/buy?renew=1"
     is_costly = True
     give_up_days = 7
-    subject = "Your storage ends soon"
-    closing = "Renew it now, and the time is added to the end."
+    subject = "Your storage plan expires soon"
+    closing = "Renew now and the new period will start when your current one ends."
     closing_without_shop = (
-        "Your files stay. If they no longer fit, you cannot add any until the operator gives you more storage."
+        "You'll keep your files. If they exceed your storage limit, you won't be able to add more until the admin "
+        "increases it."
     )
     page_without_shop = "/storage"
     bytes: int
@@ -480,23 +497,29 @@ class PlanEnding(Notice):
 
 class PlanEnded(PlanEnding):
     code = "plan_ended"
-    words = "{bytes:size} ended on {until_at:minute}"
-    subject = "Your storage has run out"
-    closing = "Your files are still there. If they no longer fit, you can read and delete them, but not add any."
+    words = "Your {bytes:size} plan expired on {until_at:minute}"
+    subject = "Your storage plan has expired"
+    closing = (
+        "You still have all your files. If they exceed your storage limit, you can view and delete them, but you can't "
+        "add new ones."
+    )
 
 
 class OverQuota(Notice):
     code = "over_quota"
     page = "/storage"
     is_costly = True
-    words = "{bytes:size} will be deleted from {due_at:day}.[ To add: {needed_bytes:size}.]"
-    subject = "Files will be deleted"
+    words = "{bytes:size} will be deleted on or after {due_at:day}.[ You need {needed_bytes:size} more storage.]"
+    subject = "Some of your files will be deleted"
     closing = (
-        "You keep this much more than your storage holds. From that day, the excess is deleted for good: the "
-        "trash first, then your newest files. Buy storage, or download and delete files."
+        "You're over your storage limit by this amount. Starting on that date, the excess will be permanently deleted: "
+        "first the trash, then your newest files. To avoid this, buy more storage, or download some files and then "
+        "delete them."
     )
     # Such a drive deletes nothing, so this warning dates from the time when it sold.
-    closing_without_shop = "This warning no longer applies, and your files stay. Ask the operator for more storage."
+    closing_without_shop = (
+        "This warning no longer applies, and your files won't be deleted. Ask the admin for more storage."
+    )
     bytes: int
     due_at: int
     needed_bytes: int = 0
@@ -506,7 +529,7 @@ class Idle(Notice):
     code = "idle"
     words = "On {due_at:day}"
     subject = "Your empty account will be closed"
-    closing = "Sign in before that day to keep it."
+    closing = "To keep your account, sign in before that date."
     due_at: int
 
 
@@ -515,7 +538,7 @@ class Invited(Notice):
     words = "{title}"
     follows_account = False
     subject = "Your invitation"
-    closing = "You are invited to keep your files on this drive. Create your account with this e-mail address."
+    closing = "You've been invited to store your files with us. Use this email address to create your account."
     title: str
 
 
@@ -525,7 +548,7 @@ class Created(Notice):
     follows_account = False
     rank = Rank.NEWS
     subject = "Your account is ready"
-    closing = "Sign in with this e-mail address."
+    closing = "Sign in with this email address."
     email: str
 
 
@@ -533,8 +556,8 @@ class Moved(Notice):
     code = "moved"
     words = "{before} -> {email}"
     follows_account = False
-    subject = "Your account has a new address"
-    closing = "Sign in with the new address. If you did not ask for this, tell the operator at once."
+    subject = "Your account's email address was changed"
+    closing = "Use the new email address to sign in. If you didn't request this change, contact the admin immediately."
     before: str
     email: str
 
@@ -543,8 +566,8 @@ class Removed(Notice):
     code = "removed"
     words = "{email}"
     follows_account = False
-    subject = "Your account was removed"
-    closing = "An operator deleted the account and its files."
+    subject = "Your account was deleted"
+    closing = "An admin deleted your account and its files."
     email: str
 
 
@@ -554,8 +577,8 @@ class Alerted(Notice):
     code = "alerted"
     words = "{text}"
     page = "/notices"
-    subject = "An alert about the drive that you run"
-    closing = "Your console, at /admin, shows the present state and what to do."
+    subject = "An alert about your server"
+    closing = "Open the admin console at /admin to see the current status and what to do next."
     text: str
     # This is `alerts.Changes` as JSON, from which the list words the summary. Releases up to 0.5.0 stored none.
     changes: str = ""
@@ -569,8 +592,8 @@ class Announced(Notice):
     # This notice waits long, because the mail budget may need weeks to reach all customers.
     rank = Rank.NEWS
     give_up_days = 60
-    subject = "A message from the operator"
-    closing = "This comes from the operator of your drive."
+    subject = "A message from the admin"
+    closing = "This message is from the admin of your storage service."
     text_en: str
     text_fr: str
     # These are the texts in further languages, by their codes.

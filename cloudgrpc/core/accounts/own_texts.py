@@ -30,4 +30,6 @@ def check_languages(field: str, codes: Iterable[str], allowed: list[str]) -> Non
     """Check the keys of a map of texts, because nobody could read one in another language. Raises: InvalidField."""
     if not set(codes) <= set(allowed):
         listed = ", ".join(allowed) or "there are none"
-        raise InvalidField(field=field, reason=f"may only name the drive's languages that have no field ({listed})")
+        raise InvalidField(
+            field=field, reason=f"can only include this server's languages that don't have their own field ({listed})"
+        )

@@ -46,11 +46,11 @@ LOGO_PATH = "/logo"
 LOGO_BYTES = 128 << 10
 MAX_TIERS = 50
 TIER_RULES = {
-    "tier_id": "must be 1 to 32 small letters, digits, - or _",
+    "tier_id": "must be 1 to 32 lowercase letters, digits, hyphens or underscores",
     "name": "must be 1 to 40 characters",
-    "storage_mb": "must be 1 to 1,000,000,000",
-    "price_xaf": "must be 1 to 100,000,000",
-    "days": "must be 0 to 3,660",
+    "storage_mb": "must be between 1 and 1,000,000,000",
+    "price_xaf": "must be between 1 and 100,000,000",
+    "days": "must be between 0 and 3,660",
     "description": "must be at most 200 characters",
 }
 # A price list for photos, in XAF. It is an example: an operator's prices follow from what disks and lines cost.
@@ -169,7 +169,7 @@ class SiteSettings(Site, frozen=True):
     def check(self) -> None:
         """Apply the rules that hold for the configuration. Raises: InvalidField."""
         if len(self.tiers) > MAX_TIERS:
-            raise InvalidField(field="tiers", reason=f"must not be more than {MAX_TIERS}")
+            raise InvalidField(field="tiers", reason=f"must have at most {MAX_TIERS} entries")
         for code, text in self.own_terms.items():
             check_text(f"terms_{code}", text, TERMS_LETTERS)
         for code, text in self.text_translations.items():

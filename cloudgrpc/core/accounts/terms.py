@@ -25,39 +25,40 @@ VERSION_DIGITS = 12
 # These templates have the syntax of `catalogue.Entry`. Read `earlier_terms` before you change their English or
 # French.
 PARAGRAPHS = (
-    Message("This text is a template. A lawyer must read it before anybody relies on it."),
+    Message("This text is a template. It must be reviewed by a lawyer before anyone relies on it."),
     Message(
         "Terms\n"
-        "{title} stores your files. It is run by {seller}.[ Write to us at {contact}.][ See also {url}.] Your files"
-        " remain yours. Store and share nothing that is illegal or deceives others, or we may end your links or "
-        "disable your account.[{sells:if} Prices and durations are shown before you pay.] The service can fail, so "
-        "keep a copy of what you cannot lose."
+        "{title} is a file storage service run by {seller}.[ You can contact us at {contact}.][ See also {url}.] Your "
+        "files remain yours. Don't store or share anything illegal or deceptive. If you do, we may disable your links "
+        "or your account.[{sells:if} Prices and durations are shown before you pay.] The service can fail, so keep "
+        "your own copy of anything you can't afford to lose."
     ),
     Message(
         "Your data\n"
-        "We keep your name, e-mail address, files[{sells:if}, shares and payments][{sells:unless} and shares], and "
-        "the IP addresses and devices that use your account, to provide[{sells:if}, bill] and protect the "
-        "service.[{is_encrypted:if} Files are encrypted on our disks.] We are technically able to read your files."
+        "We store your name, email address, files[{sells:if}, shares and payments][{sells:unless} and shares], as "
+        "well as the IP addresses and devices that access your account. We use this data to provide[{sells:if}, bill "
+        "for] and protect the service.[{is_encrypted:if} Files are encrypted on our disks.] We are technically able "
+        "to read your files."
     ),
     Message(
-        "Where\n"
-        "Countries of our servers: {countries}.[ Outside services get the data that they need, possibly abroad: "
-        "{services}.]"
+        "Where we store your data\n"
+        "Our servers are located in: {countries}.[ These third-party services receive the data they need and may be "
+        "in other countries: {services}.]"
     ),
     Message(
-        "How long\n"
-        "The trash is emptied after {trash_days} days, a closed account after {closed_days} days, and the history "
-        "after {event_days} days. Deleted data stays on our disks and in automatic backups for about {backup_days} "
-        "more days.[{sells:if} Records of payments stay.][ After {excess_days} days over your quota we warn you, "
-        "and then delete the excess.][{sells:if} After {idle_days} days without use we warn the owner of an empty "
-        "free account, and then remove it.][{sells:unless} After {idle_days} days without use we warn the owner of "
-        "an empty account, and then remove it.]"
+        "How long we keep your data\n"
+        "We delete items in the trash after {trash_days} days, closed accounts after {closed_days} days, and activity "
+        "history after {event_days} days. Deleted data remains on our disks and in automatic backups for about "
+        "{backup_days} more days.[{sells:if} We keep payment records.][ If you're over your storage limit for "
+        "{excess_days} days, we'll warn you and then delete the excess.][{sells:if} If an empty free account isn't "
+        "used for {idle_days} days, we'll warn its owner and then delete it.][{sells:unless} If an empty account "
+        "isn't used for {idle_days} days, we'll warn its owner and then delete it.]"
     ),
     Message(
         "Your rights\n"
-        'Under "Account" you can download and correct your data, and withdraw your consent by closing the account. '
-        "You may complain to the data protection authority. We tell you of a breach, and ask again if this text "
-        "changes."
+        'In "Account", you can download and correct your data, or withdraw your consent by closing your account. '
+        "You have the right to complain to the data protection authority. We'll notify you of any data breach, and "
+        "we'll ask for your consent again if this text changes."
     ),
 )
 

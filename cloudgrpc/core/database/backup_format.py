@@ -112,7 +112,7 @@ class Seal:
     def check(self) -> None:
         """Check the digest after the last piece of the file. Raises: BackupUnreadable."""
         if self._digest.digest() != self._last:
-            raise BackupUnreadable(reason="it is truncated or damaged, or is not a backup")
+            raise BackupUnreadable(reason="it's truncated, damaged or not a backup")
 
 
 def write(parts: Iterable[Header | TableRows]) -> Iterator[bytes]:
@@ -162,9 +162,9 @@ class _Reader:
 
     def rows(self, rows: list[list[Any]]) -> TableRows:
         if self._heading is None or self._stated is not None:
-            raise BackupUnreadable(reason="it has rows that belong to no table")
+            raise BackupUnreadable(reason="it contains rows that don't belong to any table")
         if any(len(row) != len(self._heading.columns) for row in rows):
-            raise BackupUnreadable(reason=f"a row of {self._heading.table} does not have the columns of its table")
+            raise BackupUnreadable(reason=f"a row in {self._heading.table} doesn't match the table's columns")
         self._counts[self._heading.table] += len(rows)
         return TableRows(self._heading, rows)
 
@@ -178,7 +178,7 @@ class _Reader:
             self._header = _header(line)
             return self._header
         if self._stated is not None:
-            raise BackupUnreadable(reason="it contains data after its end")
+            raise BackupUnreadable(reason="it contains unexpected data after the end of the backup")
         if "rows" in line:
             self._stated = _as(line, Counts)
             return None
@@ -190,15 +190,15 @@ class _Reader:
 
     def end(self) -> None:
         if self._stated is None or self._stated.rows != self._counts:
-            raise BackupUnreadable(reason="it does not contain as many rows as it states")
+            raise BackupUnreadable(reason="the number of rows doesn't match the count recorded in the backup")
 
 
 def _header(line: dict[str, Any]) -> Header:
     if "cloudgrpc_backup" not in line:
-        raise BackupUnreadable(reason="it is not a backup of CloudGrpc's metadata")
+        raise BackupUnreadable(reason="it isn't a CloudGrpc metadata backup")
     if line["cloudgrpc_backup"] != FORMAT:
         raise BackupUnreadable(
-            reason="it has an unknown format; use the version of CloudGrpc that created it, or a newer one"
+            reason="its format isn't recognised; use the version of CloudGrpc that created it, or a newer one"
         )
     return _as(line, Header)
 
@@ -207,7 +207,7 @@ def _as(line: dict[str, Any], kind: type[T]) -> T:
     try:
         return msgspec.convert(line, kind)
     except msgspec.ValidationError as error:
-        raise BackupUnreadable(reason=f"one of its lines is invalid: {error}") from error
+        raise BackupUnreadable(reason=f"it contains an invalid line: {error}") from error
 
 
 def _lines(pieces: Iterable[bytes]) -> Iterator[list[Any]]:
@@ -224,19 +224,19 @@ def _lines(pieces: Iterable[bytes]) -> Iterator[list[Any]]:
             try:
                 data = decompressor.decompress(left, PIECE_BYTES)
             except zlib.error as error:
-                raise BackupUnreadable(reason=f"it cannot be decompressed: {error}") from error
+                raise BackupUnreadable(reason=f"it can't be decompressed: {error}") from error
             left = decompressor.unconsumed_tail
             complete, _, rest = (rest + data).rpartition(b"\n")
             if len(rest) > LONGEST_LINE:
-                raise BackupUnreadable(reason="one of its lines has no end")
+                raise BackupUnreadable(reason="it contains a line that is too long")
             yield _decoded(complete)
     if rest or not decompressor.eof:
-        raise BackupUnreadable(reason="it ends too early")
+        raise BackupUnreadable(reason="it ends unexpectedly")
 
 
 def _decoded(data: bytes) -> list[Any]:
     try:
         lines: list[Any] = _DECODER.decode_lines(data)
     except msgspec.DecodeError as error:
-        raise BackupUnreadable(reason=f"one of its lines cannot be read: {error}") from error
+        raise BackupUnreadable(reason=f"it contains an unreadable line: {error}") from error
     return lines

@@ -37,23 +37,23 @@ def parse(url: str, flag: str = "--to") -> DatabaseAddress:
     except ValueError as error:
         raise _wrong(flag, str(error)) from error
     if parts.scheme not in SCHEMES:
-        raise _wrong(flag, Message("must begin with postgresql://, as in postgresql://USER@HOST:PORT/NAME"))
+        raise _wrong(flag, Message("must start with postgresql://, as in postgresql://USER@HOST:PORT/NAME"))
     more = dict(parse_qsl(parts.query, keep_blank_values=True))
     if unknown := sorted(set(more) - {"host", "port", "sslmode"}):
         # The gateway will connect with its own settings file, which has no fields for other options.
         raise _wrong(
-            flag, f"{unknown[0]} is not supported; set other libpq options in the environment, such as PGSSLCERT"
+            flag, f"{unknown[0]} isn't supported; set other libpq options with environment variables, such as PGSSLCERT"
         )
     if "sslmode" in more and more["sslmode"] not in SSLMODES:
         raise _wrong(flag, f"sslmode must be one of {', '.join(SSLMODES)}")
     if parts.fragment:
-        raise _wrong(flag, "contains #, which must be written as %23")
+        raise _wrong(flag, "contains #, which must be encoded as %23")
     host = more.get("host") or parts.hostname or ""
     name = unquote(parts.path.removeprefix("/"))
     if not host:
-        raise _wrong(flag, "names no host; for a Unix socket add ?host=/its/folder")
+        raise _wrong(flag, "is missing a host; for a Unix socket, add ?host=/its/folder")
     if not name or "/" in name:
-        raise _wrong(flag, "must end with the database's name, as in postgresql://USER@HOST:PORT/NAME")
+        raise _wrong(flag, "must end with the database name, as in postgresql://USER@HOST:PORT/NAME")
     if "port" in more and not (more["port"].isascii() and more["port"].isdigit() and 0 < int(more["port"]) < 1 << 16):
         raise _wrong(flag, "has an invalid port")
     port = int(more["port"]) if "port" in more else port

@@ -57,7 +57,9 @@ def secret_lines(text: str, source: object) -> Lines:
     """
     lines = lines_of(text)
     if not lines or min(map(len, lines)) < SHORTEST:
-        raise SettingsWrong(faults=f"{source}: is damaged: each line needs at least {SHORTEST} characters")
+        raise SettingsWrong(
+            faults=f"{source}: the contents are damaged; each line must be at least {SHORTEST} characters"
+        )
     return lines
 
 
@@ -65,7 +67,7 @@ def master_keys(text: str, source: object) -> MasterKeys:
     """Return the master keys in a file's `text`. Raises: SettingsWrong, whose text never contains a key."""
     lines = lines_of(text)
     if not lines:
-        raise SettingsWrong(faults=f"{source}: is damaged: it contains no master key")
+        raise SettingsWrong(faults=f"{source}: the contents are damaged; no master key was found")
     keys = [master_key(line, source) for line in lines]
     return MasterKeys({fingerprint(key): key for key in keys}, fingerprint(keys[0]))
 
@@ -77,7 +79,9 @@ def master_key(line: str, source: object) -> bytes:
     except (binascii.Error, ValueError):
         key = b""
     if len(key) != MASTER_BYTES:
-        raise SettingsWrong(faults=f"{source}: is damaged: a master key must be {MASTER_BYTES} bytes in base64")
+        raise SettingsWrong(
+            faults=f"{source}: the contents are damaged; a master key must be {MASTER_BYTES} bytes, encoded in base64"
+        )
     return key
 
 
@@ -107,5 +111,5 @@ def made_first(lines: Lines, index: int) -> Lines:
 def without(lines: Lines, index: int, prints: Sequence[str]) -> Lines:
     """Return the lines without the one at `index`. Raises: SecretInUse for the first line, which is in use."""
     if index == 0:
-        raise SecretInUse(fingerprint=prints[index], reason="it is in use")
+        raise SecretInUse(fingerprint=prints[index], reason="it's currently in use")
     return (*lines[:index], *lines[index + 1 :])

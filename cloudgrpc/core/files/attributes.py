@@ -41,7 +41,7 @@ class Attributes:
     def check(self) -> Attributes:
         """Return the attributes if they are valid. Raises: InvalidField."""
         if self.mode is not None and self.mode & ~MODE_BITS:
-            raise InvalidField(field="mode", reason=f"must be 0 to {MODE_BITS:o} in octal")
+            raise InvalidField(field="mode", reason=f"must be between 0 and {MODE_BITS:o} in octal")
         if reason := link_fault(self.link_target):
             raise InvalidField(field="link_target", reason=reason)
         return self
@@ -50,7 +50,7 @@ class Attributes:
         """Check that the content of a link is its target. `digest`: None if not known yet. Raises: InvalidField."""
         target = self.link_target.encode()
         if target and (size_bytes != len(target) or digest not in {None, f"blake3:{blake3(target).hexdigest()}"}):
-            raise InvalidField(field="link_target", reason="must also be the content of the file")
+            raise InvalidField(field="link_target", reason="must match the file's contents")
 
     def over(self, earlier: Attributes) -> Attributes:
         """Return `earlier` with this time and mode, where they are given."""

@@ -21,8 +21,8 @@ SENTENCES = {
     "changed": "{path} was changed",
     "renamed": "{before} was renamed to {path}",
     "moved": "{before} was moved to {path}",
-    "moved_in": "{path} was moved in from another folder",
-    "moved_out": "{path} was moved out to another folder",
+    "moved_in": "{path} was moved here from another folder",
+    "moved_out": "{path} was moved to another folder",
     "deleted": "{path} was deleted",
     "restored": "{path} was restored from the trash",
 }

@@ -17,8 +17,8 @@ ACCESS = {
     "read": "download",
     "upload": "download and upload",
     "drop": "upload only",
-    "join_read": "join to read",
-    "join_write": "join to read and write",
+    "join_read": "join to view",
+    "join_write": "join to view and edit",
 }
 LABEL_LETTERS = 200
 SENDER_BYTES = 80
@@ -58,12 +58,12 @@ class LinkTerms:
         if self.access not in ACCESS:
             raise InvalidField(field="access", reason="must be read, upload, drop, join_read or join_write")
         if self.is_invitation and not is_folder:
-            raise InvalidField(field="access", reason="only a folder can be joined")
+            raise InvalidField(field="access", reason="invitation links are only available for folders")
         if self.is_invitation and (self.password_hash or self.max_downloads or self.hide_position):
-            reason = "an invitation link has no password, no limit on downloads and hides no position"
+            reason = "an invitation link can't have a password, limit downloads or hide locations"
             raise InvalidField(field="access", reason=reason)
         if self.may_upload and not (is_folder or is_album):
-            raise InvalidField(field="access", reason="only a link to a folder or an album can receive files")
+            raise InvalidField(field="access", reason="only links to folders or albums can accept uploads")
         if len(self.label) > LABEL_LETTERS or any(unicodedata.category(letter) == "Cc" for letter in self.label):
             raise InvalidField(field="label", reason=faults.NotOneLine(maximum=LABEL_LETTERS))
         if self.max_downloads < 0:

@@ -110,7 +110,7 @@ def _fault(name: str) -> faults.FieldFault | None:
         return TOO_LONG
     # "Cs" are surrogates, which stand for bytes that were not valid UTF-8.
     if not name.isprintable() and "Cs" in map(unicodedata.category, name):
-        return faults.NameUnusable(rule="is not UTF-8")
+        return faults.NameUnusable(rule="isn't valid UTF-8")
     if _CONTROL.search(name):
         return faults.NameUnusable(rule="must not contain control characters")
     # The composed form must not be too long either, because the database stores it as well.

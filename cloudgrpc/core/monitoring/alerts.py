@@ -114,15 +114,15 @@ class Changes(Struct, frozen=True):
         if self.has_news:
             headline = new[0].message
         elif over:
-            headline = locale.tr("Over: {problem}", problem=over[0].message)
+            headline = locale.tr("Resolved: {problem}", problem=over[0].message)
         else:
             headline = locale.tr("Reminder: {problem}", problem=still_open[0].message)
         subject = _first_sentence(headline)[:SUBJECT_LETTERS]
 
         parts = [
             _part(locale.tr("New:"), new, locale),
-            _part(locale.tr("Over:"), over, locale),
-            _part(locale.tr("Still open:"), still_open, locale),
+            _part(locale.tr("Resolved:"), over, locale),
+            _part(locale.tr("Still unresolved:"), still_open, locale),
         ]
         text = "\n\n".join(part for part in parts if part)
         return Message(subject, text, summary=_summary(lasting, over, locale), content=self)
@@ -136,8 +136,8 @@ class Report:
     problems: list[Alert]
 
     def message(self, locale: Locale) -> Message:
-        problems = _part(locale.tr("Open:"), [alert.translated(locale) for alert in self.problems], locale)
-        lines = [*map(locale.say, self.figures), "", problems or locale.tr("Nothing needs you.")]
+        problems = _part(locale.tr("Unresolved:"), [alert.translated(locale) for alert in self.problems], locale)
+        lines = [*map(locale.say, self.figures), "", problems or locale.tr("Nothing needs your attention.")]
         return Message(locale.tr("Weekly report"), "\n".join(lines), content=self)
 
 
@@ -214,7 +214,7 @@ def due(state: AlertState, now: int, delay_us: int) -> tuple[Message, AlertState
 def _summary(lasting: list[Alert], over: list[Alert], locale: Locale) -> str:
     """Return the gravest problem with its advice, and then the headlines of a few others, the new ones first."""
     gravest = [f"{alert.message} {alert.advice}".rstrip() for alert in lasting[:1]]
-    ended = [locale.tr("Over: {problem}", problem=f"{_first_sentence(alert.message)}.") for alert in over]
+    ended = [locale.tr("Resolved: {problem}", problem=f"{_first_sentence(alert.message)}.") for alert in over]
     others = sorted(lasting[1:], key=lambda alert: alert.is_told)
     further = [locale.tr("Also: {problem}", problem=f"{_first_sentence(alert.message)}.") for alert in others]
     # The advice may end with a command, which must not run into the next sentence.

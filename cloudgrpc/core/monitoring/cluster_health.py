@@ -35,9 +35,13 @@ class Risk(StrEnum):
 
 RISK_WORDS: dict[str, str] = {
     Risk.DISK: Message(
-        "Each file is on one disk only, and is lost if that disk dies. A box at another home adds a copy."
+        "Each file is stored on only one disk and will be lost if that disk fails. Add a remote node in another home "
+        "to keep an extra copy."
     ),
-    Risk.MACHINE: Message("The files survive a dead disk, but no fire or theft. A box at another home protects them."),
+    Risk.MACHINE: Message(
+        "Your files will survive a disk failure, but not fire or theft. Add a remote node in another home to protect "
+        "them."
+    ),
 }
 
 

@@ -63,18 +63,18 @@ class Diagnosis(Concern):
 
 class DataLost(Concern):
     code = "lost"
-    words = "Data is lost: {count} chunks without any good copy."
-    words_for_one = "Data is lost: {count} chunk without any good copy."
+    words = "Data has been lost: {count} chunks have no good copies left."
+    words_for_one = "Data has been lost: {count} chunk has no good copies left."
     counted_by = "count"
     gravity = "critical"
-    hint = "List the files with: cloudgrpc admin check"
+    hint = "To list the affected files, run: cloudgrpc admin check"
     count: int
 
 
 class Unreadable(Concern):
     code = "unreadable"
-    words = "Some files cannot be read: {count} chunks with all copies on offline nodes."
-    words_for_one = "Some files cannot be read: {count} chunk with all copies on offline nodes."
+    words = "Some files can't be read: all copies of {count} chunks are on offline nodes."
+    words_for_one = "Some files can't be read: all copies of {count} chunk are on offline nodes."
     counted_by = "count"
     gravity = "critical"
     count: int
@@ -82,9 +82,9 @@ class Unreadable(Concern):
 
 class NoWrites(Concern):
     code = "no_writes"
-    words = "Nothing can be stored: only {takers} of the {quorum} required nodes accept new chunks."
+    words = "Nothing can be stored: only {takers} of the {quorum} required nodes can accept new chunks."
     gravity = "critical"
-    extra_hint = "Bring the nodes back, or add one."
+    extra_hint = "Bring the nodes back online, or add a node."
     takers: int
     quorum: int
 
@@ -98,15 +98,18 @@ class DatabaseEmpty(Concern):
 
 class Restored(Concern):
     code = "restored"
-    words = "Restored from a backup on {restored_at:minute}, read-only."
-    hint = "Open it with: cloudgrpc admin reconcile"
+    words = "The server was restored from a backup on {restored_at:minute} and is read-only."
+    hint = "To allow changes again, run: cloudgrpc admin reconcile"
     restored_at: int
 
 
 class DatabaseBehind(Concern):
     code = "database_behind"
-    words = "The server is read-only, because the nodes have changes up to {newer_at:minute} that its database lacks."
-    hint = "Return to the state on the nodes, or continue without those changes: cloudgrpc admin reconcile"
+    words = (
+        "The server is read-only because its database is missing changes that are on the nodes, up to "
+        "{newer_at:minute}."
+    )
+    hint = "To restore the state saved on the nodes, or continue without those changes, run: cloudgrpc admin reconcile"
     gravity = "critical"
     newer_at: int
 
@@ -114,8 +117,8 @@ class DatabaseBehind(Concern):
 class TimelineAbandoned(Concern):
     code = "timeline_abandoned"
     words = (
-        "Changes up to {made_at:minute} are missing from the database, except for payments and revocations."
-        " They will be deleted from the nodes on {expires_at:minute}."
+        "Changes up to {made_at:minute} are missing from the database, except for payments and revocations. The "
+        "missing changes will be deleted from the nodes on {expires_at:minute}."
     )
     hint = "[Until then, you can restore them from the restore point {name}. ]See: cloudgrpc admin backups"
     made_at: int
@@ -126,10 +129,10 @@ class TimelineAbandoned(Concern):
 class TimelineUnreadable(Concern):
     code = "timeline_abandoned.unreadable"
     words = (
-        "Changes up to {made_at:minute} are missing from the database. Their payments and revocations can't be read."
-        " They will be deleted from the nodes on {expires_at:minute}."
+        "Changes up to {made_at:minute} are missing from the database, and the payments and revocations among them "
+        "can't be read. These changes will be deleted from the nodes on {expires_at:minute}."
     )
-    hint = "{error} Bring all nodes online, and check that the server has the newest recovery kit."
+    hint = "{error} Bring all nodes online and check that the server has the latest recovery kit."
     gravity = "critical"
     made_at: int
     expires_at: int
@@ -138,8 +141,10 @@ class TimelineUnreadable(Concern):
 
 class Moving(Concern):
     code = "moving"
-    words = "The drive is read-only here, because it moves to another server."
-    hint = "When it is open there, shut this one down. To call it off: cloudgrpc move --cancel"
+    words = "This server is read-only because the cluster is moving to another server."
+    hint = (
+        "Once the new server is accepting changes, shut this one down. To cancel the move, run: cloudgrpc move --cancel"
+    )
 
 
 class Replaced(Concern):
@@ -151,15 +156,18 @@ class Replaced(Concern):
 
 class NodeOnFormerName(Concern):
     code = "former_name"
-    words = "{node_id} may still call the drive by a former name."
-    hint = "Before that name lapses, upgrade the node, or correct its [node] gateways."
+    words = "{node_id} may still be using an old hostname to reach the server."
+    hint = "Before that hostname expires, upgrade the node or update its [node] gateways setting."
 
 
 class NodeOffline(Concern):
     code = "offline"
     words = "{node_id} is offline."
     gravity = "critical"
-    extra_hint = "Check its power and its line.[ If it is lost for good: cloudgrpc admin node remove --lost {lost_id}]"
+    extra_hint = (
+        "Check its power and network connection.[ If it's permanently lost, run: cloudgrpc admin node remove --lost "
+        "{lost_id}]"
+    )
     # This is set only after a day, and while other nodes are online. Otherwise the node may serve a server that has
     # replaced this one.
     lost_id: str = ""
@@ -169,82 +177,82 @@ class NodeDiskFailed(Diagnosis):
     code = "offline.disk"
     words = "The disk at {folder} ({node_id}) is missing or has failed."
     gravity = "critical"
-    hint = "Mount it or a new disk there, then run: sudo cloudgrpc setup"
+    hint = "Mount that disk or a replacement there, then run: sudo cloudgrpc setup"
     folder: str
 
 
 class NodeStopped(Diagnosis):
     code = "offline.stopped"
-    words = "{node_id} is offline, although its disk at {folder} is there."
+    words = "{node_id} is offline, although its disk at {folder} is present."
     gravity = "critical"
-    hint = "Start it with: sudo systemctl restart cloudgrpc-node@{node_id}"
+    hint = "To start it, run: sudo systemctl restart cloudgrpc-node@{node_id}"
     folder: str
 
 
 class NodeUnreachable(Concern):
     code = "unreachable"
-    words = "{node_id} sends heartbeats, but no gateway can read from it."
+    words = "{node_id} is sending heartbeats, but no gateway can read from it."
     gravity = "critical"
-    hint = "Check its port, line and disk."
+    hint = "Check its port, network connection and disk."
 
 
 class NodeCutOff(Concern):
     code = "cut_off"
-    words = "This gateway cannot read from {node_id}."
-    hint = "Its copies count while another gateway can."
+    words = "This gateway can't read from {node_id}."
+    hint = "Its copies still count as long as another gateway can read them."
 
 
 class NodeDistrusted(Concern):
     code = "distrusted"
-    words = "{node_id} could not return chunks that it should have, so its copies do not count."
+    words = "{node_id} couldn't return chunks it should have stored, so its copies no longer count."
     gravity = "critical"
-    extra_hint = "Check its disk and its keeper. Then drain it, or: cloudgrpc admin node trust {node_id}"
+    extra_hint = "Check its disk and who looks after it. Then drain it, or run: cloudgrpc admin node trust {node_id}"
 
 
 class NodeUnproven(Concern):
     code = "unproven"
-    words = "No chunk could be read back from {node_id} for days."
-    extra_hint = "Check its [node] upkeep_hours, repair_mib_s and scrub_mib_s."
+    words = "It's been days since a chunk was successfully read back from {node_id}."
+    extra_hint = "Check its [node] upkeep_hours, repair_mib_s and scrub_mib_s settings."
 
 
 class NodeRefusing(Concern):
     code = "refusing"
-    words = "{node_id} takes no new chunks[: {problem}]."
-    extra_hint = "Check its disk, then look at: cloudgrpc admin --nodes"
+    words = "{node_id} isn't accepting new chunks[: {problem}]."
+    extra_hint = "Check its disk, then run: cloudgrpc admin --nodes"
     problem: NodeProblem | None
 
 
 class NodeUnwell(Concern):
     code = "unwell"
     words = "{node_id} is unhealthy: {problem}."
-    extra_hint = "Check its disk and its line, then look at: cloudgrpc admin --nodes"
+    extra_hint = "Check its disk and network connection, then run: cloudgrpc admin --nodes"
     problem: NodeProblem
 
 
 class NodeFull(Concern):
     code = "node_full"
     words = "{node_id} is {percent}% full."
-    extra_hint = "Add a node, or give this one more capacity."
+    extra_hint = "Add a node, or increase this node's capacity."
     percent: int
 
 
 class Strays(Concern):
     code = "strays"
-    words = "{node_id} has too many files that are not in the database, so nothing is deleted there."
-    extra_hint = "Check that the gateway uses the right database: cloudgrpc admin check"
+    words = "Cleanup is paused on {node_id} because too many of its files aren't in the database."
+    extra_hint = "Check that the gateway is using the right database: cloudgrpc admin check"
 
 
 class FewNodes(Concern):
     code = "few_nodes"
-    words = "Too few nodes: each chunk keeps only {copies} of the {promised} promised copies."
-    hint = "Add a node, or accept this with [cluster] accepted_copies = {copies}."
+    words = "Not enough nodes: each chunk has only {copies} of the {promised} expected copies."
+    hint = "Add a node, or accept fewer copies by setting [cluster] accepted_copies = {copies}."
     copies: int
     promised: int
 
 
 class FewZones(Concern):
     code = "few_zones"
-    words = "Too few machines or zones: {zones} for {copies} copies of each chunk."
+    words = "Not enough machines or zones: only {zones} for {copies} copies of each chunk."
     hint = "Add a node on another machine."
     zones: int
     copies: int
@@ -252,19 +260,22 @@ class FewZones(Concern):
 
 class CopiesTogether(Concern):
     code = "together"
-    words = "{count} chunks with several copies on one machine or in one zone."
-    words_for_one = "{count} chunk with several copies on one machine or in one zone."
+    words = "{count} chunks have multiple copies on the same machine or in the same zone."
+    words_for_one = "{count} chunk has multiple copies on the same machine or in the same zone."
     counted_by = "count"
-    extra_hint = "Repair moves them apart when a node elsewhere is online and has space."
+    extra_hint = "The repair process will separate them once a node elsewhere is online and has free space."
     count: int
 
 
 class CopiesMissing(Concern):
     code = "missing"
-    words = "{count} chunks with too few copies: {copies} copies ({size_bytes:size}) must be created."
-    words_for_one = "{count} chunk with too few copies: {copies} copies ({size_bytes:size}) must be created."
+    words = "{count} chunks don't have enough copies: {copies} more ({size_bytes:size}) must be created."
+    words_for_one = "{count} chunk doesn't have enough copies: {copies} more ({size_bytes:size}) must be created."
     counted_by = "count"
-    extra_hint = "Repair makes them when enough nodes are online. Watch it with: cloudgrpc admin --status"
+    extra_hint = (
+        "The repair process will create them once enough nodes are online. To check its progress, run: cloudgrpc admin "
+        "--status"
+    )
     count: int
     copies: int
     size_bytes: int
@@ -272,37 +283,37 @@ class CopiesMissing(Concern):
 
 class ClockUnconfirmed(Concern):
     code = "clock"
-    words = "The time is unconfirmed, so nothing expired is deleted: {finding}."
-    hint = f"Correct it, or run: {CONFIRM}"
+    words = "Expired items aren't being deleted because the current time hasn't been confirmed: {finding}."
+    hint = f"Correct the clock, or run: {CONFIRM}"
     finding: str
 
 
 class GatewayClockOff(Concern):
     code = "gateway_clock"
-    words = "This gateway's clock is {offset} the database's."
+    words = "This gateway's clock is {offset} the database's clock."
     offset: str
 
 
 class DiskLow(Concern):
     code = "disk_low"
-    words = "The server's own disk has only {free_bytes:size} free. When it is full, nothing can be stored."
+    words = "The server's own disk has only {free_bytes:size} free. If it fills up, nothing more can be stored."
     gravity = "critical"
-    hint = "Free space on the disk of {folder}, or enlarge it."
-    extra_hint = "Old logs and packages go with: journalctl --vacuum-size=100M; apt-get clean"
+    hint = "Free up space on the disk that contains {folder}, or increase its size."
+    extra_hint = "To remove old logs and packages, run: journalctl --vacuum-size=100M; apt-get clean"
     free_bytes: int
     folder: str
 
 
 class DiskFull(DiskLow):
     code = "disk_low.full"
-    words = "The server's own disk is full. Downloads go on, but uploads and new sign-ins fail."
+    words = "The server's own disk is full. Downloads still work, but uploads and new sign-ins will fail."
 
 
 class DatabaseFails(Concern):
     code = "database_fails"
-    words = "The database fails, so nobody can sign in or store a file."
+    words = "The database isn't working, so no one can sign in or upload files."
     gravity = "critical"
-    hint = "{error} Check it with: cloudgrpc doctor"
+    hint = "{error} To diagnose the problem, run: cloudgrpc doctor"
     error: str
 
 
@@ -311,19 +322,19 @@ class DatabaseCorrupt(Concern):
     words = "The database is damaged: {reason}."
     gravity = "critical"
     hint = (
-        "Stop the gateway, move the database aside, start the gateway again, and restore the backup from the nodes"
-        " with: cloudgrpc admin backups --restore newest"
+        "Stop the gateway, move the database somewhere else and start the gateway again. Then restore the backup from "
+        "the nodes by running: cloudgrpc admin backups --restore newest"
     )
     reason: str
 
 
 class KeysDamaged(Concern):
     code = "keys_damaged"
-    words = "{count} encryption keys are damaged, and the nodes that are online have no good copy."
-    words_for_one = "{count} encryption key is damaged, and the nodes that are online have no good copy."
+    words = "{count} encryption keys are damaged, and no online node has a good copy."
+    words_for_one = "{count} encryption key is damaged, and no online node has a good copy."
     counted_by = "count"
     gravity = "critical"
-    hint = "Bring back any offline nodes. List the files that can't be read with: cloudgrpc admin check"
+    hint = "Bring any offline nodes back online. To list the unreadable files, run: cloudgrpc admin check"
     count: int
 
 
@@ -336,8 +347,8 @@ class DatabaseExposed(Concern):
 
 class MailBudgetNear(Concern):
     code = "mail_near"
-    words = "The mail budget runs short: {sent} of {per_day} mails left the drive in 24 hours."
-    hint = "Raise [limits] codes_per_day if your mail service allows more."
+    words = "The daily email limit has almost been reached: {sent} of {per_day} emails were sent in the last 24 hours."
+    hint = "Increase [limits] codes_per_day if your email provider allows more."
     sent: int
     per_day: int
 
@@ -345,27 +356,30 @@ class MailBudgetNear(Concern):
 class MailBudgetLow(MailBudgetNear):
     code = "mail_budget.low"
     hint = "See [limits] codes_per_day."
-    words = "{sent} of {per_day} mails were sent in 24 hours, so only existing accounts get more."
+    words = "{sent} of {per_day} emails were sent in the last 24 hours, so only existing accounts can receive more."
 
 
 class MailBudgetEstablished(MailBudgetLow):
     code = "mail_budget.established"
-    words = "{sent} of {per_day} mails were sent in 24 hours, so only established accounts get more."
+    words = "{sent} of {per_day} emails were sent in the last 24 hours, so only established accounts can receive more."
 
 
 class MailBudgetReserve(MailBudgetLow):
     code = "mail_budget.reserve"
-    words = "{sent} of {per_day} mails were sent in 24 hours, so only paying customers' own devices get more."
+    words = (
+        "{sent} of {per_day} emails were sent in the last 24 hours, so only paying customers on known devices can "
+        "receive more."
+    )
 
 
 class MailBudgetEmpty(MailBudgetLow):
     code = "mail_budget.empty"
-    words = "{sent} of {per_day} mails were sent in 24 hours, so nobody gets a code."
+    words = "{sent} of {per_day} emails were sent in the last 24 hours, so no one can receive a sign-in code."
 
 
 class MailWaiting(Concern):
     code = "mail_waiting"
-    words = "The oldest unsent mail has waited for {hours} h. Notices that wait: {count}."
+    words = "The oldest unsent email has been queued for {hours} h. Queued notifications: {count}."
     hint = MailBudgetLow.hint
     count: int
     hours: int
@@ -373,8 +387,8 @@ class MailWaiting(Concern):
 
 class SmsWaiting(Concern):
     code = "sms_waiting"
-    words = "The oldest unsent SMS has waited for {hours} h."
-    hint = "See [sms] per_day, and the gateway's log."
+    words = "The oldest unsent SMS has been queued for {hours} h."
+    hint = "Check [sms] per_day and the gateway's log."
     hours: int
 
 
@@ -382,8 +396,8 @@ class JobsGivenUp(Concern):
     """`details` counts the jobs by kind and reason, as in "2 preview (data_lost), 1 mail (expired)"."""
 
     code = "jobs_given_up"
-    words = "Background jobs were given up in the last 24 hours: {details}."
-    hint = "See Monitoring in the manual. Retry previews and videos with: cloudgrpc admin retry-previews"
+    words = "Some background jobs were aborted in the last 24 hours: {details}."
+    hint = "See Monitoring in the manual. To retry previews and videos, run: cloudgrpc admin retry-previews"
     count: int
     details: str
 
@@ -392,62 +406,71 @@ class JobsFailing(Concern):
     """`details` is as in `JobsGivenUp`."""
 
     code = "jobs_failing"
-    words = "Background jobs keep failing, and each downloads its file again every day: {details}."
-    hint = "Look for a node whose line breaks with: cloudgrpc admin --nodes"
+    words = "Some background jobs keep failing, and each one downloads its file again every day: {details}."
+    hint = "To look for a node with an unstable connection, run: cloudgrpc admin --nodes"
     count: int
     details: str
 
 
 class MailFails(Concern):
     code = "mail"
-    words = "Mail fails, so nobody can sign in."
+    words = "Email isn't working, so no one can sign in."
     gravity = "critical"
-    hint = "{error}. Check it with: cloudgrpc doctor"
+    hint = "{error}. To diagnose the problem, run: cloudgrpc doctor"
     error: str
 
 
 class CampayFails(Concern):
     code = "campay"
-    words = "Campay fails, so nobody can buy."
-    hint = "{error} Check it with: cloudgrpc doctor"
+    words = "Campay isn't working, so no one can buy storage."
+    hint = "{error} To diagnose the problem, run: cloudgrpc doctor"
     error: str
 
 
 class AddressChanged(Concern):
     code = "address_changed"
-    words = "This machine's address has changed from {former} to {present}, so apps and links with the old one fail."
-    hint = "Reserve {former} for it in your router, or keep the new address with: sudo cloudgrpc setup"
+    words = (
+        "This machine's address changed from {former} to {present}, so apps and links that use the old address no "
+        "longer work."
+    )
+    hint = (
+        "Reserve {former} for this machine in your router settings, or keep the new address by running: sudo cloudgrpc "
+        "setup"
+    )
     former: str
     present: str
 
 
 class LocalNameChanged(Concern):
     code = "local_name_changed"
-    words = "This machine's name has changed from {former} to {present}, so apps and links with the old one fail."
-    hint = "To get the old name back, run: sudo cloudgrpc setup"
+    words = (
+        "This machine's hostname changed from {former} to {present}, so apps and links that use the old hostname no "
+        "longer work."
+    )
+    hint = "To restore the old hostname, run: sudo cloudgrpc setup"
     former: str
     present: str
 
 
 class ProxyDown(Concern):
     code = "proxy_down"
-    words = "Nobody can open the drive, because its proxy does not run."
+    words = "No one can access the server because its proxy isn't running."
     gravity = "critical"
-    hint = "Start it, as with: systemctl restart caddy"
+    hint = "Start the proxy, for example: systemctl restart caddy"
 
 
 class ProxyUntrusted(Concern):
     code = "proxy.untrusted"
-    words = "Browsers do not trust {host}: {error}."
+    words = "Browsers don't trust {host}: {error}."
     gravity = "critical"
-    hint = "Look at the proxy's log, and check that port 80 is open."
+    hint = "Check the proxy's log and make sure port 80 is open."
     host: str
     error: str
 
 
 class ProxyEnding(Concern):
     code = "proxy.ending"
-    words = "The certificate of {host} ends on {ends_at:minute}."
+    words = "The certificate for {host} expires on {ends_at:minute}."
     hint = ProxyUntrusted.hint
     host: str
     ends_at: int
@@ -456,75 +479,78 @@ class ProxyEnding(Concern):
 class BackupFailed(Concern):
     code = "backup.failed"
     words = "The backup failed:"
-    hint = "{error} Try again with: cloudgrpc admin backups --now"
+    hint = "{error} To try again, run: cloudgrpc admin backups --now"
     error: str
 
 
 class ChangesUnsaved(BackupFailed):
     code = "backup.money"
-    words = "The latest changes are not on the nodes:"
+    words = "The latest changes haven't been saved to the nodes:"
 
 
 class BackupForged(Concern):
     code = "backup.forged"
-    words = "{node_id} has files that pose as backups, but that no key opens."
-    hint = "They are ignored. Check who can reach that machine, or replace the node."
+    words = "{node_id} has files that claim to be backups but can't be decrypted with any key."
+    hint = "These files are ignored. Check who has access to that machine, or replace the node."
     node_id: str
 
 
 class BackupMissing(Concern):
     code = "backup.missing"
-    words = "The backup on the nodes is missing."
-    hint = "Make one with: cloudgrpc admin backups --now"
+    words = "There's no backup on the nodes."
+    hint = "To create a backup, run: cloudgrpc admin backups --now"
 
 
 class BackupOld(BackupMissing):
     code = "backup.old"
-    words = "The backup on the nodes is from {made_at:minute}."
+    words = "The last backup to the nodes was on {made_at:minute}."
     made_at: int
 
 
 class KeyUnsaved(Concern):
     code = "key_unsaved"
-    words = "If the master key is lost, so is every file:"
+    words = "If you lose the master key, you'll lose every file. To save it, run:"
     hint = SAVE_SECRETS
-    extra_hint = "(Run it on the server. This ends once you confirm the code and a node has its sealed kit.)"
+    extra_hint = (
+        "(Run this on the server. The warning will clear once you've confirmed the recovery code and a node has stored "
+        "the encrypted recovery kit.)"
+    )
 
 
 class ExportOverdue(Concern):
     code = "export_overdue"
-    words = "The nightly export to {folder} has not succeeded since {since_at:day}."
-    hint = "Connect its disk, or read why with: journalctl -u cloudgrpc-export"
+    words = "The nightly export to {folder} hasn't succeeded since {since_at:day}."
+    hint = "Connect the export disk, or find the cause by running: journalctl -u cloudgrpc-export"
     folder: str
     since_at: int
 
 
 class PlaceholderAdminKey(Concern):
     code = "placeholder_admin_key"
-    words = "The admin key is a placeholder, so anybody can guess it and control the drive."
+    words = "The admin key is a placeholder, so anyone could guess it and take control of the server."
     gravity = "critical"
     hint = (
-        "Remove ADMIN_KEY or [admin] key from the environment, .env and config.toml, delete secrets/admin.key in the"
-        " data folder, and restart the gateway. It then creates a random key in that file."
+        "Remove ADMIN_KEY or [admin] key from the environment, .env and config.toml. Then delete secrets/admin.key in "
+        "the data folder and restart the gateway, which will generate a random key in that file."
     )
-    extra_hint = "Then look for keys that you did not add: cloudgrpc admin key list"
+    extra_hint = "Then check for keys you didn't add: cloudgrpc admin key list"
 
 
 class PlaceholderClusterSecret(Concern):
     code = "placeholder_cluster_secret"
-    words = "The cluster secret is a placeholder, so anybody can guess it."
+    words = "The cluster secret is a placeholder, so anyone could guess it."
     hint = (
-        "Set [cluster] secret to the same random text on the gateway and on every node, remove the placeholder from"
-        " old_secrets, and restart them."
+        "Set [cluster] secret to the same random string on the gateway and every node, remove the placeholder from "
+        "old_secrets, and restart them all."
     )
 
 
 class PlaceholderDigestKey(Concern):
     code = "placeholder_digest_key"
-    words = "The digest key is a placeholder, so anybody can guess it."
+    words = "The digest key is a placeholder, so anyone could guess it."
     hint = (
-        "Set [gateway] digest_key to a random text, and restart the gateway. Everybody must then sign in again, also"
-        " in their apps."
+        "Set [gateway] digest_key to a random string and restart the gateway. Everyone will need to sign in again, "
+        "including in their apps."
     )
 
 
@@ -536,56 +562,65 @@ class CertificateEnding(Concern):
 
 class NodeCertificateEnding(CertificateEnding):
     code = "certificate.node"
-    words = "The certificate of {name} expires on {ends_at:minute} and was not renewed; that machine's log says why."
+    words = (
+        "The certificate for {name} expires on {ends_at:minute} and hasn't been renewed. Check that machine's log to "
+        "find out why."
+    )
 
 
 class GatewayCertificateEnding(CertificateEnding):
     code = "certificate.gateway"
-    words = "The gateway's own certificate expires on {ends_at:minute} and was not renewed; the gateway's log says why."
+    words = (
+        "The gateway's certificate expires on {ends_at:minute} and hasn't been renewed. Check the gateway's log to "
+        "find out why."
+    )
 
 
 class CertificateFileEnding(CertificateEnding):
     code = "certificate.file"
-    words = "The certificate in [tls] certificate_file expires on {ends_at:minute}: replace it with a newer one."
+    words = "The certificate in [tls] certificate_file expires on {ends_at:minute}. Replace it with a newer one."
 
 
 class AuthorityEnding(CertificateEnding):
     code = "certificate.authority"
-    words = "The authority {name} expires on {ends_at:minute}: replace it, starting with cloudgrpc certs ca add"
+    words = (
+        "The certificate authority {name} expires on {ends_at:minute}. To start replacing it, run: cloudgrpc certs ca "
+        "add"
+    )
 
 
 class PoolFull(Concern):
     code = "pool_full"
-    words = "The pool is {share} full:"
-    hint = "add a node[, or free {deleted_bytes:size} of deleted files with: cloudgrpc admin reclaim]"
+    words = "The storage pool is {share} full:"
+    hint = "add a node[, or free up {deleted_bytes:size} used by deleted files by running: cloudgrpc admin reclaim]"
     share: str
     deleted_bytes: int
 
 
 class SellsSharedQuotas(Concern):
     code = "shared_quotas"
-    words = "The drive sells storage, but each new account gets the whole drive for free."
-    hint = "End that with: sudo cloudgrpc setup --sells yes"
+    words = "This server sells storage, but every new account can use all of its space for free."
+    hint = "To fix this, run: sudo cloudgrpc setup --sells yes"
 
 
 class PoolPromised(Concern):
     code = "promised"
-    words = "The quotas of all accounts add up to {promised_bytes:size}; the limit is {limit_bytes:size}."
-    hint = "Add a node, or nobody can enroll or get more storage."
+    words = "Account quotas add up to {promised_bytes:size}, and the limit is {limit_bytes:size}."
+    hint = "Add a node, or no one will be able to sign up or get more storage."
     promised_bytes: int
     limit_bytes: int
 
 
 class NodeTooSmall(Concern):
     code = "too_small"
-    words = "{node_id} is too small to hold a copy of everything, so new files are stored with one copy less."
-    hint = "Give it more capacity, or add a larger node."
+    words = "{node_id} is too small to store a copy of everything, so new files are stored with one less copy."
+    hint = "Increase its capacity, or add a larger node."
 
 
 class PaymentsWaiting(Concern):
     code = "payments"
-    words = "{count} payments wait for an operator:"
-    words_for_one = "{count} payment waits for an operator:"
+    words = "{count} payments are waiting for an admin:"
+    words_for_one = "{count} payment is waiting for an admin:"
     counted_by = "count"
     hint = "cloudgrpc admin --payments --attention"
     count: int
@@ -599,10 +634,10 @@ class News(Concern):
 
 class ClaimsWaiting(News):
     code = "claims"
-    words = "{count} payments wait for your confirmation[: {amounts}]."
-    words_for_one = "{count} payment waits for your confirmation[: {amounts}]."
+    words = "{count} payments are waiting for your confirmation[: {amounts}]."
+    words_for_one = "{count} payment is waiting for your confirmation[: {amounts}]."
     counted_by = "count"
-    hint = "Compare with your own statement, in the console or with: cloudgrpc admin payment claims"
+    hint = "Check the details against your own statement. Use the admin console, or run: cloudgrpc admin payment claims"
     extra_hint = "[— Open {url}]"
     count: int
     # These are the sums for each currency.
@@ -612,36 +647,36 @@ class ClaimsWaiting(News):
 
 class MoneyMissing(News):
     code = "money_missing"
-    words = "Confirmed payments were reversed, or are missing from your statement: {count}."
-    hint = "Refund or keep each, in the console or after: cloudgrpc admin transactions"
+    words = "Some confirmed payments were reversed or are missing from your statement ({count} in total)."
+    hint = "Refund or keep each one. Use the admin console, or start by running: cloudgrpc admin transactions"
     count: int
 
 
 class ForwarderSilent(Concern):
     code = "forwarder_silent"
-    words = "Buyers report payments, but your phone forwards no SMS about them."
-    extra_hint = "Check that the phone is on and online, and that its forwarding app runs."
+    words = "Customers are reporting payments, but your phone isn't forwarding any SMS messages for them."
+    extra_hint = "Check that the phone is switched on and online, and that its forwarding app is running."
 
 
 class PlacesChanged(News):
     code = "places_changed"
-    words = "The places to pay were changed with the key {operator}. They are now: {places}."
-    extra_hint = "If you did not do this, replace the admin key, and set them back with: cloudgrpc admin places"
+    words = "The payment numbers were changed using the admin key {operator}. They're now: {places}."
+    extra_hint = "If this wasn't you, replace the admin key, then change the numbers back with: cloudgrpc admin places"
     operator: str
     places: str
 
 
 class LinksReported(Concern):
     code = "reports"
-    words = "Reported links wait for an operator: {count}."
-    hint = "See: cloudgrpc admin reports"
+    words = "Reported links waiting for admin review: {count}."
+    hint = "To review them, run: cloudgrpc admin reports"
     count: int
 
 
 class GatewayOverloaded(Concern):
     code = "overloaded"
-    words = "The gateway has more work than it can do, and asks calls to come back later."
-    hint = "Give it a faster server, or run several gateways with PostgreSQL."
+    words = "The gateway is overloaded and is asking clients to retry later."
+    hint = "Move it to a faster machine, or run multiple gateways with PostgreSQL."
 
 
 def decoded(code: str, facts: str) -> Concern | None:

@@ -60,9 +60,9 @@ def decoded(typed: str) -> JoinCode:
     """
     text = "".join(typed.split())
     if not text:
-        raise JoinCodeUnreadable(reason=Message("it is empty"))
+        raise JoinCodeUnreadable(reason=Message("it's empty"))
     if not text.startswith(MARK) or len(text) > MAX_LETTERS:
-        raise JoinCodeUnreadable(reason=Phrase("it does not begin with {prefix}", prefix=MARK))
+        raise JoinCodeUnreadable(reason=Phrase("it doesn't start with {prefix}", prefix=MARK))
     rest = text.removeprefix(MARK)
     try:
         packed = base64.b64decode(rest + "=" * (-len(rest) % 4), altchars="-_", validate=True)

@@ -14,7 +14,7 @@ INSTANCE_ID = re.compile(r"[0-9a-f]{32}\Z")
 MAX_BYTES = 1 << 50
 
 ZONE = re.compile(r"([A-Za-z0-9][A-Za-z0-9._-]{0,62})?\Z")
-ZONE_RULE = "must be 1 to 63 letters, digits, '.', '_' or '-', and begin with a letter or digit"
+ZONE_RULE = "must be 1 to 63 letters, digits, dots, underscores or hyphens, and start with a letter or digit"
 ADDRESS = re.compile(r"([A-Za-z0-9.:\[\]-]{1,255}:[0-9]{1,5})?\Z")
 
 # A node's reason for being read-only may have this many characters. Tables show it in one line.
@@ -73,15 +73,19 @@ def check_introduction(
     them. Errors name the fields as the protocol does.
     """
     rules = [
-        (NODE_ID.match(node_id), "node_id", "must be 1 to 63 characters of a-z, 0-9 and -, and not begin with -"),
+        (
+            NODE_ID.match(node_id),
+            "node_id",
+            "must be 1 to 63 lowercase letters, digits or hyphens, and can't start with a hyphen",
+        ),
         (INSTANCE_ID.match(instance_id), "instance_id", "must be 32 hexadecimal digits"),
-        (HOST.match(host), "host", "must be a host name or an IP address"),
-        (1 <= port <= 65535, "port", "must be 1 to 65535"),
-        (0 < capacity_bytes <= MAX_BYTES, "storage_capacity", "must be more than 0 and at most 1 PiB"),
-        (0 <= used_bytes <= MAX_BYTES, "storage_used", "must be 0 to 1 PiB"),
+        (HOST.match(host), "host", "must be a hostname or an IP address"),
+        (1 <= port <= 65535, "port", "must be between 1 and 65535"),
+        (0 < capacity_bytes <= MAX_BYTES, "storage_capacity", "must be greater than 0 and at most 1 PiB"),
+        (0 <= used_bytes <= MAX_BYTES, "storage_used", "must be between 0 and 1 PiB"),
         (chunk_count >= 0, "chunk_count", "must not be negative"),
         (ZONE.match(zone), "zone", f"{ZONE_RULE}, or be empty"),
-        (ADDRESS.match(metrics_address), "metrics_address", "must be HOST:PORT"),
+        (ADDRESS.match(metrics_address), "metrics_address", "must be in the format HOST:PORT"),
     ]
     for holds, field, reason in rules:
         if not holds:
@@ -106,7 +110,7 @@ def check_introduction(
 def check_limit(limit_bytes: int) -> None:
     """Check an operator's limit for a node's capacity. Raises: InvalidField."""
     if not 0 <= limit_bytes <= MAX_BYTES:
-        raise InvalidField(field="limit_bytes", reason="must be 0 to 1 PiB")
+        raise InvalidField(field="limit_bytes", reason="must be between 0 and 1 PiB")
 
 
 def reason_line(text: str) -> str:

@@ -27,38 +27,41 @@ class NodeProblem(Entry):
 
 class Offline(NodeProblem):
     code = "offline"
-    words = "offline: its last heartbeat is {age_s:duration} old"
+    words = "offline: its last heartbeat was {age_s:duration} ago"
     age_s: float
 
 
 class Unreachable(NodeProblem):
     code = "unreachable"
-    words = "unreachable: it sends heartbeats, but no gateway can read from it"
+    words = "unreachable: it's sending heartbeats, but no gateway can read from it"
 
 
 class CutOff(NodeProblem):
     code = "cut_off"
-    words = "this gateway cannot read from it"
+    words = "this gateway can't read from it"
 
 
 class Draining(NodeProblem):
     code = "draining"
-    words = "draining: its copies move to other nodes"
+    words = "draining: its copies are being moved to other nodes"
 
 
 class Distrusted(NodeProblem):
     code = "distrusted"
-    words = "distrusted: it could not return chunks that it should have"
+    words = "distrusted: it couldn't return chunks it should have stored"
 
 
 class Stalling(NodeProblem):
     code = "stalling"
-    words = "distrusted: it did not deliver chunks in time, so it gets new ones only if the other nodes are too few"
+    words = (
+        "distrusted: it didn't return chunks in time, so it will only receive new ones if there aren't enough other "
+        "nodes"
+    )
 
 
 class LateHeartbeat(NodeProblem):
     code = "late_heartbeat"
-    words = "its last heartbeat is {age_s:.0f} s old"
+    words = "its last heartbeat was {age_s:.0f} s ago"
     age_s: float
 
 
@@ -71,19 +74,19 @@ class AlmostFull(NodeProblem):
 
 class FailingCalls(NodeProblem):
     code = "failing_calls"
-    words = "{percent}% of the calls to it failed lately"
+    words = "{percent}% of recent requests to it failed"
     percent: int
 
 
 class Slow(NodeProblem):
     code = "slow"
-    words = "a small call to it takes {latency_s:.1f} s"
+    words = "it takes {latency_s:.1f} s to respond to a small request"
     latency_s: float
 
 
 class LowScore(NodeProblem):
     code = "low_score"
-    words = "health {score:.2f}"
+    words = "low health score ({score:.2f})"
     score: float
 
 
@@ -96,20 +99,20 @@ class Full(NodeProblem):
 
 class ReserveReached(NodeProblem):
     code = "reserve_reached"
-    words = "{free_bytes:size} free on its disk, {reserve_bytes:size} are kept free"
+    words = "its disk has {free_bytes:size} free, and {reserve_bytes:size} must be kept in reserve"
     free_bytes: int
     reserve_bytes: int
 
 
 class SpaceUnknown(NodeProblem):
     code = "space_unknown"
-    words = "its disk does not say how much is free: {error}"
+    words = "its free disk space can't be determined: {error}"
     error: str
 
 
 class ReadFailed(NodeProblem):
     code = "read_failed"
-    words = "its disk cannot be read: {error}"
+    words = "its disk can't be read: {error}"
     error: str
 
 
@@ -127,20 +130,20 @@ class WriteFailed(NodeProblem):
 
 class NoSpace(NodeProblem):
     code = "no_space"
-    words = "a chunk of {size_bytes:size} was refused {age_s} s ago: not enough room is left"
+    words = "a {size_bytes:size} chunk was rejected {age_s} s ago: not enough space"
     size_bytes: int
     age_s: int
 
 
 class StoreRefuses(NodeProblem):
     code = "store_refuses"
-    words = "its object store refuses writes: {error}"
+    words = "its object store is rejecting writes: {error}"
     error: str
 
 
 class ReadOnly(NodeProblem):
     code = "read_only"
-    words = "it says that it is read-only"
+    words = "it reports that it's read-only"
 
 
 class Reported(NodeProblem):

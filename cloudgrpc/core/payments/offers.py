@@ -81,19 +81,27 @@ def describe_gift(state: str, *, is_used: bool, storage_bytes: int) -> str:
     """Return a message to the buyer about a gift that was paid, and perhaps refunded."""
     size = format_size(storage_bytes)
     if state == State.REFUNDED:
-        outcome = "its storage was taken back from the recipient" if is_used else "its voucher no longer works"
+        outcome = (
+            "the storage was removed from the recipient's account" if is_used else "the voucher is no longer valid"
+        )
         return f"The gift was refunded, and {outcome}."
-    return f"The gift of {size} was used." if is_used else f"The gift of {size} is paid, and not used yet."
+    return (
+        f"Your gift of {size} has been redeemed."
+        if is_used
+        else f"Your gift of {size} is paid for, but hasn't been redeemed yet."
+    )
 
 
-LATE = "If you are charged anyway, {size} are added."
+LATE = "If you're still charged, {size} will be added to your storage."
 DESCRIPTIONS = {
-    State.PENDING: "It will be sent to Campay shortly.",
-    State.PROCESSING: "Confirm it on your phone{dial}. {size} are added when Campay reports the payment.",
-    f"unclear {State.PROCESSING}": "It is not clear yet whether you were charged. Do not pay again.",
-    State.COMPLETED: "{size} were added.",
-    State.FAILED: "It failed: {reason}. Nothing was added.",
-    State.CANCELLED: f"It was cancelled. Do not confirm it on your phone. {LATE}",
-    f"unclear {State.CANCELLED}": f"It was cancelled before it was clear whether you were charged. {LATE}",
-    State.REFUNDED: "It was refunded, and its storage was removed from the quota.",
+    State.PENDING: "The payment request will be sent to Campay shortly.",
+    State.PROCESSING: (
+        "Confirm the payment on your phone{dial}. {size} will be added to your storage once Campay reports the payment."
+    ),
+    f"unclear {State.PROCESSING}": "We don't know yet whether you were charged. Don't pay again.",
+    State.COMPLETED: "{size} has been added to your storage.",
+    State.FAILED: "The payment failed: {reason}. No storage was added.",
+    State.CANCELLED: f"The payment was cancelled. Don't confirm it on your phone. {LATE}",
+    f"unclear {State.CANCELLED}": f"The payment was cancelled before we could tell whether you were charged. {LATE}",
+    State.REFUNDED: "The payment was refunded, and the storage you bought was removed.",
 }

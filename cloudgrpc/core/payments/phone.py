@@ -57,7 +57,7 @@ def normalised(typed: str, country: str = DEFAULT_COUNTRY) -> str:
     mobile_types = (phonenumbers.PhoneNumberType.MOBILE, phonenumbers.PhoneNumberType.FIXED_LINE_OR_MOBILE)
     is_mobile = number is not None and phonenumbers.number_type(number) in mobile_types
     if number is None or not is_mobile or number.country_code != phonenumbers.country_code_for_region(country):
-        raise PhoneWrong(reason="is not a mobile number of this drive's country", example=_example(country))
+        raise PhoneWrong(reason="isn't a mobile number in this server's country", example=_example(country))
     return phonenumbers.format_number(number, phonenumbers.PhoneNumberFormat.E164).removeprefix("+")
 
 
@@ -99,7 +99,7 @@ def _normalised_in_cameroon(typed: str) -> str:
     if digits.startswith(COUNTRY) and len(digits) > LOCAL_DIGITS:
         digits = digits.removeprefix(COUNTRY)
     if not LOCAL.fullmatch(digits):
-        raise PhoneWrong(reason="is not a mobile number of Cameroon, which has 237 and nine digits that begin with 6")
+        raise PhoneWrong(reason="isn't a Cameroonian mobile number (237, then nine digits starting with 6)")
     return COUNTRY + digits
 
 
@@ -112,7 +112,7 @@ def operator_of(phone: str, prefixes: Mapping[str, Sequence[str]]) -> str:
     for operator, ranges in prefixes.items():
         if any(prefix_of(each).fits(local) for each in ranges):
             return operator
-    raise PhoneWrong(reason=f"{masked(phone)} belongs to neither {' nor '.join(OPERATORS.values())}")
+    raise PhoneWrong(reason=f"{masked(phone)} is on neither {' nor '.join(OPERATORS.values())}")
 
 
 def check_operator(phone: str, expected: str, prefixes: Mapping[str, Sequence[str]]) -> None:

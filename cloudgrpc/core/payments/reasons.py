@@ -26,7 +26,7 @@ class Attention(Entry):
 
 class NoMoney(Failure):
     code = "no_money"
-    page_words = ("Not enough money",)
+    page_words = ("Insufficient funds",)
 
 
 class Declined(Failure):
@@ -36,25 +36,25 @@ class Declined(Failure):
 
 class Unconfirmed(Failure):
     code = "unconfirmed"
-    words = "[{reason}][{reason:unless}Campay reports that it was not confirmed]"
+    words = "[{reason}][{reason:unless}Campay reported that the payment wasn't confirmed]"
     page_words = ("Not confirmed on the phone",)
 
 
 class Failed(Failure):
     code = "failed"
-    page_words = ("Campay reports a failure ({reason})",)
+    page_words = ("Campay reported a failure ({reason})",)
 
 
 class Closed(Failure):
     """An operator closed the payment, so money may have moved."""
 
     code = "closed"
-    page_words = ("Closed by an operator: {reason}",)
+    page_words = ("Closed by an admin: {reason}",)
 
 
 class NeverSent(Failure):
     code = "never_sent"
-    words = "it was never sent to Campay"
+    words = "the request was never sent to Campay"
 
 
 class Unreached(Failure):
@@ -64,7 +64,7 @@ class Unreached(Failure):
 
 class Throttled(Failure):
     code = "throttled"
-    words = "Campay accepts no further payment request right now: {reason}"
+    words = "Campay isn't accepting more payment requests right now: {reason}"
 
 
 class BadPhone(Failure):
@@ -79,104 +79,108 @@ class BadAmount(Failure):
 
 class Refused(Failure):
     code = "refused"
-    words = "The payment was refused: {reason}"
+    words = "Campay declined the payment: {reason}"
 
 
 class NotInStatement(Failure):
     code = "not_in_statement"
-    words = "the transaction is not in the operator's statement"
+    words = "the transaction isn't on the mobile money statement"
 
 
 class UsedByAnother(Failure):
     code = "used_by_another"
-    words = "the transaction was counted for another purchase"
+    words = "the transaction was already used for another purchase"
 
 
 class MoneyReturned(Failure):
     code = "money_returned"
-    words = "{amount:,} {currency} arrived, and will be sent back[ ({reason})]"
-    page_words = ("{amount:money} arrived, to be sent back[ ({reason})]",)
+    words = "{amount:,} {currency} was received and will be refunded[ ({reason})]"
+    page_words = ("{amount:money} received, to be refunded[ ({reason})]",)
     amount: int
     currency: str
 
 
 class AccountGone(Attention):
     code = "account_gone"
-    words = "the money arrived, but the account no longer exists: refund it"
+    words = "the payment was received, but the account no longer exists, so you need to refund it"
 
 
 class BuyerUnknown(Attention):
     code = "buyer_unknown"
-    words = "it is newer than the restored backup, and its account or tier is unknown: ask Campay again, or refund it"
+    words = (
+        "the payment is newer than the restored backup, and its account or plan is unknown: check with Campay again, "
+        "or refund it"
+    )
 
 
 class UsedTwice(Attention):
     code = "used_twice"
     words = (
-        "its voucher or transaction was used again after the database went back, and only counts for payment {other_id}"
+        "the voucher or transaction was reused after the database was rolled back, and only counts towards payment "
+        "{other_id}"
     )
     other_id: str
 
 
 class Overdue(Attention):
     code = "overdue"
-    words = "Campay has reported no result for 72 hours"
+    words = "Campay hasn't reported a result after 72 hours"
 
 
 class UnknownThere(Attention):
     code = "unknown"
-    words = "Campay does not know this transaction"
+    words = "Campay has no record of this transaction"
 
 
 class OtherMode(Attention):
     code = "other_mode"
-    words = "it was started in {mode} mode, which this gateway no longer checks"
+    words = "the payment was started in {mode} mode, which this gateway no longer checks"
     mode: str
 
 
 class ReferenceInUse(Attention):
     code = "reference_in_use"
-    words = "Campay answered with {reference}, another payment's"
+    words = "Campay returned the reference {reference}, which belongs to another payment"
     reference: str
 
 
 class Mismatch(Attention):
     code = "mismatch"
-    words = "Campay's record does not match: {difference}"
+    words = "Campay's record doesn't match: {difference}"
     difference: Attention
 
 
 class OtherReference(Attention):
     code = "other_reference"
-    words = "it has another reference"
+    words = "the reference is different"
 
 
 class OtherPayment(Attention):
     code = "other_payment"
-    words = "it is about another payment"
+    words = "it's for a different payment"
 
 
 class OtherCurrency(Attention):
     code = "other_currency"
-    words = "it is in '{currency}', not in XAF"
+    words = "the currency is '{currency}' instead of XAF"
     currency: str
 
 
 class OtherStatus(Attention):
     code = "other_status"
-    words = "its status is '{status}'"
+    words = "the status is '{status}'"
     status: str
 
 
 class BrokenAmount(Attention):
     code = "broken_amount"
-    words = "it is about no whole amount, not about {expected_xaf} XAF"
+    words = "the amount isn't a whole number (expected {expected_xaf} XAF)"
     expected_xaf: int
 
 
 class OtherAmount(BrokenAmount):
     code = "other_amount"
-    words = "it is about {found_xaf} XAF, not about {expected_xaf} XAF"
+    words = "the amount is {found_xaf} XAF instead of {expected_xaf} XAF"
     found_xaf: int
 
 

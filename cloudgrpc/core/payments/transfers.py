@@ -58,10 +58,10 @@ class Sale:
 
 # These messages tell the buyer the state of a transfer. The other states read as for any payment.
 DESCRIPTIONS: dict[str, str] = {
-    State.PENDING: "Send {amount} to {place}, and then report the transaction ID.",
-    State.PROCESSING: "{transaction} waits for the operator. Do not pay again.",
-    State.FAILED: "The operator refused it: {reason}. Nothing was added.",
-    State.CANCELLED: "It was cancelled. If you have sent the money, report the transaction ID.",
+    State.PENDING: "Send {amount} to {place}, then submit the transaction ID.",
+    State.PROCESSING: "{transaction} is waiting for an admin to review it. Don't pay again.",
+    State.FAILED: "An admin rejected the payment: {reason}. No storage was added.",
+    State.CANCELLED: "The payment was cancelled. If you've already sent the money, submit the transaction ID.",
 }
 
 

@@ -42,7 +42,7 @@ class PhotoSearch:
             raise InvalidField(field="kind", reason=f"must be {' or '.join(KINDS)}")
         is_in_range = 0 <= self.year < MAXYEAR and 0 <= self.month <= MONTHS and 0 <= self.day <= MAX_DAY
         if not is_in_range or (self.day and not self.month):
-            raise InvalidField(field="search", reason="must have a year, a month, or a day of a month")
+            raise InvalidField(field="search", reason="must specify a year, a month, or a month and day")
         return self
 
     def span_in(self, year: int) -> tuple[int, int] | None:

@@ -77,7 +77,7 @@ def unknown_files(id_range: IdRange, files: Mapping[str, Set[str]]) -> list[Disa
     """
     nobody = Known(is_needed=False)
     return [
-        Disagreement(Level.NOTE, chunk_id, f"a file on {node_id} that no row names: it is collected in time")
+        Disagreement(Level.NOTE, chunk_id, f"unreferenced file on {node_id}: garbage collection will remove it")
         for node_id, ids in files.items()
         for chunk_id in sorted(ids - id_range.on_the_way)
         if node_id not in id_range.chunks.get(chunk_id, nobody).copies and (chunk_id, node_id) not in id_range.doomed
@@ -111,8 +111,8 @@ def _of_chunk(
     if len(present) >= wanted and not absent:
         return None
     words = [f"{len(present)} of {wanted} copies"]
-    words += [f"{node_id} has no such file" for node_id in absent]
-    words += [f"{node_id} cannot be reached" for node_id in unreachable]
+    words += [f"missing from {node_id}" for node_id in absent]
+    words += [f"{node_id} is unreachable" for node_id in unreachable]
     # A copy on an unreachable node may still exist, so the chunk does not count as lost.
     level = Level.MISSING if present or unreachable else Level.LOST
     return Disagreement(level, chunk_id, ", ".join(words))

@@ -54,10 +54,10 @@ def _check_record(dialogue: Dialogue, campay: Campay, payment: pb.PaymentRecord)
     try:
         record = asyncio.run(campay.transaction(payment.transaction_ref))
     except CampayDown as error:
-        dialogue.differs("record_unreadable", tr("no usable answer about the payment: {reason}", reason=error))
+        dialogue.differs("record_unreadable", tr("couldn't get the payment details: {reason}", reason=error))
         return
     if record is None:
-        dialogue.differs("record_unknown", tr("Campay does not know its reference"))
+        dialogue.differs("record_unknown", tr("Campay doesn't recognise the payment's reference"))
         return
     dialogue.record(campay_status=record.status, campay_currency=record.currency)
     expected = Expected(payment.transaction_ref, payment.payment_id, payment.amount_xaf, is_demo=payment.mode == "demo")
@@ -65,15 +65,18 @@ def _check_record(dialogue: Dialogue, campay: Campay, payment: pb.PaymentRecord)
     if difference:
         dialogue.record(is_same_amount=record.amount_xaf == payment.amount_xaf)
         dialogue.record(names_payment=record.external_reference == payment.payment_id)
-        dialogue.differs("record_mismatch", tr("Campay's record: {difference}", difference=difference))
+        dialogue.differs("record_mismatch", tr("Campay's record doesn't match: {difference}", difference=difference))
     if verdict is not Verdict.COMPLETE:
         return
     dialogue.works(tr("Campay's record matches the payment"))
     if record.fee_cents is None:
-        words = tr("the record has no app_amount, so fees stay unknown")
+        words = tr("the record has no app_amount, so the fees are unknown")
         dialogue.differs("record_without_fee", words)
     if not record.operator_reference:
-        words = tr("the record has no operator_reference, so the ID in a buyer's SMS finds no payment")
+        words = tr(
+            "the record has no operator_reference, so you can't look up a payment by the transaction ID in a "
+            "customer's SMS"
+        )
         dialogue.differs("record_without_operator_reference", words)
 
 
@@ -84,7 +87,7 @@ def _check_unknown_record(dialogue: Dialogue, campay: Campay) -> None:
     except CampayDown as error:
         dialogue.differs(
             "unknown_reference_looks_like_outage",
-            tr("no usable answer about an unknown reference: {reason}", reason=error),
+            tr("no usable response when looking up an unknown reference: {reason}", reason=error),
         )
 
 
@@ -97,17 +100,17 @@ def _check_history(dialogue: Dialogue, campay: Campay, payment: pb.PaymentRecord
         return next((entry for entry in history if entry.payment_id == payment.payment_id), None)
 
     is_paid = payment.status == State.COMPLETED
-    missing = tr("Campay's history does not list the payment.")
+    missing = tr("The payment isn't in Campay's history.")
     try:
         entry = dialogue.wait_for(missing, find) if is_paid else find()
     except CampayDown as error:
-        dialogue.differs("history_unreadable", tr("no usable answer about the history: {reason}", reason=error))
+        dialogue.differs("history_unreadable", tr("couldn't get the payment history: {reason}", reason=error))
         return
     dialogue.record(is_in_history=entry is not None)
     if entry and is_paid:
         _compare_entry(dialogue, entry, payment)
     elif is_paid:
-        words = tr("the history does not name the payment, so a restore could not find it there")
+        words = tr("the payment isn't in Campay's history, so a restore wouldn't find it there")
         dialogue.differs("history_lacks_payment", words)
 
 
@@ -126,16 +129,16 @@ def _compare_entry(dialogue: Dialogue, entry: Listed, payment: pb.PaymentRecord)
     dialogue.record(history_matches=matches, history_status=entry.status, history_offset_minutes=offset_minutes)
     fields = ", ".join(name for name, is_match in matches.items() if not is_match)
     if fields:
-        words = tr("the history has other values in: {fields}", fields=fields)
+        words = tr("these fields don't match in Campay's history: {fields}", fields=fields)
         dialogue.differs("history_mismatch", words)
     else:
-        dialogue.works(tr("Campay's history lists the payment"))
+        dialogue.works(tr("the payment is in Campay's history"))
 
 
 def _check_balance(dialogue: Dialogue, campay: Campay) -> None:
     try:
         balance_xaf = asyncio.run(campay.balance())
     except CampayDown as error:
-        dialogue.differs("balance_unreadable", tr("no usable answer about the balance: {reason}", reason=error))
+        dialogue.differs("balance_unreadable", tr("couldn't get the balance: {reason}", reason=error))
     else:
-        dialogue.works(tr("your balance at Campay is {amount} XAF", amount=balance_xaf))
+        dialogue.works(tr("your Campay balance is {amount} XAF", amount=balance_xaf))

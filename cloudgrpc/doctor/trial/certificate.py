@@ -21,7 +21,7 @@ def try_certificate(dialogue: Dialogue) -> None:
     config = dialogue.config
     url = config.web.public_url
     if not config.web.port or not url.startswith("https:"):
-        raise Skipped("no_https", tr("the page has no HTTPS address"))
+        raise Skipped("no_https", tr("the web app has no HTTPS URL"))
     dialogue.show(checks_public.look_at_tls(config))
     page = checks_public.fetch_page(config)
     dialogue.record(http_status=page.status)
@@ -33,14 +33,14 @@ def try_certificate(dialogue: Dialogue) -> None:
         dialogue.differs("certificate_ends_soon", tr("the certificate should have been renewed by now"))
     if not terminal.can_ask():
         return
-    if not dialogue.confirm(tr("Try it on your phone, too?")):
+    if not dialogue.confirm(tr("Test it on your phone too?")):
         return
-    dialogue.tell(tr("Turn Wi-Fi off, and open {url}", url=url))
-    is_open = dialogue.observe(tr("Does it open without a warning?"))
+    dialogue.tell(tr("Turn off Wi-Fi, then open {url}", url=url))
+    is_open = dialogue.observe(tr("Did the page open without a warning?"))
     dialogue.record(opens_on_phone=is_open)
     if not is_open:
         dialogue.differs(
             "phone_cannot_open_page",
-            tr("the phone does not open the page"),
-            tr("Check port 443 and the phone's date. Android before 7.1.1 does not trust Let's Encrypt."),
+            tr("the web app didn't open on your phone"),
+            tr("Check port 443 and the date on your phone. Android versions before 7.1.1 don't trust Let's Encrypt."),
         )

@@ -87,7 +87,7 @@ class Dialogue:
         """Show and record that an answer is not what the program assumes."""
         self._step.differences.append(code)
         self._report.save()
-        self.show([note(self.step_name, tr("not as assumed: {words}", words=words), to_do)])
+        self.show([note(self.step_name, tr("unexpected result: {words}", words=words), to_do)])
 
     @property
     def _step(self) -> StepRecord:
@@ -121,20 +121,21 @@ class Dialogue:
 
     def ask_valid(self, subject: str, check: Callable[[str], T]) -> T:
         """Ask until `check` accepts the answer, and return its result. Raises: Skipped for an empty answer."""
-        prompt = tr("{subject} (Enter skips this step): ", subject=subject)
+        prompt = tr("{subject} (press Enter to skip this step): ", subject=subject)
         while typed := self.ask(prompt):
             try:
                 return check(typed)
             except InvalidField:
-                self.tell(tr("That is not a valid address."))
+                self.tell(tr("That isn't a valid email address."))
             except PhoneWrong:
-                self.tell(tr("That number is not valid here. Check its digits and its operator."))
+                self.tell(tr("That number isn't valid on this server. Check the digits and the mobile network."))
         raise _declined()
 
     def wait_for(self, missing_words: str, look: Callable[[], T | None]) -> T | None:
         """Return the first result of `look`, or None if the operator gives up. `missing_words` say what is awaited."""
         prompt = tr(
-            "Press Enter to look again, or {letter_for_no} to give up: ", letter_for_no=yes_no.letter(is_yes=False)
+            "Press Enter to check again, or type {letter_for_no} to stop waiting: ",
+            letter_for_no=yes_no.letter(is_yes=False),
         )
         while True:
             for _ in range(LOOKS):
@@ -149,7 +150,7 @@ class Dialogue:
 
     def account(self) -> str:
         """Return the address of the account for the payment and the photos. It is asked once. Raises: Skipped."""
-        subject = tr("Address or user name of your own account")
+        subject = tr("Your account's email address or username")
         while not self._account:
             address = self.ask_valid(subject, address_of)
             if self._is_account_wanted(address):
@@ -161,21 +162,21 @@ class Dialogue:
         try:
             self.admin.account(address)
         except UserUnknown:
-            return self.confirm(tr("There is no account {address}. Create it?", address=address))
-        self.tell(tr("The trial signs in to it with links, so the drive will send you notices about them."))
+            return self.confirm(tr("There's no account for {address}. Create one?", address=address))
+        self.tell(tr("This test uses sign-in links to access the account, so you'll get notifications about them."))
         return True
 
     def sign_in_link(self) -> pb.MakeSignInLinkResponse:
         link = self.admin.make_sign_in_link(self.account(), "")
         if link.is_new_account:
-            self.tell(tr("Created the account {email}.", email=link.email))
+            self.tell(tr("Created an account for {email}.", email=link.email))
         return link
 
 
 def _check_terminal() -> None:
     if not terminal.can_ask():
-        raise Skipped("no_terminal", tr("it needs a person at a terminal"))
+        raise Skipped("no_terminal", tr("this step needs an interactive terminal"))
 
 
 def _declined() -> Skipped:
-    return Skipped("declined", tr("you chose not to try it"))
+    return Skipped("declined", tr("you chose not to run this test"))

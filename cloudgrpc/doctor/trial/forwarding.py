@@ -17,29 +17,36 @@ if TYPE_CHECKING:
 
 def try_forwarder(dialogue: Dialogue) -> None:
     if not dialogue.admin.forwarder().has_key:
-        raise Skipped("no_forwarder", tr("no phone forwards its SMS to this drive"))
-    dialogue.ask_consent(tr("Try the SMS forwarder? You need a second phone that sends you a little money."))
+        raise Skipped("no_forwarder", tr("no phone is set up to forward SMS messages to this server"))
+    dialogue.ask_consent(
+        tr("Test the SMS forwarder? You'll need a second phone to send yourself a small amount of money.")
+    )
     before = dialogue.admin.forwarder()
     known_ids = {one.transaction_id for one in dialogue.admin.transactions().transactions}
     # Android stops background apps while the screen is off, which is how the phone spends the night.
-    dialogue.ask(tr("Lock your phone, and send the money to your place to pay. Press Enter when it is sent: "))
+    dialogue.ask(tr("Lock your phone, then send the money to your payment number. Press Enter once you've sent it: "))
 
-    delivery = dialogue.wait_for(tr("No receipt has reached the drive."), partial(_new_receipt, dialogue, before))
+    delivery = dialogue.wait_for(
+        tr("The server hasn't received a payment SMS."), partial(_new_receipt, dialogue, before)
+    )
     if delivery is None:
         _explain_silence(dialogue, before)
         return
     if delivery.outcome == Outcome.UNLISTED_SENDER:
         dialogue.differs(
             "unlisted_sender",
-            tr("the receipt came from {sender}, which is not in your list", sender=render.printable(delivery.sender)),
-            tr("If that is your network, add it to the forwarder's senders in the console."),
+            tr(
+                "the payment SMS came from {sender}, which isn't in your list of senders",
+                sender=render.printable(delivery.sender),
+            ),
+            tr("If that's your mobile network, add it to the forwarder's senders in the admin console."),
         )
         return
     if delivery.outcome == Outcome.UNKNOWN_LAYOUT:
-        words = tr("the receipt has an unknown layout, so such payments wait for you")
+        words = tr("the payment SMS is in an unknown format, so you'll need to confirm these payments manually")
         dialogue.differs("unknown_layout", words, _advice_to_report())
     else:
-        dialogue.works(tr("the receipt has arrived, and its layout is known"))
+        dialogue.works(tr("the payment SMS arrived and its format was recognised"))
     _check_reading(dialogue, known_ids)
 
 
@@ -53,10 +60,15 @@ def _new_deliveries(dialogue: Dialogue, before: pb.Forwarder) -> list[pb.Forward
 
 def _explain_silence(dialogue: Dialogue, before: pb.Forwarder) -> None:
     if _new_deliveries(dialogue, before):
-        dialogue.differs("not_a_receipt", tr("an SMS has arrived, but was not read as a receipt"), _advice_to_report())
+        dialogue.differs(
+            "not_a_receipt", tr("an SMS arrived, but it wasn't recognised as a payment SMS"), _advice_to_report()
+        )
     else:
-        advice = tr("Check the address in the app, the phone's connection, and that the app may run in the background.")
-        dialogue.differs("forwarder_silent", tr("the phone has forwarded nothing"), advice)
+        advice = tr(
+            "Check the address in the app and the phone's connection, and make sure the app is allowed to run in the "
+            "background."
+        )
+        dialogue.differs("forwarder_silent", tr("the phone hasn't forwarded any messages"), advice)
 
 
 def _check_reading(dialogue: Dialogue, known_ids: set[str]) -> None:
@@ -66,15 +78,15 @@ def _check_reading(dialogue: Dialogue, known_ids: set[str]) -> None:
     if transaction is None:
         return
     question = tr(
-        "Does your SMS show {amount} and the ID {transaction_id}?",
+        "Does your SMS show {amount} and transaction ID {transaction_id}?",
         amount=f"{transaction.amount} {transaction.currency}",
         transaction_id=render.printable(transaction.transaction_id),
     )
     if dialogue.observe(question):
-        dialogue.record(has_payer_same_id=dialogue.observe(tr("Does the payer's SMS show the same ID?")))
+        dialogue.record(has_payer_same_id=dialogue.observe(tr("Does the payer's SMS show the same transaction ID?")))
     else:
-        dialogue.differs("misread", tr("the receipt was misread"), _advice_to_report())
+        dialogue.differs("misread", tr("the payment SMS was read incorrectly"), _advice_to_report())
 
 
 def _advice_to_report() -> str:
-    return tr("Send its text to the maintainers, with other names and digits.")
+    return tr("Change the names and numbers in the SMS, then send the text to the maintainers.")

@@ -32,8 +32,8 @@ def try_mail(dialogue: Dialogue) -> None:
     """Send the mail that customers get at sign-in, because a spam filter judges the content too."""
     settings = dialogue.config.mail
     if not settings.is_on:
-        raise Skipped("no_mail", tr("this drive sends no mail"))
-    subject = tr("An address of yours at another provider than the drive's sender")
+        raise Skipped("no_mail", tr("this server isn't set up to send email"))
+    subject = tr("Your email address at a provider other than the one this server uses")
     address = dialogue.ask_valid(subject, check_email)
     sender_domain = (settings.sender or settings.user).rpartition("@")[2].lower()
     dialogue.record(security=settings.security, is_other_domain=not address.endswith(f"@{sender_domain}"))
@@ -45,7 +45,7 @@ def try_mail(dialogue: Dialogue) -> None:
     if fault:
         status = SMTP_STATUS.search(fault)
         dialogue.record(smtp_status=int(status[1]) if status else None)
-        words = tr("no mail was sent: {reason}", reason=fault)
+        words = tr("couldn't send the email: {reason}", reason=fault)
         dialogue.show([wrong("mail", words, checks_integrations.mail_advice(fault))])
         raise Failed("not_sent")
     _check_mail_arrival(dialogue, code)
@@ -56,40 +56,41 @@ def _check_mail_arrival(dialogue: Dialogue, code: str) -> None:
     has_arrived = _is_code_typed(dialogue, code)
     waited_s = round(time.monotonic() - sent_at_s)
     dialogue.record(has_arrived=has_arrived, waited_s=waited_s)
-    sender_advice = tr("Verify the sender at your mail service, and set up SPF and DKIM for its domain.")
+    sender_advice = tr("Verify the sender address with your email provider, and set up SPF and DKIM for its domain.")
     if not has_arrived:
-        words = tr("the mail was accepted, but has not arrived")
+        words = tr("the email was accepted for delivery but hasn't arrived")
         dialogue.differs("mail_lost", words, sender_advice)
         return
-    dialogue.works(tr("the mail has arrived"))
+    dialogue.works(tr("the email arrived"))
     if waited_s * 1_000_000 > VALID_US:
         words = tr("a sign-in code would have expired by now")
         dialogue.differs("mail_slower_than_code", words)
     if dialogue.observe(tr("Was it in the spam folder?")):
-        words = tr("sign-in codes count as spam")
+        words = tr("sign-in codes are being marked as spam")
         dialogue.differs("mail_in_spam", words, sender_advice)
 
 
 def _is_code_typed(dialogue: Dialogue, code: str) -> bool:
-    dialogue.tell(tr("The mail is sent. Look in the spam folder, too."))
+    dialogue.tell(tr("Email sent. Check your spam folder too."))
     prompt = tr(
-        "The code in its subject ({letter_for_no} if it does not come): ", letter_for_no=yes_no.letter(is_yes=False)
+        "Enter the code from the subject line (or {letter_for_no} if the email doesn't arrive): ",
+        letter_for_no=yes_no.letter(is_yes=False),
     )
     while yes_no.read(typed := dialogue.ask(prompt).lower()) is not False:
         if typed == code:
             return True
-        dialogue.tell(tr("That is not the code of this mail."))
+        dialogue.tell(tr("That doesn't match the code in the email."))
     return False
 
 
 def try_sms(dialogue: Dialogue) -> None:
     config = dialogue.config
     if not config.sms.url:
-        raise Skipped("no_sms", tr("this drive sends no SMS"))
+        raise Skipped("no_sms", tr("this server isn't set up to send SMS messages"))
     country = dialogue.admin.site().settings.country
-    subject = tr("Your phone number for an SMS")
+    subject = tr("Your phone number for the test SMS")
     number = dialogue.ask_valid(subject, partial(phone.normalised, country=country))
-    dialogue.ask_consent(tr("Send one SMS to +{number}? Your SMS service charges for it.", number=number))
+    dialogue.ask_consent(tr("Send one SMS to +{number}? Your SMS provider will charge you for it.", number=number))
     answers: list[Answer] = []
     started_s = time.monotonic()
     finding = sms_trial.attempt(config, f"+{number}", answers.append)
@@ -111,17 +112,17 @@ def try_sms(dialogue: Dialogue) -> None:
 
 def _check_sms_arrival(dialogue: Dialogue, *, is_accepted: bool) -> None:
     """Compare what the phone shows with how the program has read the service's answer."""
-    has_arrived = dialogue.observe(tr("Wait a minute. Has an SMS arrived?"))
+    has_arrived = dialogue.observe(tr("The SMS may take a minute. Has it arrived?"))
     dialogue.record(has_arrived=has_arrived)
-    advice = tr("Set [sms] accepted to a text that only the service's acceptance contains.")
+    advice = tr("Set [sms] accepted to text that only appears in the provider's response when it accepts a message.")
     if not has_arrived and not is_accepted:
         raise Failed("refused")
     if not has_arrived:
-        words = tr("the SMS counted as sent, but has not arrived")
+        words = tr("the SMS was treated as sent, but it hasn't arrived")
         dialogue.differs("sms_lost", words, advice)
         return
     if not is_accepted:
-        words = tr("the SMS counted as refused, but has arrived")
+        words = tr("the SMS was treated as rejected, but it arrived")
         dialogue.differs("sms_acceptance_misread", words, advice)
     if not dialogue.observe(tr("Does it show “réussi à” with both accents?")):
-        dialogue.differs("sms_accents_changed", tr("the service changes accents"))
+        dialogue.differs("sms_accents_changed", tr("the SMS provider changes accented characters"))

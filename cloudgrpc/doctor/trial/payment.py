@@ -35,12 +35,12 @@ RECENT = timedelta(days=1)
 
 
 def try_payment(dialogue: Dialogue) -> None:
-    no_campay = Skipped("no_campay", tr("this drive does not use Campay"))
+    no_campay = Skipped("no_campay", tr("this server doesn't use Campay"))
     if not is_selling(dialogue.admin.site().settings):
-        raise Skipped("sells_nothing", tr("this drive sells nothing"))
+        raise Skipped("sells_nothing", tr("this server doesn't sell storage"))
     if not dialogue.config.campay.mode:
         raise no_campay
-    dialogue.ask_consent(tr("Try a payment? You will see its price before you decide."))
+    dialogue.ask_consent(tr("Make a test payment? You'll see the price before you confirm."))
     with _signed_in(dialogue) as session:
         shelf = payments.tiers(dialogue.gateway, session.token)
         if not (shelf.has_campay and shelf.tiers):
@@ -81,10 +81,10 @@ def _recent_payment(dialogue: Dialogue, mode: str) -> pb.PaymentRecord | None:
         return None
     name = payments.short(payment)
     if payment.status in OPEN:
-        dialogue.tell(tr("Your payment {name} is still open.", name=name))
+        dialogue.tell(tr("Your payment {name} is still pending.", name=name))
         return payment
     wants_another = dialogue.confirm(
-        tr("Your payment {name} can be examined at no cost. Pay once more instead?", name=name)
+        tr("You can test with your earlier payment {name} at no cost. Make a new payment instead?", name=name)
     )
     return None if wants_another else payment
 
@@ -92,25 +92,28 @@ def _recent_payment(dialogue: Dialogue, mode: str) -> pb.PaymentRecord | None:
 def _buy(dialogue: Dialogue, session: Session, shelf: pb.GetStorageTiersResponse) -> pb.PaymentRecord:
     """Ask for the number and for consent, and start the payment. The gateway refuses any other amount than shown."""
     tier = min(shelf.tiers, key=lambda tier: (tier.amount_xaf, tier.price_xaf))
-    subject = tr("Your MTN or Orange number that pays")
+    subject = tr("MTN or Orange number to pay from")
     number, provider = dialogue.ask_valid(subject, partial(_payer, shelf))
     price = f"{tier.amount_xaf} {tier.currency}"
     dialogue.tell(
         tr(
-            "The cheapest offer is {offer}. This is an ordinary sale: your account gets the storage,"
-            " and the money goes to your balance at Campay, less its fee.",
+            "The cheapest plan is {offer}. This is a real purchase: your account will get the storage, and the money "
+            "will go to your Campay balance, minus Campay's fee.",
             offer=tier.title,
         )
     )
     dialogue.ask_consent(tr("Charge {price} to +{number}?", price=price, number=number))
     dialogue.tell(
-        tr("From here on the drive follows the payment, even if you end the trial. See: cloudgrpc admin --payments")
+        tr(
+            "The server will keep tracking this payment even if you stop the test. To check on it, run: cloudgrpc "
+            "admin --payments"
+        )
     )
     dialogue.record(is_requested=True)
     order = payments.order(session, tier, provider, number)
     payment: pb.PaymentRecord = session.call(session.gateway.payments.InitiatePayment, order, CAMPAY_TIMEOUT_S).payment
     if payment.is_unclear:
-        dialogue.differs("collect_unclear", tr("Campay has answered the request without a reference"))
+        dialogue.differs("collect_unclear", tr("Campay's response didn't include a payment reference"))
     return payment
 
 
@@ -132,8 +135,8 @@ def _wait_for_end(dialogue: Dialogue, own: payments.Payments, payment: pb.Paymen
 
     if payment.status in OPEN:
         code = payment.ussd_code or phone.USSD[payment.provider]
-        dialogue.tell(tr("Confirm on your phone. If it shows no request, dial {code}", code=code))
-    missing = tr("The payment is still open.")
+        dialogue.tell(tr("Confirm the payment on your phone. If you don't see a prompt, dial {code}", code=code))
+    missing = tr("The payment is still pending.")
     return dialogue.wait_for(missing, ended) or dialogue.admin.payment(payment.payment_id)
 
 
@@ -148,11 +151,13 @@ def _show_result(dialogue: Dialogue, payment: pb.PaymentRecord) -> None:
     name = payments.short(payment)
     if payment.status == State.COMPLETED:
         dialogue.record(completed_after_s=_seconds_since_start(payment, payment.completed_at))
-        dialogue.works(tr("payment {name} has added the storage", name=name))
+        dialogue.works(tr("payment {name} succeeded and the storage was added", name=name))
         return
     detail = payment.attention or payment.reason or payment.status
-    words = tr("payment {name} is not completed: {detail}", name=name, detail=detail)
-    advice = tr("Money that still arrives is credited or reported to you. See: cloudgrpc admin --payments")
+    words = tr("payment {name} hasn't completed: {detail}", name=name, detail=detail)
+    advice = tr(
+        "If the money arrives later, it will be credited or reported to you. To check, run: cloudgrpc admin --payments"
+    )
     dialogue.show([wrong("payment", words, advice)])
 
 
@@ -161,15 +166,15 @@ def _check_webhook(dialogue: Dialogue, payment: pb.PaymentRecord) -> None:
     has_webhook = bool(config.campay.webhook_key and config.http.port)
     dialogue.record(has_webhook=has_webhook)
     if not has_webhook:
-        dialogue.show([note("webhook", tr("off, so it is not tried"))])
+        dialogue.show([note("webhook", tr("turned off, so it wasn't tested"))])
         return
-    missing = tr("Campay has not called the webhook yet.")
+    missing = tr("Campay hasn't called the webhook yet.")
     event = dialogue.wait_for(missing, partial(_webhook_call, dialogue, payment))
     if event is None:
         dialogue.differs(
             "webhook_not_called",
-            tr("no call of the webhook has named this payment"),
-            tr("Check its address at Campay, and run: cloudgrpc doctor --production"),
+            tr("no webhook call was received for this payment"),
+            tr("Check the webhook URL in Campay, then run: cloudgrpc doctor --production"),
         )
         return
     call = json.loads(event.details)
@@ -181,11 +186,11 @@ def _check_webhook(dialogue: Dialogue, payment: pb.PaymentRecord) -> None:
     if call["is_refused"]:
         dialogue.differs(
             "webhook_signature_refused",
-            tr("the webhook's signature is missing or does not fit"),
-            tr("Compare [campay] webhook_key with the key of your app at Campay."),
+            tr("the webhook signature is missing or invalid"),
+            tr("Check that [campay] webhook_key matches your app's key in Campay."),
         )
     else:
-        dialogue.works(tr("Campay has called the webhook, with its signature"))
+        dialogue.works(tr("Campay called the webhook with a valid signature"))
 
 
 def _webhook_call(dialogue: Dialogue, payment: pb.PaymentRecord) -> pb.SystemEvent | None:

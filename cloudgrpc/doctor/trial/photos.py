@@ -24,29 +24,36 @@ APP_VERSION = re.compile(r"Nextcloud-\w+/([0-9.]+)")
 
 def try_page(dialogue: Dialogue) -> None:
     _check_has_page(dialogue)
-    dialogue.ask_consent(tr("Store a photo from your phone by the page? Outside Wi-Fi this uses mobile data."))
+    dialogue.ask_consent(
+        tr("Upload a photo from your phone using the web app? This will use mobile data if you aren't on Wi-Fi.")
+    )
     start = Start(dialogue.admin.status().last_event_id)
     _show_sign_in_link(dialogue)
-    dialogue.tell(tr("Take a new photo, and upload it there."))
+    dialogue.tell(tr("Take a new photo and upload it in the web app."))
     upload = _receive_photo(dialogue, start, is_from_app=False)
     if upload is None:
         return
-    _ask_if_shown(dialogue, tr("Does the page show it upright?"))
+    _ask_if_shown(dialogue, tr("Does the web app show the photo the right way up?"))
     _check_photo(dialogue, upload["file_id"])
 
 
 def try_app(dialogue: Dialogue) -> None:
     _check_has_page(dialogue)
     if not dialogue.config.apps.enabled:
-        raise Skipped("no_apps", tr("this drive does not offer apps"))
-    dialogue.ask_consent(tr("Store a photo by Nextcloud's app? Outside Wi-Fi, installing it uses much mobile data."))
+        raise Skipped("no_apps", tr("app access is turned off on this server"))
+    dialogue.ask_consent(
+        tr(
+            "Upload a photo using the Nextcloud app? Installing it will use a lot of mobile data if you aren't on "
+            "Wi-Fi."
+        )
+    )
     start = Start(dialogue.admin.status().last_event_id)
     _show_sign_in_link(dialogue)
     url = dialogue.config.web.public_url
     dialogue.tell(
         tr(
-            "Install the app Nextcloud, choose “Log in”, enter {url} and allow the device."
-            " Turn on its automatic upload for the camera, and take a new photo.",
+            "Install the Nextcloud app, tap “Log in”, enter {url} and approve the device. Turn on automatic upload "
+            "for the camera, then take a new photo.",
             url=url,
         )
     )
@@ -60,73 +67,73 @@ def try_app(dialogue: Dialogue) -> None:
     version = APP_VERSION.search(client)
     dialogue.record(app_system=system.lower(), app_version=version[1] if version else None)
     if not system:
-        words = tr("the app does not name itself as a phone's app")
+        words = tr("the app doesn't identify itself as a mobile app")
         dialogue.differs("app_not_recognised", words)
-    _ask_if_shown(dialogue, tr("Does the app's tab Media show it?"))
+    _ask_if_shown(dialogue, tr("Does the photo appear in the app's Media tab?"))
     _check_photo(dialogue, upload["file_id"])
     _try_without_wifi(dialogue)
-    dialogue.tell(tr("The app goes on sending your new photos until you turn its automatic upload off."))
+    dialogue.tell(tr("The app will keep uploading your new photos until you turn off automatic upload."))
 
 
 def _try_without_wifi(dialogue: Dialogue) -> None:
     """Check that photos from outside the home arrive later. It takes a second photo to make the app give one up."""
-    if not dialogue.confirm(tr("Also try two photos with Wi-Fi off?")):
+    if not dialogue.confirm(tr("Also test two photos with Wi-Fi turned off?")):
         return
     start = Start(dialogue.admin.status().last_event_id)
     dialogue.tell(
         tr(
-            "Turn Wi-Fi off, and leave mobile data on. Take a photo, wait two minutes, take another, and wait again."
-            " Then turn Wi-Fi on, plug the charger in, and open the app."
+            "Turn off Wi-Fi and leave mobile data on. Take a photo, wait two minutes, take another and wait again. "
+            "Then turn Wi-Fi back on, plug in the charger and open the app."
         )
     )
-    dialogue.ask(tr("Press Enter when you have done so: "))
+    dialogue.ask(tr("Press Enter when you're done: "))
 
     def count_arrived() -> int:
         return len({upload["file_id"] for upload in _uploads(dialogue, start, is_from_app=True)})
 
-    missing = tr("Not both photos have arrived yet.")
+    missing = tr("At least one of the photos hasn't arrived yet.")
     have_both_arrived = dialogue.wait_for(missing, lambda: True if count_arrived() >= 2 else None)
     dialogue.record(photos_without_wifi=count_arrived())
     if have_both_arrived:
-        dialogue.works(tr("both photos have arrived"))
+        dialogue.works(tr("both photos arrived"))
         return
     dialogue.differs(
         "photos_skipped",
-        tr("the app skips photos that are taken without Wi-Fi"),
-        tr("Let it upload only while charging, and run “Back up this phone” in the page each month."),
+        tr("the app skips photos taken without Wi-Fi"),
+        tr("Set the app to upload only while charging, and use “Back up this phone” in the web app once a month."),
     )
 
 
 def _check_has_page(dialogue: Dialogue) -> None:
     web = dialogue.config.web
     if not (web.port and web.public_url):
-        raise Skipped("no_page", tr("[web] public_url names no page"))
+        raise Skipped("no_page", tr("[web] public_url isn't set to the web app's address"))
 
 
 def _show_sign_in_link(dialogue: Dialogue) -> None:
     link = dialogue.sign_in_link()
     print(qr_code.for_terminal(link.url, has_colors=sys.stdout.isatty()))
     print(link.url, flush=True)
-    dialogue.tell(tr("Scan this code to sign in, unless your phone's browser is signed in already."))
+    dialogue.tell(tr("If you aren't already signed in on your phone's browser, scan this code to sign in."))
 
 
 def _receive_photo(dialogue: Dialogue, start: Start, *, is_from_app: bool) -> dict[str, Any] | None:
     """Wait for an upload. Return the details of its event, or None if none came."""
-    dialogue.ask(tr("Press Enter when you have done so: "))
+    dialogue.ask(tr("Press Enter when you're done: "))
     missing = tr("No photo has arrived yet.")
     upload = dialogue.wait_for(missing, partial(_newest_upload, dialogue, start, is_from_app=is_from_app))
     dialogue.record(has_arrived=upload is not None)
     if upload is None:
-        if not dialogue.observe(tr("Did you try to send one?")):
-            raise Skipped("declined", tr("no photo was sent"))
+        if not dialogue.observe(tr("Did you try to upload one?")):
+            raise Skipped("declined", tr("no photo was uploaded"))
         dialogue.differs(
             "photo_not_stored",
-            tr("the phone could not store a photo"),
-            tr("Read why in: journalctl -u cloudgrpc-gateway"),
+            tr("the phone couldn't upload a photo"),
+            tr("To find out why, run: journalctl -u cloudgrpc-gateway"),
         )
         return None
     size = size_words(upload["bytes"])
-    dialogue.works(tr("a file of {size} has arrived", size=size))
+    dialogue.works(tr("received a file ({size})", size=size))
     return upload
 
 
@@ -150,14 +157,14 @@ def _check_photo(dialogue: Dialogue, file_id: str) -> None:
         return
     dialogue.record(mime_type=file.mime_type, size_mb=round(file.file_size / 1_000_000), preview=file.media.state)
     if not file.mime_type.startswith("image/"):
-        dialogue.differs("not_a_picture", tr("the file is not known as a picture"))
+        dialogue.differs("not_a_picture", tr("the file wasn't recognised as an image"))
     elif file.media.state in ("failed", "unsupported"):
-        dialogue.differs("no_preview", tr("the drive cannot make its preview"))
+        dialogue.differs("no_preview", tr("the server can't generate a preview of the photo"))
 
 
 def _ask_if_shown(dialogue: Dialogue, question: str) -> None:
     is_shown = dialogue.observe(question)
     dialogue.record(is_shown=is_shown)
     if not is_shown:
-        words = tr("the phone does not show the photo properly")
+        words = tr("the phone doesn't display the photo correctly")
         dialogue.differs("photo_not_shown", words)

@@ -35,13 +35,13 @@ STEPS: dict[str, Callable[[Dialogue], None]] = {
 def run(config: Config, show: Callable[[Iterable[Finding]], None]) -> int:
     """Lead the operator through the steps, and return the exit code. Raises: UsageWrong, LocalFile."""
     if has_only_nodes(config):
-        raise UsageWrong(reason=tr("run --trial on the drive's server"))
+        raise UsageWrong(reason=tr("run --trial on the main server"))
     report = Report(Path.cwd() / time.strftime("trial-%Y%m%d-%H%M%S.json"), list(STEPS))
     report.save()
     print(
         tr(
-            "This trial takes about half an hour. Have your phone at hand. You can skip each step,\n"
-            "and nothing costs money unless you say yes to it. Ctrl-C ends the trial and keeps its report."
+            "This test takes about half an hour, and you'll need your phone. You can skip any step, and you\n"
+            "won't be charged unless you agree first. Press Ctrl-C to stop the test and keep the report."
         )
     )
     try:
@@ -91,8 +91,8 @@ def _sum_up(report: Report) -> None:
         Outcome.NOT_REACHED: tr("not reached"),
         Outcome.INTERRUPTED: tr("interrupted"),
         Outcome.SKIPPED: tr("skipped"),
-        Outcome.AS_ASSUMED: tr("as assumed"),
-        Outcome.DIFFERS: tr("not as assumed"),
+        Outcome.AS_ASSUMED: tr("as expected"),
+        Outcome.DIFFERS: tr("not as expected"),
         Outcome.FAILED: tr("failed"),
     }
     print()
@@ -104,10 +104,10 @@ def _sum_up(report: Report) -> None:
     print(
         tr(
             "\n"
-            "Copy the report into your folder with: {copy_command}\n"
-            "It has no secret, address, phone number or name, and was sent to nobody.\n"
-            "Please read it, and send it to the maintainers even if everything has worked:\n"
-            "attach it to a new issue in the repository from which you got the program.",
+            "To copy the report to your current folder, run: {copy_command}\n"
+            "It contains no secrets, addresses, phone numbers or names, and hasn't been sent to anyone.\n"
+            "Please review it and send it to the maintainers, even if everything worked.\n"
+            "To do so, attach it to a new issue in the repository where you got CloudGrpc.",
             copy_command=copy_command,
         )
     )

@@ -92,9 +92,9 @@ def refusal(code: str, saying: str) -> CloudError:
     """Return our error for one of Campay's codes, or for its message if there is no code."""
     match code:
         case "ER101":
-            return PhoneWrong(reason="Campay does not accept it as a mobile number")
+            return PhoneWrong(reason="Campay doesn't recognise this as a mobile number")
         case "ER102":
-            return PhoneWrong(reason="Campay does not support its operator, only MTN and Orange")
+            return PhoneWrong(reason="Campay only supports MTN and Orange numbers")
         case "ER201":
             return AmountRefused(reason=saying)
     if not code and RATE_LIMIT.search(saying):
@@ -118,7 +118,7 @@ def saying(body: Any, text: str, secrets: Iterable[str] = ()) -> str:
         words = next(iter(chosen), "") or next(_strings(list(body.values())), "")
     else:
         words = next(_strings(body), "") if body is not None else re.sub(r"<[^>]*>", " ", text)
-    return printable(words, secrets) or "it gives no reason"
+    return printable(words, secrets) or "no reason given"
 
 
 def printable(words: str, secrets: Iterable[str] = ()) -> str:

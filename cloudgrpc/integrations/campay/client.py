@@ -106,7 +106,9 @@ class Campay:
         try:
             answer = await self._collecting.run(lambda: self._ask("POST", "/collect/", request))
         except Unanswered as error:
-            log.warning("collect for payment %s, from %s: %s", payment_id, masked(phone), error)
+            log.warning(
+                "no usable response to the collect request for payment %s from %s: %s", payment_id, masked(phone), error
+            )
             if error.was_sent:
                 # The mobile operator may still take the money. Reporting a failure could charge the buyer without
                 # delivering.
@@ -115,7 +117,9 @@ class Campay:
         try:
             return self._collected(answer)
         except Exception as error:
-            log.warning("collect for payment %s, from %s: %s", payment_id, masked(phone), error)
+            log.warning(
+                "no usable response to the collect request for payment %s from %s: %s", payment_id, masked(phone), error
+            )
             raise
 
     async def transaction(self, reference: str) -> Record | None:
@@ -199,7 +203,7 @@ class Campay:
         # A 408 may come from a proxy that no longer waited for Campay, so it does not prove a refusal.
         if 400 <= answer.status < 500 and answer.status != 408:
             raise answers.refusal("", self._message_of(answer))
-        raise Unclear(f"HTTP {answer.status} without a reference: {self._message_of(answer)}")
+        raise Unclear(f"HTTP {answer.status} response has no reference: {self._message_of(answer)}")
 
     def _body_of(self, answer: Answer) -> Any:
         if answer.status == 200 and answer.body is not None:
@@ -227,14 +231,14 @@ class CallThreads:
         Raises: Unanswered, with `was_sent` false, if no thread is free in time; and what `work` raises.
         """
         if not self._slots.acquire(blocking=False):
-            raise Unanswered(f"{AT_ONCE} questions are under way already", was_sent=False)
+            raise Unanswered(f"{AT_ONCE} requests are already in progress", was_sent=False)
         asked_at = time.monotonic()
         try:
             task = self._threads.submit(lambda: self._in_time(asked_at, work))
         except RuntimeError:
             # The pool of threads is closed.
             self._slots.release()
-            raise Unanswered("the gateway is stopping", was_sent=False) from None
+            raise Unanswered("the gateway is shutting down", was_sent=False) from None
         task.add_done_callback(lambda _: self._slots.release())
         return await shielded(asyncio.wrap_future(task))
 
@@ -247,7 +251,7 @@ class CallThreads:
         Its caller may have given up by then, and the phone's owner would not understand a late request.
         """
         if time.monotonic() - asked_at >= self._timeout_s:
-            raise Unanswered(f"its turn did not come within {self._timeout_s:g} s", was_sent=False)
+            raise Unanswered(f"the request timed out after {self._timeout_s:g} s in the queue", was_sent=False)
         return work()
 
 
@@ -281,7 +285,7 @@ class Token:
             try:
                 self.now, self._until = self._renew()
             except Unanswered as error:
-                self._failure = f"no token: {error}"
+                self._failure = f"couldn't get a token: {error}"
                 self._failed_at = time.monotonic()
                 raise Unanswered(self._failure, was_sent=False) from None
             return self.now
@@ -296,7 +300,7 @@ class Token:
             raise Unanswered(self._refusal(answer), was_sent=True)
         if not isinstance(token, str) or not TOKEN.fullmatch(token):
             # The answer is not quoted, because it may contain a token.
-            raise Unanswered("the answer holds none", was_sent=True)
+            raise Unanswered("the response has no valid token", was_sent=True)
         life_s = min(float(answers.floor_xaf(body.get("expires_in")) or DEFAULT_LIFE_S), LONGEST_LIFE_S)
         return token, started + life_s - min(EARLY_S, life_s / 10)
 
@@ -306,5 +310,5 @@ class Token:
 
 def _readable(read: T | None) -> T:
     if read is None:
-        raise CampayDown(reason="its answer cannot be read")
+        raise CampayDown(reason="its response couldn't be read")
     return read

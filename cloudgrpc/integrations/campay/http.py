@@ -85,7 +85,7 @@ class Http:
             self._is_closed = True
             connections = tuple(self._connections)
         for connection in connections:
-            connection.cut("the gateway is stopping")
+            connection.cut("the gateway is shutting down")
 
     def _request(
         self, session: requests.Session, method: str, path: str, token: str, body: Mapping[str, str] | None
@@ -113,9 +113,9 @@ class Http:
         connection = Connection(self._timeout_s)
         with self._lock:
             if self._is_closed:
-                raise Unanswered("the gateway is stopping", was_sent=False)
+                raise Unanswered("the gateway is shutting down", was_sent=False)
             self._connections.add(connection)
-        deadline = threading.Timer(self._timeout_s, connection.cut, [f"not done within {self._timeout_s:g} s"])
+        deadline = threading.Timer(self._timeout_s, connection.cut, [f"timed out after {self._timeout_s:g} s"])
         deadline.daemon = True
         deadline.start()
         try:
@@ -141,9 +141,9 @@ class Connection(CancellableSocket):
         while deeper := error.__cause__ or error.__context__:
             error = deeper
         if self.cut_for or isinstance(error, TimeoutError):
-            return self.cut_for or f"not done within {self.timeout_s:g} s"
+            return self.cut_for or f"timed out after {self.timeout_s:g} s"
         if isinstance(error, ssl.SSLCertVerificationError):
-            return f"its certificate is not trusted: {error.verify_message}"
+            return f"its certificate isn't trusted: {error.verify_message}"
         if isinstance(error, OSError) and error.strerror:
             return error.strerror
         return str(error) or type(error).__name__
@@ -219,7 +219,7 @@ def _answer(response: requests.Response, connection: Connection) -> Answer:
     for piece in response.iter_content(READ_BYTES):
         content += piece
         if len(content) > MAX_BYTES:
-            raise OSError("an answer without an end")
+            raise OSError("the response is too large")
     if connection.cut_for:
         raise TimeoutError
     text = content.decode(errors="replace")

@@ -191,7 +191,7 @@ class Sandbox:
     async def _token(self, request: Request) -> Response:
         fields = await _fields(request)
         if (fields.get("username"), fields.get("password")) != self._credentials:
-            self._tell("token: refused, the username or the password is wrong")
+            self._tell("token: rejected, incorrect username or password")
             return JSONResponse({"non_field_errors": ["Unable to log in with provided credentials."]}, 400)
         token = secrets.token_hex(20)
         self._tokens[token] = time.monotonic() + self.token_s
@@ -245,7 +245,7 @@ class Sandbox:
         return JSONResponse({"reference": made.reference, "ussd_code": ussd_code, "operator": made.operator.lower()})
 
     def _refused(self, code: str, words: str) -> Response:
-        self._tell(f"collect: refused, {code}: {words}")
+        self._tell(f"collect: rejected, {code}: {words}")
         return JSONResponse({"message": words, "error_code": code}, 400)
 
     async def _transaction(self, request: Request) -> Response:

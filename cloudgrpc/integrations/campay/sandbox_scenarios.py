@@ -56,37 +56,37 @@ class Scenario:
     extra_xaf: int = 0
 
 
-AT_ONCE = Scenario("succeeds at once", (Step(0, SUCCESSFUL, 1),))
+AT_ONCE = Scenario("succeeds immediately", (Step(0, SUCCESSFUL, 1),))
 ANY_OTHER = Scenario("pending for 5 s, then succeeds", (Step(5, SUCCESSFUL, 1),))
 
 # By the last two digits of the test number.
 PLAYS: dict[int, Scenario] = {
     **dict.fromkeys(range(1, 11), AT_ONCE),
     11: Scenario("fails after 2 s: declined on the phone", (Step(2, FAILED, 1),)),
-    12: Scenario("stays pending for ever"),
+    12: Scenario("stays pending forever"),
     13: Scenario("succeeds late, after 20 s", (Step(20, SUCCESSFUL, 1),)),
-    14: Scenario("succeeds at once, and the webhook is called twice", (Step(0, SUCCESSFUL, 2),)),
-    15: Scenario("succeeds after 3 s, and the webhook is never called", (Step(3, SUCCESSFUL, 0),)),
+    14: Scenario("succeeds immediately; the webhook is called twice", (Step(0, SUCCESSFUL, 2),)),
+    15: Scenario("succeeds after 3 s; the webhook is never called", (Step(3, SUCCESSFUL, 0),)),
     16: Scenario(
-        "/collect/ answers after your timeout; succeeds 1 s later, without a webhook",
+        "/collect/ responds after your timeout; succeeds 1 s later, without a webhook",
         (Step(1, SUCCESSFUL, 0),),
         Reply.LATE,
     ),
-    17: Scenario("/collect/ answers 500, and nothing was made", reply=Reply.ERROR, is_made=False),
+    17: Scenario("/collect/ returns 500; no transaction is created", reply=Reply.ERROR, is_made=False),
     18: Scenario(
-        "/collect/ answers 500, but it was made: succeeds after 1 s, without a webhook",
+        "/collect/ returns 500, but the payment succeeds after 1 s, without a webhook",
         (Step(1, SUCCESSFUL, 0),),
         Reply.ERROR,
     ),
-    19: Scenario("fails after 2 s, and succeeds after 20 s after all", (Step(2, FAILED, 1), Step(20, SUCCESSFUL, 1))),
-    20: Scenario("refused: not enough money (ER301)", reply=Reply.REFUSED, is_made=False),
-    21: Scenario("succeeds at once, but with 1 XAF more than was asked", (Step(0, SUCCESSFUL, 1),), extra_xaf=1),
+    19: Scenario("fails after 2 s, then succeeds after 20 s", (Step(2, FAILED, 1), Step(20, SUCCESSFUL, 1))),
+    20: Scenario("rejected: insufficient balance (ER301)", reply=Reply.REFUSED, is_made=False),
+    21: Scenario("succeeds immediately, but for 1 XAF more than requested", (Step(0, SUCCESSFUL, 1),), extra_xaf=1),
     22: Scenario(
-        "/collect/ is cut without an answer; succeeds after 1 s, with a webhook",
+        "/collect/ disconnects without responding; succeeds after 1 s, with a webhook",
         (Step(1, SUCCESSFUL, 1),),
         Reply.CUT,
     ),
-    23: Scenario("refused: too many requests for this number", reply=Reply.THROTTLED, is_made=False),
+    23: Scenario("rejected: too many requests for this number", reply=Reply.THROTTLED, is_made=False),
 }
 
 

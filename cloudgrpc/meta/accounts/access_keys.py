@@ -187,7 +187,7 @@ def _folder_id(account: Account, terms: KeyTerms, limits: Limits) -> str:
     for name in terms.folder:
         child = tree.live_child(folder_id or account.root_id, name)
         if child is None and terms.is_read_only:
-            raise InvalidField(field="folder", reason="must exist for a key that can only read")
+            raise InvalidField(field="folder", reason="must already exist for a read-only key")
         if child is not None and child.kind != "folder":
             raise InvalidField(field="folder", reason=f"{name} is a file")
         folder_id = child.entry_id if child else changes.make_folder(owner, folder_id, name, limits).folder_id

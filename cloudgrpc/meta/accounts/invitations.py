@@ -57,7 +57,7 @@ def revoke(email: str, operator: str) -> None:
     """Withdraw an invitation. Raises: Missing."""
     overcommit.lock_quotas()
     if not discard(email):
-        raise Missing(what=f"An invitation of {email}")
+        raise Missing(what=f"An invitation for {email}")
     revocations.note(Kind.INVITATION, email)
     events.record(kinds.InvitationRevoked(email=email), operator=operator)
 

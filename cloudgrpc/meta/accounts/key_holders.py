@@ -70,7 +70,7 @@ def _holder(row: _KeyRow | None) -> Caller:
     if row is None:
         # The key may come back with the backup, but an app signs out when it hears that its key is wrong.
         if restore_mode.awaits_backup():
-            raise DatabaseUnavailable(reason="it waits for the restore of a backup")
+            raise DatabaseUnavailable(reason="it's waiting for a backup to be restored")
         raise AccessKeyWrong
     moment = row.read_at or now()
     if row.until_at is not None and row.until_at <= moment:

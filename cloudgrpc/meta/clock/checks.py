@@ -66,7 +66,7 @@ def confirm(shown_at: int, operator: str, moments: Moments) -> None:
     if abs(state.seen_at - shown_at) > CONFIRMING_US:
         raise ClockDiffers(cluster=minute(state.seen_at), other=minute(shown_at))
     if not state.is_confirmed:
-        events.record(kinds.ClockConfirmed(witness="an operator"), operator=operator)
+        events.record(kinds.ClockConfirmed(witness="an admin"), operator=operator)
         _store(state.confirmed(), moments)
 
 

@@ -37,12 +37,14 @@ def _difference(heading: Heading, sqlite_rows: list[Row], postgres_rows: list[Ro
         if postgres_row is None or (
             sqlite_row is not None and heading.key_of(sqlite_row) < heading.key_of(postgres_row)
         ):
-            return _differs(heading, sqlite_row, "was not copied")
+            return _differs(heading, sqlite_row, "wasn't copied")
         if sqlite_row is None or heading.key_of(postgres_row) < heading.key_of(sqlite_row):
-            return _differs(heading, postgres_row, "is not in SQLite")
+            return _differs(heading, postgres_row, "doesn't exist in SQLite")
         pairs = zip(heading.columns, sqlite_row, postgres_row, strict=True)
-        return _differs(heading, sqlite_row, f"differs in {', '.join(name for name, a, b in pairs if a != b)}")
-    raise AssertionError("two batches that differ have a row that does")
+        return _differs(
+            heading, sqlite_row, f"has different values for {', '.join((name for name, a, b in pairs if a != b))}"
+        )
+    raise AssertionError("the batches differ, but no differing row was found")
 
 
 def _differs(heading: Heading, row: Row, reason: str) -> RowDiffers:

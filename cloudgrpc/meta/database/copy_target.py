@@ -85,7 +85,7 @@ def opened(settings: config.Database) -> Iterator[None]:
             except peewee.OperationalError as error:
                 if not isinstance(getattr(error, "orig", None), psycopg2.errors.LockNotAvailable):
                     raise
-                user = "another copy, or a gateway that starts"
+                user = "another copy operation or a gateway that's starting up"
                 raise DatabaseInUse(database=f"PostgreSQL {settings.name}", user=user) from error
             yield
     finally:
@@ -104,7 +104,7 @@ def begin(source: Source, database: str, *, anew: bool) -> Begun:
         if DATABASE.obj.table_exists(schema.COPYING):
             before = _ask(f"SELECT words FROM {schema.COPYING} WHERE kind = %s", SOURCE)[0][0]  # noqa: S608 - our own tables
             if not before.startswith(source.cluster_id):
-                raise DatabaseNotEmpty(database=database, what="an unfinished copy of another drive")
+                raise DatabaseNotEmpty(database=database, what="an unfinished copy of another server's database")
             if before == source.state and not anew:
                 return Begun(is_new=False, rows=_done())
             _drop_all()
@@ -206,7 +206,7 @@ def _describe(tables: list[str], source: Source) -> str:
         return f"the tables {shown}" + (f" and {len(tables) - 4} more" if len(tables) > 4 else "")
     clusters = [found for (found,) in _ask("SELECT cluster_id FROM cluster")]
     counts = [_ask(f"SELECT COUNT(*) FROM {name}")[0][0] for name in ("account", "node", "entry")]  # noqa: S608
-    drive = "an earlier copy of this drive" if clusters == [source.cluster_id] else "a drive"
+    drive = "an earlier copy of this server's database" if clusters == [source.cluster_id] else "a server's database"
     return f"{drive} with {counts[0]:,} accounts, {counts[1]:,} nodes and {counts[2]:,} files and folders"
 
 
@@ -219,7 +219,9 @@ def _prepare(source: Source, database: str) -> None:
     schema.migrate(source.steps[-1])
     for heading in source.headings:
         if {name for name, _ in _columns(heading.table)} != set(heading.columns) or not heading.key:
-            raise DatabaseUnfit(database=database, reason=f"SQLite's table {heading.table} does not match this version")
+            raise DatabaseUnfit(
+                database=database, reason=f"the SQLite table {heading.table} doesn't match this version of CloudGrpc"
+            )
     tables = [heading.table for heading in source.headings]
     _do(
         f"CREATE TABLE {schema.COPYING} (kind TEXT NOT NULL, words TEXT NOT NULL, rowid BIGINT NOT NULL DEFAULT 0,"

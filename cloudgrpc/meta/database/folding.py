@@ -115,13 +115,13 @@ class Changes:
                 yield from parts
                 continue
             if heading != self._headings[heading.table]:
-                raise BackupUnreadable(reason=f"its change log has other columns in {heading.table}")
+                raise BackupUnreadable(reason=f"its change log has different columns for table {heading.table}")
             present = chain(map(self._unchanged, parts), self._section(heading))
             yield from self._folders_first(heading, present) if is_ordered and heading.table == "entry" else present
 
     def _check_schema(self, header: Header) -> None:
         if self._header and (header.cluster_id, header.schema) != (self._header.cluster_id, self._header.schema):
-            raise BackupUnreadable(reason="its change log belongs to another drive or schema")
+            raise BackupUnreadable(reason="its change log belongs to a different server or schema")
 
     def _keys(self, table: str, part: TableRows) -> list[bytes]:
         """Return the primary key of each row. The section of removed rows, which comes first, names its columns."""
@@ -164,7 +164,7 @@ class Changes:
             unplaced_count -= len(part.rows)
             yield part
         if unplaced_count:
-            raise BackupUnreadable(reason="its change log leaves files without their folder")
+            raise BackupUnreadable(reason="applying its change log would leave files without a parent folder")
 
     def _query(self, heading: Heading, query: str, *values: Any) -> Iterator[TableRows]:
         cursor = self._scratch.execute(query, values)

@@ -68,7 +68,7 @@ def replay(records: Records) -> None:
         vouchers = _take_over_vouchers(records, duplicates)
         _take_over_transactions(records)
     except restoring.UNFIT as error:
-        raise BackupUnreadable(reason="its payments do not fit those of the restored backup") from error
+        raise BackupUnreadable(reason="its payments conflict with those in the restored backup") from error
 
     if setting := records.rows[SiteSetting].get(places.SETTING):
         places.replay(setting["value"])

@@ -76,11 +76,11 @@ class Reconciliation:
     def waiting(self) -> str:
         """Describe what must still be checked, or return "" if everything was checked."""
         nodes = self.nodes_waiting
-        words = [f"{', '.join(nodes)} must still be checked"] if nodes else []
+        words = [f"{', '.join(nodes)} must be checked"] if nodes else []
         if not self.is_compared and self.sells:
-            words.append("payments must still be compared with Campay")
+            words.append("payments must be reconciled with Campay")
         elif not self.is_compared:
-            words.append("payments cannot be compared, because this gateway has no Campay account")
+            words.append("payments can't be reconciled because this gateway has no Campay account")
         return "; ".join(words)
 
 
@@ -274,7 +274,10 @@ def note_compared(transactions: Sequence[Listed], mode: str) -> list[str]:
     row = locked(Cluster.select()).get()
     unknown = [one for one in transactions if rebuilding.add(one, mode)]
     for one in unknown:
-        words = f"Campay has {_described(one.amount_xaf, one.phone, one.reference)}, which the database lacked"
+        words = (
+            f"Campay has a payment of {_described(one.amount_xaf, one.phone, one.reference)} that was missing from the "
+            "database"
+        )
         events.record(kinds.PaymentUnknown(transaction=words, reference=one.reference, payment_id=one.payment_id))
     if row.restored_at is not None and not _is_compared(row.restored_at):
         events.record(kinds.PaymentsCompared(missing=len(unknown)))
@@ -282,7 +285,7 @@ def note_compared(transactions: Sequence[Listed], mode: str) -> list[str]:
 
 
 def _described(amount_xaf: int | None, phone: str, reference: str | None) -> str:
-    return f"{amount_xaf or '?'} XAF from {phone or 'an unknown number'} with the reference {reference}"
+    return f"{amount_xaf or '?'} XAF from {phone or 'an unknown number'} with reference {reference}"
 
 
 def _reconciliation(row: Cluster, restored_at: int, *, sells: bool) -> Reconciliation:

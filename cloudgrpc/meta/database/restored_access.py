@@ -36,7 +36,7 @@ if TYPE_CHECKING:
 # This reason marks the accounts that `suspend` has disabled.
 SUSPENDED = "it is being checked after a restore from a backup"
 
-TOO_LATE = "A later backup can be applied only after a restore, while the drive is read-only."
+TOO_LATE = "You can only apply a newer backup after a restore, while the server is still read-only."
 # The columns that a later backup corrects, after the key.
 TERMS = {
     "share": ("share_id", "permission", "until_at", "is_suspended"),
@@ -144,12 +144,12 @@ def read_later(file: BinaryIO) -> Later:
             header = part
         elif wanted := TERMS.get(part.heading.table):
             if wanted[0] not in part.heading.columns:
-                raise BackupUnreadable(reason=f"its table {part.heading.table} has no IDs")
+                raise BackupUnreadable(reason=f"its {part.heading.table} table has no IDs")
             for values in part.rows:
                 row = {name: value for name, value in zip(part.heading.columns, values, strict=True) if name in wanted}
                 found[part.heading.table][str(row.pop(wanted[0]))] = row
     if header is None:
-        raise BackupUnreadable(reason="it does not say which cluster it belongs to")
+        raise BackupUnreadable(reason="it doesn't specify which cluster it belongs to")
     return Later(header, found)
 
 
@@ -162,9 +162,9 @@ def apply_later(later: Later, operator: str) -> Counts:
     if cluster.restored_at is None:
         raise NotRestored.told(TOO_LATE)
     if later.header.cluster_id != cluster.cluster_id:
-        raise BackupUnreadable(reason="it belongs to another cluster")
+        raise BackupUnreadable(reason="it belongs to a different cluster")
     if later.header.made_at <= cluster.backup_made_at:
-        raise BackupUnreadable(reason="it is not later than the restored backup")
+        raise BackupUnreadable(reason="it isn't newer than the restored backup")
     try:
         ended = Counts(_disable(later), _correct(Link, "link", later), _correct(Share, "share", later))
     except (*restoring.UNFIT, KeyError) as error:
@@ -220,11 +220,11 @@ def _disable(later: Later) -> int:
     for account_id, email, closes_at in rows(query):
         then = later.rows["account"].get(account_id)
         if then is None or (then.get("closes_at") and not closes_at):
-            reason = "it was closed or removed after the backup that was restored"
+            reason = "it was closed or removed after the restored backup was created"
         elif then.get("disabled_at"):
             reason = then["disabled_reason"]
         elif then["email"] != email:
-            reason = "its address was changed after the backup that was restored"
+            reason = "its email address was changed after the restored backup was created"
         else:
             continue
         change = Account.update(disabled_at=now(), disabled_reason=reason)

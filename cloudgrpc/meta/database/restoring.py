@@ -92,7 +92,7 @@ def restore(file: BinaryIO, operator: str, *, with_keys: bool = False, is_move: 
         reason = str(error).strip().splitlines()[0]
         raise BackupUnreadable(reason=f"its rows are inconsistent: {reason}") from error
     if header is None or counts[name_of(Cluster)] != 1:
-        raise BackupUnreadable(reason="it does not say which cluster it belongs to")
+        raise BackupUnreadable(reason="it doesn't specify which cluster it belongs to")
     if not with_keys:
         AccessKey.delete().execute()
         Passkey.delete().execute()
@@ -181,7 +181,9 @@ def check_schema(header: Header) -> None:
     unknown = sorted(set(header.schema) - set(schema_steps.known()))
     if unknown:
         raise BackupUnreadable(
-            reason=f"it was created by a newer version, CloudGrpc {header.program} (schema step {', '.join(unknown)})"
+            reason=(
+                f"it was created by a newer version, CloudGrpc {header.program} (schema migration {', '.join(unknown)})"
+            )
         )
 
 
@@ -194,7 +196,9 @@ def _put(loader: bulk_loading.Loader, part: TableRows, tables: list[type[Table]]
     table = known.get(part.heading.table)
     columns = part.heading.columns
     if table is None or not columns or not set(columns) <= set(columns_of(table)) or len({*columns}) < len(columns):
-        raise BackupUnreadable(reason=f"its table {part.heading.table[:40]!r} is unknown to this version")
+        raise BackupUnreadable(
+            reason=f"it contains a table that this version doesn't recognise: {part.heading.table[:40]!r}"
+        )
     loader.insert(table, columns, part.rows, keeps_existing=table in KEEPS_EXISTING)
 
 

@@ -44,8 +44,8 @@ if TYPE_CHECKING:
 
     from cloudgrpc.meta.database.journal import Records, Row
 
-REMOVED = "it was removed after the backup that was restored"
-MOVED = "its address was changed after the backup that was restored"
+REMOVED = "it was removed after the restored backup was created"
+MOVED = "its email address was changed after the restored backup was created"
 
 
 def replay(records: Records, *, unseen_after_at: int = 0) -> None:
@@ -77,7 +77,7 @@ def replay(records: Records, *, unseen_after_at: int = 0) -> None:
                 changed[kind.value] += 1
         _revoke_admin_keys(records)
     except restoring.UNFIT as error:
-        raise BackupUnreadable(reason="its revocations do not fit the restored backup") from error
+        raise BackupUnreadable(reason="its revocations conflict with the restored backup") from error
     if changed:
         events.record(kinds.RevocationsReplayed(count=changed.total(), by_kind=dict(changed)))
 

@@ -53,7 +53,7 @@ class Source:
             self.cluster_id = "".join(found for (found,) in self._ask("SELECT cluster_id FROM cluster"))
         except sqlite3.Error as error:
             self._connection.close()
-            raise LocalFile(path=path, reason=f"is not the database of a gateway ({error})") from error
+            raise LocalFile(path=path, reason=f"isn't a gateway database ({error})") from error
         file = path.stat()
         self.state = f"{self.cluster_id}, {file.st_size} bytes of {file.st_mtime_ns}, steps {' '.join(self.steps)}"
 

@@ -139,14 +139,14 @@ def data_key(account_wrapped: str, wrapped: str) -> bytes:
     Raises: MasterKeyMissing, KeyDamaged, Missing if the account was removed together with its key.
     """
     if not account_wrapped:
-        raise Missing(what="The key of this content")
+        raise Missing(what="The encryption key for this content")
     return keyring().account_key(account_wrapped).unwrap(wrapped)
 
 
 def seal_of(account_wrapped: str, wrapped: str) -> Seal | None:
     """Return the Seal of a content, or None if it is not encrypted. Raises: as `data_key`."""
     if wrapped and not account_wrapped:
-        raise Missing(what="The key of this content")
+        raise Missing(what="The encryption key for this content")
     return keyring().seal(account_wrapped, wrapped) if wrapped else None
 
 

@@ -136,7 +136,7 @@ class PostgresNotifier(EventNotifier):
             except psycopg2.Error as error:
                 # One warning is enough, however long the database is unavailable.
                 if not is_logged:
-                    log.warning("events of other gateways are delayed, because PostgreSQL does not answer: %s", error)
+                    log.warning("events from other gateways are delayed because PostgreSQL isn't responding: %s", error)
                 is_logged = True
                 self._is_closed.wait(RETRY_S)
 

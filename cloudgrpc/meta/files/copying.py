@@ -68,7 +68,7 @@ def copy(person: Person, entry_id: str, to: CopyTo, limits: Limits, keep: int) -
     if source.is_folder and tree.is_within(source.entry_id, target.entry_id):
         raise FolderCycle(name=source.name or "The root folder")
     if not name:
-        raise InvalidField(field="new_name", reason="must not be empty for a copy of a root folder")
+        raise InvalidField(field="new_name", reason="is required when copying a root folder")
     existing = tree.live_child(target.entry_id, name)
     _check_existing(source, existing, to, name)
     if to.draft:

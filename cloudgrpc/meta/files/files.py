@@ -165,5 +165,7 @@ def _lookalike(folder_id: str, name: str) -> tree.Child | None:
     similar = records(tree.Child, query)
     found = [child for child in similar if paths.loose_key(child.name) == key]
     if len(found) > 1:
-        raise InvalidField(field="path", reason=f"{len(found)} names look like {name}; use the ID of one")
+        raise InvalidField(
+            field="path", reason=f"{len(found)} items have a name that looks like {name}; use an ID instead"
+        )
     return found[0] if found else None

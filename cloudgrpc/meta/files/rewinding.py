@@ -120,7 +120,7 @@ def job_for(person: Person, folder_id: str, moment: int | None, options: Options
     last = Rewind.get_or_none(Rewind.account == person.account_id)
     if moment is None:
         if last is None:
-            raise Missing(what="A rewind to undo")
+            raise Missing(what="The rewind you want to undo")
         folder_id = last.folder_id
         moment = int(last.began_at)
     folder_id = tree.reach_folder(person, folder_id).check_own().entry_id

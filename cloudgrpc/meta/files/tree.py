@@ -181,7 +181,7 @@ class Reached:
         are shared, not the folder that contains it.
         """
         if self.is_top and self.is_own:
-            raise InvalidField(field=field, reason="is the root folder, which cannot be moved, renamed or deleted")
+            raise InvalidField(field=field, reason="is the root folder, which can't be moved, renamed or deleted")
         if self.check_writable().is_top:
             raise OwnerOnly(name=self.name)
         return self

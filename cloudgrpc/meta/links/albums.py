@@ -258,7 +258,9 @@ def _add(person: Person, album_id: str, entry_ids: Sequence[str]) -> None:
     for entry_id in set(new_ids) - {entry_id for *_, entry_id, parent_id in found if parent_id in folders}:
         # This raises the exact reason why the entry cannot be added.
         tree.reach(person, entry_id).check_own()
-        raise InvalidField(field="file_ids", reason="has the root folder; choose the files and folders in it")
+        raise InvalidField(
+            field="file_ids", reason="can't include the root folder; select files or folders inside it instead"
+        )
     numbered = enumerate(sorted(found), max(numbers.values(), default=0) + 1)
     moment = now()
     added = [(new_id(), album_id, entry_id, number, moment) for number, (*_, entry_id, _) in numbered]

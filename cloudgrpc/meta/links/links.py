@@ -108,7 +108,7 @@ def create(
     elif subject.album_id:
         album_id = albums.own(person, subject.album_id).album_id
     elif entry.is_top:
-        raise InvalidField(field="file_id", reason="is the root folder; share the files and folders in it")
+        raise InvalidField(field="file_id", reason="is the root folder; share files or folders inside it instead")
     terms = _checked(
         policy.defaults(now()), chosen, policy, is_folder=entry.is_folder and not album_id, is_album=bool(album_id)
     )
@@ -146,7 +146,9 @@ def change(person: Person, link_id: str, chosen: Chosen, policy: LinkPolicy) -> 
     link = _own(person, link_id)
     terms = _checked(link.terms, chosen, policy, is_folder=link.is_folder, is_album=bool(link.album_id))
     if terms.is_invitation != link.terms.is_invitation:
-        raise InvalidField(field="access", reason="cannot turn a public link into an invitation link, or back")
+        raise InvalidField(
+            field="access", reason="can't change a public link to an invitation link, or the other way round"
+        )
     if terms == link.terms and link.state != "suspended":
         return link
     Link.update(**asdict(terms), is_suspended=False).where(Link.link_id == link.link_id).execute()

@@ -89,7 +89,10 @@ def contents_to_block(link_id: str, link: Link | None, chosen_paths: Sequence[st
     """
     snapshot = _snapshot(link_id)
     if link is None and not snapshot:
-        raise InvalidField(field="link", reason="has ended, so its content is unknown; dismiss the report, or suspend")
+        raise InvalidField(
+            field="link",
+            reason="has been disabled, so its content is unknown; dismiss the report or suspend the owner's links",
+        )
     if link and link.access == "drop":
         return set()
 
@@ -101,7 +104,7 @@ def contents_to_block(link_id: str, link: Link | None, chosen_paths: Sequence[st
         if target:
             file_ids |= _files_below(target.entry_ids)
         elif path not in {*reported_paths, WHOLE_LINK}:
-            raise InvalidField(field="paths", reason=f"the link has no file or folder {path}")
+            raise InvalidField(field="paths", reason=f"the link doesn't contain a file or folder at {path}")
 
     contents = {_content_in(row) for row in snapshot if row.entry_id in file_ids}
     if link:

@@ -115,7 +115,7 @@ def handle(selected: links.LinkFilter, decision: Decision, operator: str) -> Han
     )
     report = _lock_report(link_id)
     if decision.paths and decision.action != "take_down":
-        raise InvalidField(field="paths", reason="are only for take_down")
+        raise InvalidField(field="paths", reason="can only be used with take_down")
 
     match decision.action:
         case "review":
@@ -158,7 +158,7 @@ def _check_reviewable(report: Report) -> None:
     """Check that an operator may open the link, for which a visitor must have reported it. Raises: InvalidField."""
     is_pending = report.is_open or report.is_taken_down or report.account.are_links_suspended
     if not (_link_of(report) and report.count and is_pending):
-        raise InvalidField(field="link", reason="must exist, and have a report that was not dismissed")
+        raise InvalidField(field="link", reason="must exist and have a report that hasn't been dismissed")
 
 
 def _dismiss(report: Report) -> None:

@@ -15,7 +15,7 @@ from cloudgrpc.meta.prepared import update_row
 from cloudgrpc.meta.replication import tallies
 
 # A node that comes back with its earlier program, as after a power cut, reports no reason itself.
-UNKNOWN_FAILURE = "it restarted during the trial"
+UNKNOWN_FAILURE = "it restarted while the upgrade was being tested"
 
 
 def ask(node: Node, operator: str, *, is_wanted: bool) -> None:

@@ -92,7 +92,7 @@ def correct(person: Person, file_id: str, taken_at: int | None, *, keeps_correct
     file = reach_to_change(person, file_id).check_writable()
     photo = _photo(file.version_id or "")
     if photo is None:
-        raise InvalidField(field="file_id", reason="must be a picture or a video")
+        raise InvalidField(field="file_id", reason="must be a photo or video")
     if taken_at is not None and not dates.EARLIEST_US <= taken_at <= now() + dates.AHEAD_US:
         raise InvalidField(field="taken_at", reason=faults.NoPhotoDate())
 

@@ -45,7 +45,9 @@ def mark(person: Person, entry_ids: Sequence[str], *, is_hidden: bool | None, ke
     for entry_id in entry_ids:
         entry = tree.reach(person, entry_id).check_own().check_writable()
         if entry.parent_id is None:
-            raise InvalidField(field="file_ids", reason="has the root folder; choose the files and folders in it")
+            raise InvalidField(
+                field="file_ids", reason="can't include the root folder; select files or folders inside it instead"
+            )
         stamps.touch(entry.parent_id)
     video_ids = [video_id for _, video_id in live_photos.motions(entry_ids)]
     marking = Entry.update(is_hidden=is_hidden).where(Entry.entry_id.in_([*entry_ids, *video_ids]))

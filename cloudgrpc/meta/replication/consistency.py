@@ -79,15 +79,16 @@ def accounts(after: str, limit: int = PAGE) -> Page:
     faults = _miscounted(ids)
     for account_id, email, its_used, its_reserved, root_id in page:
         if its_used != used.get(account_id, 0):
-            faults.append(Fault(email, f"uses {used.get(account_id, 0)} bytes, but its account says {its_used}"))
+            faults.append(Fault(email, f"uses {used.get(account_id, 0)} bytes, but the recorded usage is {its_used}"))
         if its_reserved != reserved.get(account_id, 0):
             message = (
-                f"unfinished uploads reserve {reserved.get(account_id, 0)} bytes, but its account says {its_reserved}"
+                f"unfinished uploads reserve {reserved.get(account_id, 0)} bytes, but the recorded total is "
+                f"{its_reserved}"
             )
             faults.append(Fault(email, message))
         root = Entry.get_or_none(Entry.entry_id == root_id)
         if root is None or root.account_id != account_id or root.kind != "folder" or root.parent_id is not None:
-            faults.append(Fault(email, f"its root folder {root_id} is not valid"))
+            faults.append(Fault(email, f"root folder {root_id} is invalid"))
         if account_id in unreachable:
             faults.append(Fault(email, unreachable[account_id]))
     return Page(_last(ids, limit), len(page), faults)
@@ -110,11 +111,11 @@ def entries(after: str, limit: int = PAGE) -> Page:
     faults = []
     for entry_id, kind, version_id, its_version, parent_id, parent_kind in page:
         if kind == "file" and its_version is None:
-            faults.append((entry_id, f"its version {version_id} does not belong to it"))
+            faults.append((entry_id, f"refers to version {version_id}, which doesn't belong to it"))
         if kind == "folder" and version_id is not None:
             faults.append((entry_id, "is a folder but has a version"))
         if parent_id is not None and parent_kind != "folder":
-            faults.append((entry_id, f"is in {parent_id}, which is not a folder of the same account"))
+            faults.append((entry_id, f"is in {parent_id}, which isn't a folder in the same account"))
     faults += _wrong_sizes([entry_id for entry_id, kind, *_ in page if kind == "folder"])
     files = sum(kind == "file" for _, kind, *_ in page)
     # `_of_kept` drops the faults of permanently deleted entries, whose rows are removed in steps.
@@ -162,14 +163,16 @@ def versions(after: str, limit: int = PAGE) -> Page:
     for version_id, entry_id, number, size, digest, wrapped_key, owners_key, is_active in page:
         count, total, first, last, mismatches, sealed_chunks = extents.get(version_id, (0, 0, 0, -1, 0, 0))
         if total != size or first != 0 or last != count - 1 or mismatches:
-            message = f"version {number} has {size} bytes, but its {count} chunks have {total}, or one is missing"
+            message = (
+                f"version {number} is {size} bytes, but its {count} chunks add up to {total}, or a chunk is missing"
+            )
             faults.append((entry_id, message))
         if sealed_chunks and not wrapped_key:
-            message = f"{sealed_chunks} chunks of version {number} are encrypted, but it has no key"
+            message = f"{sealed_chunks} chunks of version {number} are encrypted, but the version has no key"
             faults.append((entry_id, message))
         # A removed account has no key any more, which is no fault.
         elif is_active and not _opens(owners_key, wrapped_key, digest):
-            faults.append((entry_id, f"the key of version {number} cannot be decrypted"))
+            faults.append((entry_id, f"the key for version {number} can't be decrypted"))
     return Page(_last([version_id for version_id, *_ in page], limit), len(page), _of_kept(faults))
 
 
@@ -182,9 +185,9 @@ def chunks(after: str, limit: int = PAGE) -> Page:
     faults = []
     for chunk_id, unreferenced_at in page:
         if chunk_id in named and unreferenced_at is not None:
-            faults.append(Fault(f"chunk {chunk_id}", "a file needs it, but it is marked as unused"))
+            faults.append(Fault(f"chunk {chunk_id}", "is used by a file, but is marked as unused"))
         if chunk_id not in named and unreferenced_at is None:
-            faults.append(Fault(f"chunk {chunk_id}", "no file needs it, but it is not marked as unused"))
+            faults.append(Fault(f"chunk {chunk_id}", "isn't used by any file, but isn't marked as unused"))
     return Page(_last([chunk_id for chunk_id, _ in page], limit), len(page), faults)
 
 
@@ -277,7 +280,7 @@ def _wrong_sizes(folder_ids: Sequence[str]) -> list[tuple[str, str]]:
     for ids in batches(folder_ids):
         for entry_id, stated, counted in rows(query.where(Entry.entry_id.in_(ids))):
             if stated != int(counted):
-                faults.append((entry_id, f"holds {counted} bytes, but its size says {stated}"))
+                faults.append((entry_id, f"contains {counted} bytes, but its recorded size is {stated}"))
     return faults
 
 
@@ -307,7 +310,9 @@ def _miscounted(account_ids: Sequence[str]) -> list[Fault]:
         held = counted.get(account.account_id, NO_ITEMS)
         stated = Items(account.entry_count, account.version_count, account.property_bytes)
         if held != stated:
-            faults.append(Fault(account.email, f"holds {_in_words(held)}, but its account says {_in_words(stated)}"))
+            faults.append(
+                Fault(account.email, f"contains {_in_words(held)}, but the recorded totals are {_in_words(stated)}")
+            )
     return faults
 
 
@@ -336,7 +341,7 @@ def _detached(account_ids: Sequence[str]) -> dict[str, str]:
     reachable_counts = dict(rows(query))
     everything = rows(Entry.select(Entry.account, fn.COUNT(Entry.entry_id)).where(mine).group_by(Entry.account))
     return {
-        account_id: f"{count - reachable_counts.get(account_id, 0)} of its files and folders cannot be reached"
+        account_id: f"{count - reachable_counts.get(account_id, 0)} of its files and folders are unreachable"
         for account_id, count in everything
         if count != reachable_counts.get(account_id, 0)
     }
@@ -360,7 +365,7 @@ def _owner_and_path(entry_id: str) -> str:
 
 def _file_label(entry_id: str, version_id: str) -> str:
     is_newest = Entry.get_by_id(entry_id).version_id == version_id
-    return _owner_and_path(entry_id) if is_newest else f"{_owner_and_path(entry_id)} (an older version)"
+    return _owner_and_path(entry_id) if is_newest else f"{_owner_and_path(entry_id)} (previous version)"
 
 
 def _last(ids: Sequence[str], limit: int) -> str:

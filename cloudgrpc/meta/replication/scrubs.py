@@ -157,7 +157,7 @@ def note_proof(node_id: str, chunk_id: str, result: ProofResult, reason: str = "
     if node is None:
         return False
     has_failed = result is not ProofResult.PASSED
-    if has_failed and not copies.mark_bad(chunk_id, node_id, f"found by reading it back: {reason}"):
+    if has_failed and not copies.mark_bad(chunk_id, node_id, f"detected during read-back: {reason}"):
         return False
     update_row(Node.node_id, node_id, proved_at=now())
     set_trust(node, _trust_in(node).after(result))

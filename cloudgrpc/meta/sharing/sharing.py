@@ -221,9 +221,12 @@ def answer(person: Person, owner_email: str, verb: str) -> None:
     # Accepting again succeeds, because a client may have lost the first reply.
     is_repeated = (verb, before) == ("accept", ACCEPTED)
     if verb in {"accept", "decline"} and not is_repeated and not Share.select().where(waiting).exists():
-        raise ShareUnknown(what=f"A waiting share from {owner_email}")
+        raise ShareUnknown(what=f"A pending share from {owner_email}")
     if verb == "block" and len(contacts.blocked(person.email)) >= MAX_BLOCKED:
-        raise InvalidField(field="owner_email", reason=f"cannot be blocked, because {MAX_BLOCKED} already are")
+        raise InvalidField(
+            field="owner_email",
+            reason=f"can't be blocked because you've reached the limit of {MAX_BLOCKED} blocked people",
+        )
     if verb in {"decline", "block"}:
         _end(person, waiting if verb == "decline" else theirs & (Share.consent != BLOCKED))
     if verb == "block":
@@ -311,7 +314,7 @@ def has_members(entry: Reached) -> bool:
 def _to_share(person: Person, entry_id: str, terms: Terms) -> Reached:
     entry = reach_to_change(person, entry_id).check_own()
     if entry.is_top:
-        raise InvalidField(field="file_id", reason="is the root folder; share the files and folders in it")
+        raise InvalidField(field="file_id", reason="is the root folder; share files or folders inside it instead")
     if terms.until_at is not None and terms.until_at <= now():
         raise InvalidField(field="until", reason=faults.NotInFuture())
     return entry

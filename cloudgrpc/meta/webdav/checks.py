@@ -70,7 +70,10 @@ def check_spelling(request: DavRequest, place: Place) -> None:
     A disk can hold both. The app would send one over the other, and then replace the first on the disk, too.
     """
     if request.is_by_app and place.entry and not place.entry.is_top and place.is_respelled:
-        raise DavRefused(path=place.path, reason="this name exists with its accents in another encoding; rename it")
+        raise DavRefused(
+            path=place.path,
+            reason="an item with this name already exists, with its accents encoded differently; rename it",
+        )
 
 
 def etags(file: File, request: DavRequest) -> tuple[str, ...]:

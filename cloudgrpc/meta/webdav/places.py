@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.files.tree import Reached
     from cloudgrpc.meta.sharing.ended_shares import Ended
 
-VIRTUAL = "it belongs to the list of what others share with you"
+VIRTUAL = "it's part of the list of items shared with you"
 
 
 @dataclass(frozen=True)

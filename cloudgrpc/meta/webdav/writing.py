@@ -276,7 +276,7 @@ def _hide(request: DavRequest, place: Place) -> None:
 def _release(request: DavRequest, place: Place) -> Reached:
     """Check that an entry may leave its path, and end its locks."""
     if not place.names:
-        raise DavRefused(path=place.path, reason="it is the root folder")
+        raise DavRefused(path=place.path, reason="it's the root folder")
     entry = place.existing().check_movable("path")
     check_unlocked(request, place, removes=True)
     locks.remove_within(place)
@@ -308,7 +308,7 @@ def _make_way(request: DavRequest, source: Place, target: Place, to: Destination
     nearest = target.writable()
     outer, inner = sorted((source.lock_path, target.lock_path))
     if source.drive_id == target.drive_id and inner.startswith(outer):
-        raise DavRefused(path=target.path, reason="source and destination are the same, or one contains the other")
+        raise DavRefused(path=target.path, reason="the source and destination are the same, or one contains the other")
     check_conditions(request, source, target)
     if target.exists and not to.may_replace:
         raise ConditionFailed(path=target.path)

@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 
     from cloudgrpc.config import Config
 
-GOES_ON = "The copied rows are kept. Run the same command to continue."
+GOES_ON = "The rows copied so far have been kept. Run the same command again to resume."
 
 
 @dataclass(frozen=True)
@@ -44,12 +44,12 @@ def run(config: Config, args: argparse.Namespace) -> int | None:
     target = _target(config, args.to)
     check_can_ask(args)
     path = config.data_folder / db.SQLITE_FILE
-    check_database(path, "there is no database to copy; --data-dir names the gateway's data folder")
+    check_database(path, "there's no database to copy; set --data-dir to the gateway's data folder")
     try:
         with held(config.data_folder), closing(Source(path)) as source, copy_target.opened(target):
             return _copy(source, target, path, args)
     except FolderInUse as error:
-        raise DatabaseInUse(database=f"SQLite in {path}", user="a gateway or another copy") from error
+        raise DatabaseInUse(database=f"SQLite in {path}", user="a gateway or another copy operation") from error
 
 
 def _target(config: Config, url: str | None) -> settings.Database:
@@ -57,7 +57,7 @@ def _target(config: Config, url: str | None) -> settings.Database:
     configured = config.database
     if url is None:
         if not configured.host:
-            raise UsageWrong(reason="name the target with --to postgresql://USER@HOST:PORT/NAME or [database] host")
+            raise UsageWrong(reason="specify the target with --to postgresql://USER@HOST:PORT/NAME or [database] host")
         return configured
     named = parse(url)
     return settings.Database(
@@ -85,7 +85,7 @@ def _copy(source: Source, target: settings.Database, path: Path, args: argparse.
     try:
         begun = copy_target.begin(source, _description(target), anew=args.restart)
         if not begun.is_new:
-            print(f"continuing after {sum(begun.rows.values()):,} rows that were copied earlier", flush=True)
+            print(f"resuming: {sum(begun.rows.values()):,} rows already copied", flush=True)
         copied = _fill(source, counts, sum(begun.rows.values()))
     except KeyboardInterrupt:
         raise CopyLeft from None
@@ -94,7 +94,7 @@ def _copy(source: Source, target: settings.Database, path: Path, args: argparse.
             print(GOES_ON, file=sys.stderr)
         raise
     print(f"copied {copied.rows:,} rows in {copied.copying_s:.1f} s")
-    print(f"compared all {sum(counts.values()):,} rows in {copied.comparing_s:.1f} s: both sides are identical")
+    print(f"compared all {sum(counts.values()):,} rows in {copied.comparing_s:.1f} s: the databases are identical")
     print(_next_steps(target, path))
     return None
 
@@ -112,13 +112,13 @@ def _fill(source: Source, counts: dict[str, int], before: int) -> Copied:
         for heading in source.headings:
             while copied := copy_target.fill(source, heading):
                 done += copied
-                progress.tell(f"copying {heading.table}: {done:,} of {total:,} rows, {100 * done // total} %")
+                progress.tell(f"copying {heading.table}: {done:,} of {total:,} rows, {100 * done // total}%")
         copied_at = time.monotonic()
         compared = 0
         for heading in source.headings:
             for count in comparison.compare(source, heading):
                 compared += count
-                progress.tell(f"comparing {heading.table}: {compared:,} of {total:,} rows, {100 * compared // total} %")
+                progress.tell(f"comparing {heading.table}: {compared:,} of {total:,} rows, {100 * compared // total}%")
         compared_at = time.monotonic()
         progress.tell("creating indexes and foreign keys")
         copy_target.finish(source)
@@ -136,14 +136,14 @@ def _next_steps(target: settings.Database, path: Path) -> str:
     encryption = f'\n       sslmode = "{sslmode}"' if sslmode else ""
     return f"""
 Next steps:
-  1. In config.toml:
+  1. Set the following in config.toml:
        [database]
        host = "{target.host}"
        port = {target.port}
        name = "{target.name}"
        user = "{target.user}"{encryption}
-     and the password, if any, with DB_PASSWORD or password_file.
-  2. Start the gateway as before, with the same data folder. It still contains
-     the secrets and the chunks, and all users stay signed in.
+     If there's a password, set it with DB_PASSWORD or password_file.
+  2. Start the gateway as usual, with the same data folder. The folder still
+     contains the secrets and chunks, and all users will stay signed in.
   3. Keep {shlex.quote(str(path))}
-     until you are sure. The gateway no longer uses it."""
+     until you're sure everything works. The gateway will no longer use it."""

@@ -19,11 +19,11 @@ if TYPE_CHECKING:
     from cloudgrpc.config import Config
     from cloudgrpc.meta.database.resetting import Holdings
 
-LEFT = """The database is empty. The next gateway that starts on it creates a new cluster.
-Keep the nodes' folders and secrets/: a backup holds no file contents, and needs both.
-To restore one, start the gateway and see: cloudgrpc admin backups
-A new cluster refuses these folders. Start its nodes with another --data-dir and, if it
-uses certificates, with a new code of: cloudgrpc certs invite ID"""
+LEFT = """The database is now empty. The next gateway to start with it will create a new cluster.
+Keep the node folders and secrets/. Backups don't include file contents, so a restore needs both.
+To restore a backup, start the gateway and run: cloudgrpc admin backups
+A new cluster will reject these folders. Start its nodes with a different --data-dir and,
+if it uses certificates, a new join code from: cloudgrpc certs invite ID"""
 
 
 def run(config: Config, args: argparse.Namespace) -> None:
@@ -35,17 +35,17 @@ def run(config: Config, args: argparse.Namespace) -> None:
     description = db.describe(config.database, config.data_folder)
     path = config.data_folder / db.SQLITE_FILE
     if not config.database.host:
-        check_database(path, "there is no database to empty")
+        check_database(path, "there's no database to empty")
     with _alone(config, description), resetting.opened(config.database, config.data_folder):
         found = resetting.holdings()
         if reason := _precious(found):
             if not args.force:
                 raise DatabasePrecious(database=description, reason=reason)
-            print(f"It looks like one that people use: {reason}.")
+            print(f"This database appears to be in production use: {reason}.")
         resetting.check_unused(description)
         print(_losses(description, found), flush=True)
         name = config.database.name if config.database.host else config.data_folder.name
-        if not args.yes and not confirm_by_name(f"Type {name} to empty it: ", name):
+        if not args.yes and not confirm_by_name(f"Type {name} to empty the database: ", name):
             return
         resetting.reset(description)
     print(LEFT)
@@ -64,12 +64,12 @@ def _alone(config: Config, description: str) -> Iterator[None]:
         with held(config.data_folder):
             yield
     except FolderInUse as error:
-        raise DatabaseInUse(database=description, user="a gateway or a copy") from error
+        raise DatabaseInUse(database=description, user="a gateway or a copy operation") from error
 
 
 def _precious(found: Holdings) -> str:
     if found.live_payments:
-        return f"{found.live_payments} payments with real money were completed"
+        return f"it has {found.live_payments} completed payments made with real money"
     if found.far_nodes:
         return f"nodes on other machines are online ({', '.join(found.far_nodes[:5])})"
     return ""
@@ -77,11 +77,9 @@ def _precious(found: Holdings) -> str:
 
 def _losses(description: str, found: Holdings) -> str:
     if found.is_empty:
-        return f"{description}: there are no accounts and no nodes."
+        return f"{description} has no accounts or nodes."
     return (
-        f"{description}. This will be permanently lost:\n"
-        f"  accounts  {found.accounts:,}\n"
-        f"  files     {found.files:,}, {format_size(found.file_bytes)} with their versions\n"
-        f"  payments  {found.payments:,}\n"
-        f"  nodes     {found.nodes:,}"
+        f"{description}. The following will be permanently deleted:\n  accounts  {found.accounts:,}\n  files     "
+        f"{found.files:,}, {format_size(found.file_bytes)} including previous versions\n  payments  "
+        f"{found.payments:,}\n  nodes     {found.nodes:,}"
     )

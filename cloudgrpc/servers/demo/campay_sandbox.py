@@ -83,14 +83,14 @@ def _start_message(port: int, keys: Keys, webhook_url: str, kept: int) -> list[s
     lines = [
         f"Campay sandbox listens on {url}; no money is charged",
         f"  webhook       {webhook_url or 'none; set --webhook URL or [http] port'}",
-        f"  transactions  {kept} from earlier runs" if kept else "  transactions  none yet",
+        f"  transactions  {kept} from previous runs" if kept else "  transactions  none yet",
         "",
         *table(),
         "",
     ]
     if keys.are_new:
         lines += [
-            "Start the gateway with this environment:",
+            "Start the gateway with these environment variables:",
             "",
             f"  CAMPAY_BASE_URL={url}",
             f"  CAMPAY_APP_USERNAME={keys.username}",

@@ -67,7 +67,7 @@ class Plan:
 def plan_of(config: Config, args: argparse.Namespace, folder: Path) -> Plan:
     """Choose all ports, and check that they are free. Raises: UsageWrong, PortInUse."""
     if not 1 <= args.nodes <= MAX_NODES:
-        raise UsageWrong(reason=f"--nodes must be 1 to {MAX_NODES}")
+        raise UsageWrong(reason=f"--nodes must be between 1 and {MAX_NODES}")
     if args.self_test and args.nodes <= config.cluster.replication_factor:
         raise UsageWrong(
             reason=f"--self-test kills a node, so it needs more than {config.cluster.replication_factor} nodes"
@@ -83,10 +83,10 @@ def plan_of(config: Config, args: argparse.Namespace, folder: Path) -> Plan:
         *((n, p, "--node-port") for n, p in ports.items()),
     ]:
         if not 1 <= port <= 65535:
-            raise UsageWrong(reason=f"{flag}: the port of {name} would be {port}")
+            raise UsageWrong(reason=f"{flag}: {name} would use port {port}, which is out of range")
         rpc.check_port(HOST, port, flag)
     if len({gateway_port, *ports.values()}) <= len(ports):
-        raise UsageWrong(reason="--gateway-port and the ports of the nodes overlap")
+        raise UsageWrong(reason="--gateway-port conflicts with a node's port")
     # Users never type the following ports, so any free port will do if the usual one is taken.
     taken = {gateway_port, *ports.values()}
     http_port = config.http.port or _port_near(gateway_port + 1, taken)

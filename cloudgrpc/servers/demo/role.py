@@ -147,7 +147,7 @@ class DemoCluster:
                 elif child.may_start:
                     reported.discard(child)
                     child.start_again()
-                    self._report(f"Restarting {child.name}.")
+                    self._report(f"Restarting {child.name}…")
 
     def close(self) -> None:
         """Stop all children, and wait until they have ended."""
@@ -174,8 +174,8 @@ class DemoCluster:
         self.left.append(child.name)
         folder = self.plan.folder / f"node_storage_{child.name}"
         self._report(
-            f"{child.name} was removed by an operator and stays stopped.\n"
-            f"To add it as a new, empty node, move {folder} away and restart the demo cluster."
+            f"{child.name} was removed by an admin and won't be restarted.\n"
+            f"To add it back as a new, empty node, move {folder} somewhere else and restart the demo cluster."
         )
         return True
 
@@ -237,7 +237,7 @@ def run(config: Config, args: argparse.Namespace) -> int:
         except KeyboardInterrupt:
             if args.self_test:
                 raise
-            _print("\nStopping … your files are kept for the next start.")
+            _print("\nStopping… Your files will still be here next time.")
             return Exit.OK
         finally:
             cluster.close()
@@ -253,7 +253,7 @@ def _folder(config: Config, args: argparse.Namespace) -> Iterator[Path]:
     try:
         yield folder
     except BaseException:
-        _print(f"Data and logs of this run are kept in {folder}")
+        _print(f"Data and logs from this run are saved in {folder}")
         raise
     shutil.rmtree(folder, ignore_errors=True)
 
@@ -295,14 +295,14 @@ def _start_message(plan: Plan, trust: DemoTrust | None, cluster: DemoCluster) ->
     first = f"{shell} --ca {plan.folder / 'certs' / 'ca.crt'}" if trust else shell
     is_sandbox = plan.sandbox_port is not None
     node_ports = {name: port for name, port in plan.node_ports.items() if name not in cluster.left}
-    nodes = [f"  {name:<9} {HOST}:{port}   keeps up to {NODE_GB} GB" for name, port in node_ports.items()]
+    nodes = [f"  {name:<9} {HOST}:{port}   stores up to {NODE_GB} GB" for name, port in node_ports.items()]
     node_metrics = ", ".join(str(plan.node_http_ports[name]) for name in node_ports)
-    sandbox_hint = "     (this test number pays at once)" if is_sandbox else ""
+    sandbox_hint = "     (this test number pays immediately)" if is_sandbox else ""
     return "\n".join(
         [
-            f"CloudGrpc {__version__}: a cluster on this machine",
+            f"CloudGrpc {__version__}: local demo cluster",
             "",
-            *([f"  web       {cluster.page}   open it in a browser"] if cluster.page else []),
+            *([f"  web       {cluster.page}   open in your browser"] if cluster.page else []),
             *(
                 [f"  console   {cluster.console}   key: secrets/admin.key in the data folder"]
                 if cluster.console
@@ -318,28 +318,28 @@ def _start_message(plan: Plan, trust: DemoTrust | None, cluster: DemoCluster) ->
             "",
             "Next, in a browser or another terminal:" if cluster.page else "Next, in another terminal:",
             "",
-            f'  {first} enroll you@example.com "Your Name"     (the code appears here)',
+            f'  {first} enroll you@example.com "Your Name"     (the code will appear here)',
             f"  {shell} upload FILE",
             f"  {shell} ls",
-            f"  {shell}     (opens a prompt; try help)",
+            f"  {shell}     (opens the interactive shell; try help)",
             f"  {pay} tiers",
             f"  {pay} buy --tier starter --phone 237670000001{sandbox_hint}",
             "",
-            "Kill a node to see that no data is lost. Press Ctrl-C to stop the cluster.",
+            "Try killing a node to see that no data is lost. Press Ctrl-C to stop the cluster.",
             "",
         ]
     )
 
 
 def _payment_lines(plan: Plan) -> list[str]:
-    http = f"  http      {HOST}:{plan.http_port}   for Campay's notifications"
+    http = f"  http      {HOST}:{plan.http_port}   for Campay webhooks"
     if not plan.sandbox_port:
         return [http]
-    return [http, f"  sandbox   {HOST}:{plan.sandbox_port}   simulates Campay, no money is charged"]
+    return [http, f"  sandbox   {HOST}:{plan.sandbox_port}   simulates Campay; no money is charged"]
 
 
 def _failure_message(child: Child) -> str:
-    words = [f"{child.name} stopped ({child.death}). The end of its log, {child.log}:"]
+    words = [f"{child.name} stopped ({child.death}). Last lines of {child.log}:"]
     return "\n".join([*words, *(f"    {line}" for line in child.last_words())])
 
 

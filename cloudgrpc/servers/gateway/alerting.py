@@ -104,6 +104,7 @@ def build_alerts(
     """
     settings = config.alerts
     name = config.site.name or urlsplit(config.web.public_url).hostname or "CloudGrpc"
+    # The channel names are keys in the database, so they must not be reworded.
     channels: dict[str, Send]
     if config.mail.gives_codes:
         channels = {f"mail to {email}": partial(_mail, external, database, name, email) for email in settings.emails}

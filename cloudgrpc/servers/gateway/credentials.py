@@ -47,8 +47,10 @@ class GatewayTrust:
         if credentials is None:
             if settings.certificate_file:
                 raise SettingsWrong(
-                    faults="[tls] certificate_file: is only for people; first create certificates for the cluster's own"
-                    " machines with: cloudgrpc certs init"
+                    faults=(
+                        "[tls] certificate_file: is only used for client connections; first create certificates for "
+                        "the cluster's machines with: cloudgrpc certs init"
+                    )
                 )
             return None
         own = _from_files(settings.certificate_file, settings.key_file) if settings.certificate_file else None
@@ -106,7 +108,7 @@ def _from_files(certificate_file: str, key_file: str) -> Callable[[], Tls]:
                 raise SettingsWrong(faults=f"[tls] {path}: is missing or empty")
         tls = Tls(key_pem or b"", certificate_pem or b"", b"")
         if not _match(tls):
-            raise SettingsWrong(faults=f"[tls] {key}: does not match {certificate}, or one of them is damaged")
+            raise SettingsWrong(faults=f"[tls] {key}: doesn't match {certificate}, or one of the files is damaged")
         return tls
 
     watched = WatchedFile(certificate, read)

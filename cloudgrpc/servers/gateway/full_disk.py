@@ -61,5 +61,5 @@ class FullDiskStart:
             if not is_full(self._folder):
                 self._db.reopen_sqlite(self._folder / SQLITE_FILE, is_exclusive=False)
                 self._is_active = False
-                log.info("the server's own disk has free space again")
+                log.info("the server's disk has free space again")
         await asyncio.get_running_loop().create_future()

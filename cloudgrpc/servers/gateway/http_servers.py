@@ -80,7 +80,7 @@ class HttpServers:
                     raise
                 # Links are switched off, because their tokens would go to the program that has the port.
                 components.public.links.is_enabled = False
-                self.page = f"not served, because port {config.web.port} is in use; choose another with [web] port"
+                self.page = f"unavailable because port {config.web.port} is in use; set a different one with [web] port"
 
     async def _add(self, listener: HttpListener) -> int:
         port = await listener.start()

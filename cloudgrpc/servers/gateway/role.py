@@ -74,9 +74,9 @@ GRACE_S = 2.0
 FIRST_WAIT_S = 0.25
 LONGEST_WAIT_S = 5.0
 PAYMENTS = {
-    "": "no Campay account, only transfers and vouchers",
-    "sandbox": "sandbox, no money is charged",
-    "demo": "Campay's demo, at most {most} XAF is charged",
+    "": "transfers and vouchers only (no Campay account)",
+    "sandbox": "sandbox (no money is charged)",
+    "demo": "Campay demo (charges up to {most} XAF)",
     "production": "Campay",
 }
 
@@ -280,9 +280,9 @@ async def _note_digest_key(config: Config, database: db.Database) -> None:
     key_id = fingerprint(shared_secret(config, DIGEST).encode())
     if not await database.run(claims.note_digest_key, key_id):
         log.warning(
-            "the digest key %s is not the one that the gateways of this database used until now, so people who signed"
-            " in at another gateway must sign in again here. To run several gateways, copy the secrets of one to the"
-            " others with cloudgrpc secrets backup FILE and cloudgrpc secrets restore FILE",
+            "the digest key %s is different from the one previously used by this database's gateways, so users who "
+            "signed in through another gateway will need to sign in again on this one. To run multiple gateways, copy "
+            "the secrets from one to the others with cloudgrpc secrets backup FILE and cloudgrpc secrets restore FILE",
             key_id,
         )
 
@@ -292,8 +292,11 @@ def _check_campay(config: Config) -> None:
     is_production = bool(config.database.host) or not rpc.is_loopback(config.gateway.host)
     if config.campay.mode == "sandbox" and is_production:
         raise SettingsWrong(
-            faults="[campay] base_url: is a sandbox on this machine, but a gateway that uses PostgreSQL or listens"
-            " beyond this machine serves real customers; set Campay's own URL, or leave [campay] username empty"
+            faults=(
+                "[campay] base_url: points to a local sandbox, but a gateway that uses PostgreSQL or accepts "
+                "connections from other machines is treated as serving real customers; use Campay's real URL, or leave "
+                "[campay] username empty"
+            )
         )
 
 
@@ -336,23 +339,19 @@ async def _announce(
     """
     site = await components.people.site.for_pages()
     payments = PAYMENTS[config.campay.mode].format(most=config.campay.demo_max_xaf)
-    more = "" if pool else ", grows as nodes join"
+    more = "" if pool else ", will grow as nodes join"
     own_host = config.gateway.own_host
     lines = [
         f"CloudGrpc {__version__} gateway",
         f"  listens on  {rpc.address(own_host(config.gateway.host), port)}{', with TLS' if trust else ''}",
         *([f"  web         {http.page}"] if http.page else []),
         *([f"  console     {http.console}"] if http.console else []),
-        *(
-            [f"  nodes       {rpc.address(*config.own_cluster_place)}, with certificates of this cluster"]
-            if trust
-            else []
-        ),
+        *([f"  nodes       {rpc.address(*config.own_cluster_place)}, with cluster certificates"] if trust else []),
         *([f"  http        {rpc.address(own_host(config.http.host), http.inner_port)}"] if http.inner_port else []),
         f"  database    {db.describe(config.database, config.data_folder)}",
         *([f"{'':14}{connection.protection(config.database)}"] if config.database.host else []),
         f"  pool        {format_size(pool) if pool else '0 GB'}{more}",
-        f"  mail        {_mail(config)}",
+        f"  email       {_mail(config)}",
         *([f"  payments    {payments}"] if site.sells else []),
         f"  admin key   {secret_place(config, ADMIN)}",
         *_master_key(config, is_unsaved=components.monitoring.overviews.is_key_unsaved()),
@@ -368,7 +367,7 @@ def _master_key(config: Config, *, is_unsaved: bool) -> list[str]:
         lines.append(f"  master key  {secret_place(config, MASTER)}")
     if is_unsaved:
         warning = [
-            "Without it no file can be read, and the only copy is on this machine.",
+            "No files can be read without this key, and the only copy is on this machine.",
             f"Get a recovery code: {SAVE_SECRETS}",
         ]
         lines += [f"{'':14}{line}" for line in warning]
@@ -378,9 +377,9 @@ def _master_key(config: Config, *, is_unsaved: bool) -> list[str]:
 def _mail(config: Config) -> str:
     mail = config.mail
     if not mail.gives_codes:
-        return "none: people sign in with the links of `cloudgrpc admin sign-in-link`"
+        return "none: users sign in with links from `cloudgrpc admin sign-in-link`"
     if not mail.is_on:
-        return "not configured: sign-in codes are printed here"
+        return "not configured: sign-in codes will be printed here"
     return f"{mail.host}:{mail.port} as {mail.user or mail.sender}"
 
 
@@ -390,7 +389,7 @@ async def _print_code(email: str, code: str, link: str, _language: str) -> None:
 
 
 async def _print_notice(email: str, _subject: str, text: str, _unsubscribe_url: str) -> None:
-    await _print_mail(f"Mail for {email}, not sent because [mail] is not set:", text)
+    await _print_mail(f"Mail for {email} (not sent because [mail] isn't configured):", text)
 
 
 async def _drop_notice(_email: str, _subject: str, _text: str, _unsubscribe_url: str) -> None:

@@ -65,4 +65,4 @@ async def try_restore(config: Config, config_file: Path | None, pieces: AsyncIte
     reason = " ".join(fault["words"] for fault in faults) or f"exit code {doctor.returncode}"
     if [fault["check"] for fault in faults] == ["keys"]:
         return reason
-    raise BackupUnreadable(reason=f"its trial failed: {reason}")
+    raise BackupUnreadable(reason=f"its test restore failed: {reason}")

@@ -56,7 +56,7 @@ async def delete_expired(database: Database, settings: Upkeep) -> None:
         for path, moment_s in written_s.items():
             if now_s - moment_s > retention_s(settings.backup_s, settings.grace_s):
                 await asyncio.to_thread(path.unlink, missing_ok=True)
-                log.info("deleted %s, which has expired; `upgrade --back` can no longer restore it", path)
+                log.info("deleted expired backup %s; `upgrade --back` can no longer restore it", path)
     except OSError as error:
         raise LocalFile(path=folder, reason=error.strerror or error) from error
 

@@ -117,7 +117,7 @@ class Dialer:
             try:
                 await self._use_line(address)
             except Exception:
-                log.exception("opening a tunnel to %s failed and will be retried", address)
+                log.exception("couldn't open a tunnel to %s; will retry", address)
             wait_s = FIRST_WAIT_S if clock.monotonic() - began > LONGEST_WAIT_S else min(2 * wait_s, LONGEST_WAIT_S)
             await asyncio.sleep(wait_s)
 
@@ -141,7 +141,7 @@ class Dialer:
                 except GatewayUnreachable:
                     return
                 except CloudError as error:
-                    log.debug("the gateway at %s takes no tunnel: %s", address, error)
+                    log.debug("the gateway at %s didn't accept the tunnel: %s", address, error)
                     await self._wait_refused(error)
                 await asyncio.sleep(FIRST_WAIT_S)
         finally:
@@ -201,7 +201,7 @@ class Dialer:
                 await loop.sock_sendall(local, first)
                 await tunnels.carry(local, lambda: _receive(call), lambda data: call.write(pb.TunnelRequest(data=data)))
             except (OSError, *ENDED) as error:
-                log.debug("a tunnel broke: %r", error)
+                log.debug("tunnel connection lost: %r", error)
 
 
 async def _receive(call: Call) -> bytes | None:

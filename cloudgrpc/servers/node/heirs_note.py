@@ -20,21 +20,24 @@ NAME = "README-LISEZMOI.txt"
 PROGRAM_FOLDER = "cloudgrpc-program"
 
 NOTE = Message("""\
-THIS DISK HOLDS PHOTOS AND DOCUMENTS. DO NOT ERASE IT.
+THIS DISK CONTAINS PHOTOS AND DOCUMENTS. DO NOT ERASE IT.
 
-They belong to a CloudGrpc drive, and are encrypted. To open them you need the
-sheet with the recovery code, or the file recovery.kit, and a Linux computer.
-Open a terminal in the folder that contains node_storage_..., and type:
+The files are from a CloudGrpc server and are encrypted. To open them, you need
+a Linux computer and either the recovery sheet, which shows the recovery code,
+or the file recovery.kit.
+Open a terminal in the folder that contains node_storage_... and type:
 
     sudo {folder}/cloudgrpc export ~/rescued --from .{language_flag}
 
-It asks for the code, and copies everybody's files into the folder "rescued" in
-your home folder. It needs no internet, and changes nothing on this disk.
-- It needs sudo, and so your computer's password, because only the server's
-  user may read node_storage_.... A copy that belongs to you needs no sudo.
-- With the file instead of the code, add: --kit recovery.kit
-- For each further disk of the drive, add: --from FOLDER
-- If the program is missing or does not start, get CloudGrpc for your computer.
+Enter the recovery code when asked. Everyone's files will be copied to the
+"rescued" folder in your home folder. You don't need an internet connection, and
+nothing on this disk will be changed.
+- You need sudo, which asks for your computer's password, because only the
+  server's user account can read node_storage_... (a copy you own doesn't
+  need sudo).
+- To use the file instead of the code, add: --kit recovery.kit
+- For each additional disk from the same server, add: --from FOLDER
+- If the program is missing or won't start, get CloudGrpc for your computer.
 """)
 
 
@@ -54,4 +57,4 @@ def leave(folder: Path) -> None:
         if private_files.read(folder / NAME, is_secret=False) != note:
             private_files.write(folder / NAME, note)
     except LocalFile as error:
-        log.warning("the note for heirs was not written: %s", error)
+        log.warning("couldn't write the recovery instructions for heirs: %s", error)

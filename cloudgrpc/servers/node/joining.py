@@ -69,9 +69,9 @@ def read_code(source: str) -> str:
     if not sys.stdin.isatty():
         return sys.stdin.readline(MAX_BYTES)
     try:
-        return getpass.getpass(tr("Join code from cloudgrpc certs invite (hidden): "))
+        return getpass.getpass(tr("Join code from cloudgrpc certs invite (input hidden): "))
     except EOFError:
-        raise JoinCodeUnreadable(reason=tr("it is empty")) from None
+        raise JoinCodeUnreadable(reason=tr("it's empty")) from None
 
 
 def load_credentials(config: Config, node_id: str) -> Credentials | None:
@@ -98,19 +98,21 @@ async def join(config: Config, node_id: str, code_text: str) -> bool:
     if code.node_id != node_id:
         raise JoinCodeForOther(node_id=node_id)
     if node_id in RESERVED:
-        raise UsageWrong(reason=f"no node can join as {node_id}, which is reserved for the cluster's own files")
+        raise UsageWrong(
+            reason=f"{node_id} can't be used as a node ID because it's reserved for the cluster's own files"
+        )
     folder = config.data_folder / FOLDER
     credentials = Credentials(folder, node_identity(node_id))
     digest = hashlib.sha256(code.secret.encode()).hexdigest()
     private_files.make_folder(folder)
     record = read_joined(folder)
     if record is not None and record.cluster_id != code.cluster_id:
-        raise FolderForeign(folder=folder, owner="a node of another cluster")
+        raise FolderForeign(folder=folder, owner="a node in a different cluster")
     if record is not None and credentials.is_certified:
         use = record.uses.get(node_id)
         # If the key of that use is still pending, a crash interrupted the join, and it must be repeated.
         if use is not None and use.code == digest and use.key != credentials.pending:
-            print(f"{node_id} has joined with this code before; it is not needed any more", flush=True)
+            print(f"{node_id} has already joined with this code, so you no longer need it", flush=True)
             return False
     request = credentials.request()
     reply = await _request_certificate(code, pb.JoinRequest(secret=code.secret, node_id=node_id, csr=request))
@@ -124,7 +126,8 @@ async def join(config: Config, node_id: str, code_text: str) -> bool:
     credentials.accept(reply.certificate, reply.authorities)
     until = time.strftime("%Y-%m-%d", time.localtime(credentials.expires_at))
     print(
-        f"{node_id} has its certificate, good until {until} and renewed by itself; later starts need no code",
+        f"{node_id} received its certificate, which is valid until {until} and renews automatically; you won't need a "
+        "code to start it again",
         flush=True,
     )
     return True
@@ -143,7 +146,7 @@ async def _request_certificate(code: JoinCode, request: pb.JoinRequest) -> pb.Jo
     try:
         root = x509.load_der_x509_certificate(code.root).public_bytes(Encoding.PEM) if code.root else b""
     except ValueError as error:
-        raise JoinCodeUnreadable(reason=tr("the certificate in it is damaged")) from error
+        raise JoinCodeUnreadable(reason=tr("its certificate is damaged")) from error
     tls = rpc.Tls(b"", b"", root)
     address = rpc.address(code.host, code.port)
     options = [*rpc.CHANNEL_OPTIONS, rpc.as_named(code.name)]
@@ -157,9 +160,9 @@ async def _request_certificate(code: JoinCode, request: pb.JoinRequest) -> pb.Jo
             if isinstance(problem, (CertificateUntrusted, CertificateElsewhere)):
                 is_other_name = isinstance(problem, CertificateElsewhere)
                 reason = (
-                    "its certificate is for another name"
+                    "its certificate was issued for a different hostname"
                     if is_other_name
-                    else "its certificate is signed by another authority"
+                    else "its certificate was signed by a different certificate authority"
                 )
                 raise JoinCodeElsewhere(address=address, reason=reason) from failure
             raise problem or rpc.error_of(failure, address) from failure
@@ -174,7 +177,7 @@ def _check_authority(folder: Path, authorities: bytes) -> None:
     if (folder / KEY_FILE).exists():
         ours = private_files.read(folder / CA_FILE, is_secret=False) or b""
         if bundle_digest(ours) != bundle_digest(authorities):
-            raise FolderForeign(folder=folder, owner="the gateway of another cluster")
+            raise FolderForeign(folder=folder, owner="a gateway in a different cluster")
 
 
 def _keep_secrets(config: Config, accepted: Sequence[str]) -> None:
@@ -186,7 +189,7 @@ def _keep_secrets(config: Config, accepted: Sequence[str]) -> None:
     if path is None or not is_generated(config, CLUSTER):
         if config.cluster.secret not in accepted:
             raise SettingsWrong(
-                faults="[cluster] secret: is not the cluster's secret; remove the setting and join again"
+                faults="[cluster] secret: doesn't match the cluster's secret; remove the setting and join again"
             )
         return
     with private_files.changing(path.parent):

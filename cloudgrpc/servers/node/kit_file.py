@@ -59,6 +59,6 @@ class KitFile:
             try:
                 return await asyncio.to_thread(private_files.write, self._path, sealed)
             except LocalFile as error:
-                log.log(level, "the sealed kit cannot be stored yet: %s", error)
+                log.log(level, "the encrypted recovery kit can't be saved yet: %s", error)
             level = logging.DEBUG
             await asyncio.sleep(CHECK_INTERVAL_S)

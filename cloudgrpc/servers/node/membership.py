@@ -185,9 +185,9 @@ class Membership:
                 await self._heartbeat(channel)
             await asyncio.to_thread(self._on_renamed, former, host)
         except CloudError as error:
-            log.debug("the gateway's new name %s was not taken: %s", host, error)
+            log.debug("couldn't switch to the gateway's new hostname %s: %s", host, error)
             return
-        log.info("the gateway's name is now %s", host)
+        log.info("the gateway's hostname changed to %s", host)
         self.gateway = address
         self._own.gateways = address
         if self._dialer:
@@ -253,7 +253,7 @@ class Membership:
                 self._log_once(error)
             else:
                 if self._logged:
-                    log.info("the gateway at %s answers again", self.gateway)
+                    log.info("the gateway at %s is responding again", self.gateway)
                 # Some providers give each connection another address. So a new address counts only after a failed
                 # heartbeat, which `_logged` shows.
                 has_moved = self._logged and response.peer != self._peer
@@ -304,10 +304,10 @@ class Membership:
             self._way = response.way
             address = rpc.address(*self._place())
             if self._way == TUNNEL:
-                words = f"cannot call it at {address}, so it serves through tunnels: connections that it opens itself"
+                words = f"can't reach it at {address}, so the node will use tunnels (outgoing connections) instead"
             else:
-                words = f"calls it at {address}"
-            print(f"  way to {self._store.name}: the gateway {words}", flush=True)
+                words = f"connects to it at {address}"
+            print(f"  route to {self._store.name}: the gateway {words}", flush=True)
 
     def _place(self) -> tuple[str, int]:
         profile = self._profile
@@ -390,8 +390,10 @@ class Membership:
             return
         self._logged = type(error)
         if isinstance(error, NodeIdTaken):
-            log.warning("%s Waiting until it is offline; this takes a few seconds if it has just stopped.", error)
+            log.warning("%s Waiting for it to go offline. If it has just stopped, this will take a few seconds.", error)
         elif isinstance(error, NotOffered):
-            log.warning("no gateway serves nodes at %s; name the port of its [cluster] listen", self.gateway)
+            log.warning(
+                "no gateway accepts nodes at %s; use the port from the gateway's [cluster] listen setting", self.gateway
+            )
         else:
             log.warning("waiting for the gateway at %s: %s", self.gateway, error)

@@ -48,7 +48,7 @@ class Onward:
         try:
             return self._connections.send(ticket, chunk.chunk_id, data, chunk.checksum, within_s=self._within_s)
         except (OSError, Stopped) as error:
-            log.debug("chunk %s was not passed on to %s: %r", chunk.chunk_id, hop.node_id, error)
+            log.debug("couldn't forward chunk %s to %s: %r", chunk.chunk_id, hop.node_id, error)
             return {}
 
     def close(self) -> None:

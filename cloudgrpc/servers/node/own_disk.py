@@ -41,7 +41,9 @@ def remember(folder: Path) -> None:
         aside.unlink(missing_ok=True)
         write_durably(Os(), NewFile(aside, record, [os.fsencode(mount_point)]))
     except OSError as error:
-        log.warning("this node will not notice if %s is not mounted: cannot write %s: %s", mount_point, record, error)
+        log.warning(
+            "this node won't be able to detect when %s isn't mounted: can't write %s: %s", mount_point, record, error
+        )
 
 
 async def wait_mounted(folder: Path) -> None:
@@ -51,8 +53,8 @@ async def wait_mounted(folder: Path) -> None:
         if told_at is None or clock.monotonic() - told_at >= REMIND_S:
             told_at = clock.monotonic()
             log.warning(
-                "waiting for the disk of %s: nothing is mounted at %s. Mount that disk or a new one there."
-                " To use the system's disk instead and give up the node's copies, delete %s",
+                "waiting for the disk that stores %s: nothing is mounted at %s. Mount that disk or a new one there. "
+                "To use the system disk instead and lose this node's copies, delete %s",
                 folder,
                 *missing,
             )

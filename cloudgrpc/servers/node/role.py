@@ -153,7 +153,8 @@ async def serve(
             def joined(pool_bytes: int) -> None:
                 readiness.open()
                 print(
-                    f"{node_id} joined the gateway at {gateway}; the pool has {format_size(pool_bytes)} now", flush=True
+                    f"{node_id} joined the gateway at {gateway}; the pool size is now {format_size(pool_bytes)}",
+                    flush=True,
                 )
 
             membership = Membership(
@@ -210,14 +211,19 @@ def _check_plaintext(config: Config, host: str, http_port: int, trust: Trust | N
 def _check_usage(node_id: str, port: int, capacity_gb: float, zone: str, http_port: int) -> None:
     if not NODE_ID.match(node_id):
         raise UsageWrong(
-            reason=f"node id {node_id!r} must be 1 to 63 characters of a-z, 0-9 and -, and not begin with -"
+            reason=(
+                f"node ID {node_id!r} must be 1 to 63 characters long, contain only a-z, 0-9 and hyphens, and not "
+                "start with a hyphen"
+            )
         )
     if not 0 <= port <= 65535:
         raise UsageWrong(reason=f"port {port} must be between 0 and 65535")
     if not 0 <= http_port <= 65535:
         raise UsageWrong(reason=f"--http-port {http_port} must be between 0 and 65535")
     if not 0 < capacity_gb * GIB <= MAX_BYTES:
-        raise UsageWrong(reason=f"capacity {capacity_gb} GB must be more than 0 and at most {MAX_BYTES // GIB}")
+        raise UsageWrong(
+            reason=f"capacity {capacity_gb} GB must be greater than 0 and no more than {MAX_BYTES // GIB} GB"
+        )
     if not ZONE.match(zone):
         raise UsageWrong(reason=f"zone {zone!r} {ZONE_RULE}")
 
@@ -274,10 +280,10 @@ def _http_listener(
 
 def _announce(store: NodeStore, address: str, gateway: str, http_address: str, read_only_reason: str) -> None:
     print(
-        f"{store.name} listens on {address}, keeps up to {format_size(store.capacity_bytes)} in {store.path}\n"
-        f"  now {format_size(store.used_bytes)} in {store.chunk_count} chunks; joins the gateway at {gateway}"
+        f"{store.name} listens on {address}, stores up to {format_size(store.capacity_bytes)} in {store.path}\n  "
+        f"using {format_size(store.used_bytes)} in {store.chunk_count} chunks; joining the gateway at {gateway}"
         + (f"\n  metrics at http://{http_address}/metrics" if http_address else "")
-        + (f"\n  takes no new chunks: {read_only_reason}" if read_only_reason else ""),
+        + (f"\n  not accepting new chunks: {read_only_reason}" if read_only_reason else ""),
         flush=True,
     )
 

@@ -72,7 +72,7 @@ async def open_store(
         return on_disk
     bucket = Bucket(url, config.store)
     if (folder / "identity.json").exists():
-        raise StoreMismatch(node_id=node_id, reason=f"they are in {folder}")
+        raise StoreMismatch(node_id=node_id, reason=f"they're stored in {folder}")
     store: BucketStore | None = None
 
     async def open_and_record() -> None:

@@ -8,16 +8,16 @@ fetch() {
     file=${sum#* }
     for _ in resumed afresh; do
         is_whole || $WGET --continue --tries=100 --timeout=60 --retry-connrefused --retry-on-http-error=502,503 \
-            "$URL$file" || fail "$file could not be fetched"
+            "$URL$file" || fail "couldn't download $file"
         is_whole && return
         rm "$file"
     done
-    fail "$file arrived damaged"
+    fail "$file was damaged during the download"
 }
 
 # `uname` is not asked, because a 32-bit Raspberry Pi OS often runs on a kernel that reports 64 bits.
 if [ "$(getconf LONG_BIT)" = 32 ]; then
-    fail "CloudGrpc needs a 64-bit system, and this one has 32 bits. On a Raspberry Pi 3 or newer, install Raspberry Pi OS (64-bit)."
+    fail "CloudGrpc needs a 64-bit system, but this one is 32-bit. On a Raspberry Pi 3 or newer, install Raspberry Pi OS (64-bit)."
 fi
 
 if [ "${1-}" != --fetch ]; then
@@ -29,7 +29,7 @@ if fetch "-linux-$(uname -m).tar.gz" && tar -xzf "$file" -C unpacked --strip-com
     unpacked/cloudgrpc --version </dev/null >&2; then
     file=unpacked
 else
-    fetch .whl || fail "the drive has no release that runs on this machine, $(uname -m)"
+    fetch .whl || fail "the server has no release for this machine ($(uname -m))"
 fi
 ln -s "$file" release
 [ "${1-}" != --fetch ] || exit 0
@@ -38,7 +38,7 @@ folder=$PWD/unpacked
 if [ "$file" != unpacked ]; then
     python3 -Ic "import ensurepip" 2>/dev/null || { apt-get update && apt-get install --yes python3-venv; } </dev/null
     python3 -Ic "import tomllib" 2>/dev/null || fail "this machine needs Python 3.11 or newer"
-    echo "Installing the Python packages. A Raspberry Pi takes some minutes."
+    echo "Installing the Python packages. This takes a few minutes on a Raspberry Pi."
     folder=$(python3 -Ic "import pathlib, sys; sys.path.insert(0, sys.argv[1])
 from cloudgrpc.errors import SetupFailed
 from cloudgrpc.setup.releases import Releases

@@ -25,18 +25,18 @@ if TYPE_CHECKING:
     from cloudgrpc.terminal.sign_in import SignInFlow, SignInPrompts
 
 CLOSING = (
-    "This closes the account of {email}:",
-    "- Your other sessions end, and your files are no longer accessible.",
-    "- After a grace period the files are permanently deleted. The date is shown when the account is closed.",
-    "- Until then you can reopen the account with: account reopen",
-    "- Download your files first. To save the account's data: account export FILE",
+    "You're about to close the account for {email}:",
+    "- Your other sessions will be signed out, and you'll lose access to your files.",
+    "- Your files will be permanently deleted after a grace period. You'll see the date once the account is closed.",
+    "- Until then, you can reopen your account with: account reopen",
+    "- Download your files first. To save your account data, run: account export FILE",
 )
-NOT_PAID_BACK = "- Storage that you have paid for is not paid back, and its time keeps running."
-CONFIRMING = "Enter the code that is sent to you now to confirm, or press Ctrl-D to cancel."
+NOT_PAID_BACK = "- Paid storage won't be refunded or paused."
+CONFIRMING = "We're sending you a code. Enter it to confirm, or press Ctrl-D to cancel."
 
 
 def _whoami_parser() -> Parser:
-    parser = Parser("whoami", "Show who is signed in, and until when.", "whoami\nwhoami --json")
+    parser = Parser("whoami", "Show who is signed in and when the session expires.", "whoami\nwhoami --json")
     parser.add_argument("--json", action="store_true", help="print as JSON")
     return parser
 
@@ -57,7 +57,7 @@ class AccountCommands:
     def _account_parser(self) -> Parser:
         parser = Parser(
             "account",
-            "Show or change your account.",
+            "View or manage your account.",
             """
             account
             account --json
@@ -71,18 +71,18 @@ class AccountCommands:
         actions = Actions(parser, self._show)
         name = actions.add("name", self._rename, "Change your name.", 'account name "Alice Ndi"')
         name.add_argument("full_name", metavar="NAME", nargs="+", help="your new name")
-        words = "Change your e-mail address, with a code to the old one and to the new one."
+        words = "Change your email address. You'll need the codes sent to your old and new addresses."
         email = actions.add("email", self._change_email, words, "account email alice@example.cm")
-        email.add_argument("email", metavar="EMAIL", help="your new address")
+        email.add_argument("email", metavar="EMAIL", help="your new email address")
         export = actions.add(
             "export",
             self._export,
-            "Export all data about your account as JSON, without the content of files.",
+            "Export all your account data as JSON. File contents aren't included.",
             "account export alice.json\naccount export | less",
         )
-        export.add_argument("file", metavar="FILE", nargs="?", help="file on this computer (default: standard output)")
+        export.add_argument("file", metavar="FILE", nargs="?", help="local file to write to (default: standard output)")
         export.add_argument("--force", action="store_true", help="replace FILE if it exists")
-        actions.add("close", self._close, "Close your account, after confirmation with a code.", "account close")
+        actions.add("close", self._close, "Close your account. You'll need to confirm with a code.", "account close")
         actions.add("reopen", self._reopen, "Reopen your closed account.", "account reopen")
         return parser
 
@@ -94,14 +94,17 @@ class AccountCommands:
             render.print_json(_facts(me, session.gateway.address))
             return
         print(f"{render.printable(me.full_name)} <{render.printable(me.email)}>")
-        print(f"at {session.gateway.address}, enrolled {render.local_time(me.created_at)}")
+        print(f"on {session.gateway.address}, account created {render.local_time(me.created_at)}")
         until = f" until {render.local_time(me.session_expires_at)}" if me.session_expires_at else ""
-        key = f"with the {'read-only ' if me.key_read_only else ''}access key {render.printable(me.key_name)}"
+        key = f"using the {'read-only ' if me.key_read_only else ''}access key {render.printable(me.key_name)}"
         print(f"{key if me.key_name else 'signed in'}{until}")
         if me.key_for_backups:
-            print("for backups: what this key deletes or replaces is gone at once")
+            print("key for backups: anything it deletes or replaces is removed immediately and can't be restored")
         if me.closes_at:
-            print(f"closed: the files are deleted on {render.local_time(me.closes_at)}; to keep them: account reopen")
+            print(
+                f"account closed: your files will be deleted on {render.local_time(me.closes_at)}; to keep them, run: "
+                "account reopen"
+            )
 
     def _rename(self, args: argparse.Namespace) -> None:
         name = account.rename(self._session(), " ".join(args.full_name))
@@ -115,9 +118,11 @@ class AccountCommands:
         if me.closes_at:
             raise AccountClosed(closes_at=render.local_time(me.closes_at))
         if email == me.email:
-            raise InvalidField(field="email", reason="is already your address")
-        self._user.tell("Your files, links and shares stay. Your other sessions end. Press Ctrl-D to cancel.")
-        print(f"Your address is now {self._sign_in.change_email(session.token, me.email, email).email}.")
+            raise InvalidField(field="email", reason="is the same as your current email address")
+        self._user.tell(
+            "You'll keep your files, links and shares. Your other sessions will be signed out. Press Ctrl-D to cancel."
+        )
+        print(f"Your email address is now {self._sign_in.change_email(session.token, me.email, email).email}.")
 
     def _export(self, args: argparse.Namespace) -> None:
         if args.file is None:
@@ -129,7 +134,7 @@ class AccountCommands:
             write_private(path, account.export(self._session()))
         except OSError as error:
             raise LocalFile(path=path, reason=error.strerror or error) from error
-        print(f"Wrote {render.printable(str(path))}")
+        print(f"Saved to {render.printable(str(path))}")
 
     def _close(self, _: argparse.Namespace) -> None:
         """Explain the consequences, and close the account once the user has entered a mailed code (`prove`)."""
@@ -144,13 +149,13 @@ class AccountCommands:
         self._user.tell(CONFIRMING)
         closes_at = account.close(session, self._sign_in.prove(me.email))
         print(
-            f"Your account is closed. Its files are deleted on {render.local_time(closes_at)}."
-            " To keep them: account reopen"
+            f"Your account is closed. Your files will be deleted on {render.local_time(closes_at)}. To keep them, "
+            "run: account reopen"
         )
 
     def _reopen(self, _: argparse.Namespace) -> None:
         account.reopen(self._session())
-        print("Your account is open again.")
+        print("Your account has been reopened.")
 
 
 def _facts(me: pb.WhoAmIResponse, gateway: str) -> dict[str, object]:
@@ -180,10 +185,10 @@ def _check_target(path: Path, may_replace: bool) -> None:
     if not os.path.lexists(path):
         return
     if not may_replace:
-        raise NameTaken.told(f"{path} already exists; --force replaces it.")
+        raise NameTaken.told(f"{path} already exists. Use --force to overwrite it.")
     # Replacing a device such as /dev/null would harm other programs.
     if not (path.is_file() or path.is_symlink()):
-        raise LocalFile(path=path, reason="is not a regular file")
+        raise LocalFile(path=path, reason="isn't a regular file")
 
 
 def _print_export(pieces: Iterator[bytes]) -> None:

@@ -16,22 +16,25 @@ if TYPE_CHECKING:
     from cloudgrpc.client.places import Places
     from cloudgrpc.client.session import Session
 
-PERMANENT_HELP = "delete permanently and free the storage now; this cannot be undone"
+PERMANENT_HELP = "delete permanently and free up storage now; this can't be undone"
 
 
 def _mkdir_parser() -> Parser:
     parser = Parser(
         "mkdir",
-        "Create folders in your drive, or in a folder that others share with you for writing.",
+        "Create folders in your drive, or in a shared folder that you can edit.",
         """
         mkdir photos                  in the current folder
-        mkdir -p /photos/2026/may     and the folders above it
-        mkdir -- -odd-                words after -- are not options
+        mkdir -p /photos/2026/may     also create parent folders
+        mkdir -- -odd-                anything after -- is a name, not an option
         """,
     )
-    REMOTE.on(parser.add_argument("paths", metavar="PATH", nargs="+", help="the new folder"))
+    REMOTE.on(parser.add_argument("paths", metavar="PATH", nargs="+", help="folders to create"))
     parser.add_argument(
-        "-p", "--parents", action="store_true", help="create missing parent folders; existing folders are no error"
+        "-p",
+        "--parents",
+        action="store_true",
+        help="create parent folders as needed; don't fail if a folder already exists",
     )
     return parser
 
@@ -41,7 +44,7 @@ def _mv_parser() -> Parser:
         "mv",
         """
         Move files and folders into a folder, or rename one. Versions and shares are
-        kept. mv never replaces anything: if the name exists, it fails.
+        kept. mv never overwrites anything: it fails if the name is already in use.
         """,
         """
         mv cat.jpg tom.jpg                 rename
@@ -51,7 +54,7 @@ def _mv_parser() -> Parser:
         """,
     )
     _add_sources_and_target(parser)
-    add_if_version(parser, "move the file only if N is its newest version")
+    add_if_version(parser, "move the file only if its latest version is N")
     return parser
 
 
@@ -59,23 +62,23 @@ def _cp_parser() -> Parser:
     parser = Parser(
         "cp",
         """
-        Copy files, and folders with -r, within your drive or from what others share with
-        you. Nothing is downloaded or uploaded, so even large copies are fast. A copy
-        contains only the newest version, and counts towards your quota.
+        Copy files within your drive, or copy files shared with you. Use -r for folders.
+        Nothing is downloaded or uploaded, so even large copies are fast. Copies include
+        only the latest version and count towards your storage.
         """,
         """
         cp plan.odt plan-old.odt
         cp -r /photos/2026 /backup
-        cp --replace plan.odt /papers          add a version to the plan.odt there
-        cp -r shared:alice@example.org/trip /  from another person's drive to yours
+        cp --replace plan.odt /papers          add a new version of /papers/plan.odt
+        cp -r shared:alice@example.org/trip /  from someone else's drive to yours
         """,
     )
     _add_sources_and_target(parser)
-    parser.add_argument("-r", "--recursive", action="store_true", help="copy folders with their contents")
+    parser.add_argument("-r", "--recursive", action="store_true", help="copy folders and their contents")
     parser.add_argument(
-        "--replace", action="store_true", help="if a file of that name exists, add the copy as its newest version"
+        "--replace", action="store_true", help="if a file with that name exists, save the copy as its latest version"
     )
-    add_if_version(parser, "with --replace: only if N is the newest version of the file to replace")
+    add_if_version(parser, "with --replace: replace the file only if its latest version is N")
     return parser
 
 
@@ -83,34 +86,34 @@ def _rm_parser() -> Parser:
     parser = Parser(
         "rm",
         """
-        Move files and folders to the trash, where they can be restored until they
-        expire, or delete them permanently.
+        Move files and folders to the trash, or delete them permanently. You can restore
+        items from the trash until they expire.
         """,
         """
         rm cat.jpg
         rm *.tmp notes.txt
         rm -r /photos/2019              a folder and its contents
-        rm -r --permanent /old          asks for confirmation at a terminal
+        rm -r --permanent /old          asks for confirmation in a terminal
         """,
     )
-    REMOTE.on(parser.add_argument("paths", metavar="PATH", nargs="+", help="what to delete"))
-    parser.add_argument("-r", "--recursive", action="store_true", help="delete folders with their contents")
+    REMOTE.on(parser.add_argument("paths", metavar="PATH", nargs="+", help="files and folders to delete"))
+    parser.add_argument("-r", "--recursive", action="store_true", help="delete folders and their contents")
     parser.add_argument("--permanent", action="store_true", help=PERMANENT_HELP)
     add_yes(parser)
-    add_if_version(parser, "delete the file only if N is its newest version")
+    add_if_version(parser, "delete the file only if its latest version is N")
     return parser
 
 
 def _delete_parser() -> Parser:
     parser = Parser(
         "delete",
-        "Move a file, or a folder with its contents, to the trash, or delete it permanently.",
+        "Move a file or an entire folder to the trash, or delete it permanently.",
         """
         delete /photos/cat.jpg
-        delete --permanent 8c0e5f2d4b1a49d3a1f0c2b3d4e5f607   even from the trash
+        delete --permanent 8c0e5f2d4b1a49d3a1f0c2b3d4e5f607   even if it's in the trash
         """,
     )
-    REMOTE.on(parser.add_argument("path", metavar="PATH_OR_ID", help="what to delete"))
+    REMOTE.on(parser.add_argument("path", metavar="PATH_OR_ID", help="file or folder to delete"))
     parser.add_argument("--permanent", action="store_true", help=PERMANENT_HELP)
     return parser
 
@@ -125,7 +128,7 @@ def _add_sources_and_target(parser: Parser) -> None:
 
 
 def add_yes(parser: Parser) -> None:
-    parser.add_argument("--yes", action="store_true", help="do not ask for confirmation (scripts are never asked)")
+    parser.add_argument("--yes", action="store_true", help="skip the confirmation prompt (always skipped in scripts)")
 
 
 class ChangeCommands:
@@ -139,8 +142,8 @@ class ChangeCommands:
             Command("Create folders.", _mkdir_parser(), self._mkdir),
             Command("Move or rename files and folders.", _mv_parser(), self._mv),
             Command("Copy files and folders.", _cp_parser(), self._cp),
-            Command("Move to the trash, or delete permanently.", _rm_parser(), self._rm),
-            Command("Like rm, for one path or ID.", _delete_parser(), self._delete),
+            Command("Move items to the trash, or delete them permanently.", _rm_parser(), self._rm),
+            Command("Like rm, but for a single path or ID.", _delete_parser(), self._delete),
         ]
 
     def _mkdir(self, args: argparse.Namespace) -> None:

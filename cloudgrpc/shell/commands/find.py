@@ -40,23 +40,25 @@ def _find_parser() -> Parser:
     parser = Parser(
         "find",
         """
-        Find files and folders below a folder, by a part of their name (case and accents
-        make no difference), by a pattern with * ? [abc], or by type, size or age. An
-        argument that starts with / or shared:, ends with /, or is . or .. is the FOLDER.
-        Any other argument is the NAME.
+        Search a folder and its subfolders by partial name (ignoring case and accents),
+        by a pattern with * ? [abc], or by type, size or age. An argument is treated as
+        FOLDER if it starts with / or shared:, ends with /, or is . or .. on its own.
+        Any other argument is treated as NAME.
         """,
         """
-        find cat                        "cat" in the name, below this folder
+        find cat                        names containing "cat", here and in subfolders
         find *.jpg
         find /photos beach
-        find --type image --newer 7d    images of the last seven days
+        find --type image --newer 7d    images from the last seven days
         find / --larger 100M
         find . --type folder
         """,
     )
-    words = parser.add_argument("words", metavar="FOLDER NAME", nargs="*", help="folder to search, and name to find")
+    words = parser.add_argument(
+        "words", metavar="FOLDER NAME", nargs="*", help="folder to search in and name to search for"
+    )
     REMOTE_FOLDER.on(words)
-    parser.add_argument("--name", metavar="NAME", help="name to find, even if it looks like a folder")
+    parser.add_argument("--name", metavar="NAME", help="name to search for, even if it looks like a folder path")
     kind = parser.add_argument(
         "--type", metavar="TYPE", help=f"file, folder, {', '.join(TYPES)}, or a MIME type such as image/png"
     )
@@ -65,12 +67,12 @@ def _find_parser() -> Parser:
     for option in ("name", "type"):
         parser.add_argument(f"-{option}", dest=option, help=argparse.SUPPRESS)
     parser.add_argument(
-        "--larger", metavar="SIZE", type=size, default=0, help="only files larger than this, such as 10M"
+        "--larger", metavar="SIZE", type=size, default=0, help="only files larger than this size, such as 10M"
     )
     parser.add_argument(
         "--newer",
         metavar="WHEN",
-        help="changed since a date or within a time: 2026-11-01, '2026-11-01 18:00', 30m, 12h or 7d",
+        help="only items modified since a date or within a period: 2026-11-01, '2026-11-01 18:00', 30m, 12h or 7d",
     )
     parser.add_argument("--json", action="store_true", help="print as JSON")
     return parser
@@ -80,19 +82,26 @@ def _du_parser() -> Parser:
     parser = Parser(
         "du",
         """
-        Show the size of folders, largest first, and the total in the last line. Only the
-        newest versions count. The storage command shows what older versions and the
-        trash use.
+        Show folder sizes, largest first, with the total on the last line. Only the latest
+        version of each file is counted. To see how much space previous versions and the
+        trash use, run the storage command.
         """,
         """
-        du                      the folders of this folder
-        du -d 2 /photos         and the folders in them
+        du                      subfolders of the current folder
+        du -d 2 /photos         two levels of subfolders
         du -d 0 /photos /music  totals only
         """,
     )
-    REMOTE.on(parser.add_argument("paths", metavar="PATH", nargs="*", help="folders and files (default: this folder)"))
+    REMOTE.on(
+        parser.add_argument("paths", metavar="PATH", nargs="*", help="files and folders (default: current folder)")
+    )
     parser.add_argument(
-        "-d", "--depth", metavar="DEPTH", type=whole_number, default=1, help="levels of folders to show (default: 1)"
+        "-d",
+        "--depth",
+        metavar="DEPTH",
+        type=whole_number,
+        default=1,
+        help="number of folder levels to show (default: 1)",
     )
     parser.add_argument("--json", action="store_true", help="print as JSON")
     return parser
@@ -102,7 +111,8 @@ def _favourites_parser() -> Parser:
     parser = Parser(
         "favourites",
         """
-        List your favourites, or add files and folders to them. Nobody else sees them.
+        List your favourites, or add files and folders to them. Only you can see your
+        favourites.
         """,
         """
         favourites
@@ -111,7 +121,7 @@ def _favourites_parser() -> Parser:
         """,
     )
     REMOTE.on(parser.add_argument("paths", metavar="PATH", nargs="*", help="files and folders to add"))
-    parser.add_argument("--remove", action="store_true", help="remove them from the favourites; the files stay")
+    parser.add_argument("--remove", action="store_true", help="remove items from your favourites without deleting them")
     parser.add_argument("--json", action="store_true", help="print the list as JSON")
     return parser
 
@@ -125,8 +135,8 @@ class FindCommands:
     def commands(self) -> list[Command]:
         return [
             Command("Find files and folders.", _find_parser(), self._find),
-            Command("Show the size of folders.", _du_parser(), self._du),
-            Command("List or change your favourites.", _favourites_parser(), self._favourites),
+            Command("Show folder sizes.", _du_parser(), self._du),
+            Command("List, add or remove favourites.", _favourites_parser(), self._favourites),
         ]
 
     def _find(self, args: argparse.Namespace) -> None:
@@ -146,13 +156,13 @@ class FindCommands:
         from cloudgrpc.client.favourites import favourites, set_favourite
 
         if args.remove and not args.paths:
-            raise UsageWrong(reason="--remove needs the files or folders to remove from the favourites")
+            raise UsageWrong(reason="--remove requires the files or folders to remove from your favourites")
         attempts = Attempts()
         for place in attempts.named(self._places(), args.paths):
             with attempts.one():
                 set_favourite(self._session(), place, is_favourite=not args.remove)
                 if not args.json:
-                    print(f"{render.printable(place.path)} is {'no longer ' if args.remove else ''}a favourite.")
+                    print(f"{render.printable(place.path)} is {'no longer ' if args.remove else ''}in your favourites.")
         if args.json or not args.paths:
             self._print(favourites(self._session()), as_json=args.json)
         attempts.finish("changed")
@@ -183,7 +193,7 @@ class FindCommands:
                 for path, total in lines
             ]
             render.print_table(["Size", "Files", "Path"], rows, right=["Size", "Files"])
-        attempts.finish("summed up")
+        attempts.finish("measured")
 
     def _sums(self, place: RemotePlace, depth: int) -> Sums:
         """Add up the sizes of all files below a place, with totals for `depth` levels of subfolders.
@@ -198,7 +208,9 @@ class FindCommands:
             sums.add(place)
             return sums
         if place.is_shared_list:
-            raise UsageWrong(reason=f"{place.path} lists what others share; name a folder in it")
+            raise UsageWrong(
+                reason=f"{place.path} is only a list of what's shared with you; specify a folder inside it"
+            )
         for page in search(self._session(), place, pb.SearchFilesRequest()):
             for inner in page:
                 sums.add(inner)
@@ -221,7 +233,7 @@ def split_words(words: Sequence[str], name: str | None) -> tuple[str, str]:
             return ".", word
         case [folder, word] if name is None:
             return folder, word
-    raise UsageWrong(reason="find takes one folder and one name; put quotes around a name with spaces")
+    raise UsageWrong(reason="find accepts one folder and one name; put the name in quotes if it contains spaces")
 
 
 def wanted(name: str, kind: str, larger_than: int, newer: str | None, now: datetime) -> pb.SearchFilesRequest:
@@ -237,7 +249,7 @@ def wanted(name: str, kind: str, larger_than: int, newer: str | None, now: datet
         request.mime_type = TYPES.get(kind, kind)
     elif kind:
         raise UsageWrong(
-            reason=f"{kind} is not a type; use file, folder, {', '.join(TYPES)} or a MIME type such as image/png"
+            reason=f"{kind} isn't a valid type; use file, folder, {', '.join(TYPES)} or a MIME type such as image/png"
         )
     if newer is not None:
         request.newer_than = dates.start(newer, now)
@@ -259,7 +271,7 @@ def _print_table(found: list[RemotePlace], places: Places) -> None:
     from cloudgrpc.terminal.stream_table import StreamTable
 
     if not found:
-        print("Nothing found.")
+        print("No matches found.")
         return
     rows = [(size_cell(place), modified_cell(place), name_cell(place, places.near(place))) for place in found]
     StreamTable(["Size", "Modified", "Path"], right=["Size"]).add(rows, [name_style(place) for place in found])

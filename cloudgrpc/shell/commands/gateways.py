@@ -26,18 +26,20 @@ class GatewayCommands:
     def commands(self) -> list[Command]:
         parser = Parser(
             "gateways",
-            "List the gateways that this computer remembers, or forget one.",
+            "List the gateways saved on this computer, or forget one.",
             "gateways\ngateways forget 127.0.0.1:50051",
         )
         parser.add_argument("--json", action="store_true", help="print as JSON")
         forget = Actions(parser, self._list).add(
             "forget",
             self._forget,
-            "Forget that a gateway uses TLS, and your sign-in there.",
+            "Remove a gateway's saved sign-in and forget that it uses TLS.",
             "gateways forget\ngateways forget 127.0.0.1:50051",
         )
-        forget.add_argument("address", metavar="HOST:PORT", nargs="?", help="default: the gateway of this shell")
-        return [Command("List or forget the gateways that this computer remembers.", parser, run_action)]
+        forget.add_argument(
+            "address", metavar="HOST:PORT", nargs="?", help="gateway to forget (default: current gateway)"
+        )
+        return [Command("List or forget gateways saved on this computer.", parser, run_action)]
 
     def _addresses(self) -> list[str]:
         return sorted({*self._store.addresses(), *self._trusted.addresses(), self._store.last_address()} - {""})
@@ -65,7 +67,7 @@ class GatewayCommands:
         elif gateways:
             render.print_table(["Gateway", "TLS", "Signed in"], [_row(each) for each in gateways])
         else:
-            print("This computer remembers no gateway.")
+            print("No gateways are saved on this computer.")
 
     def _forget(self, args: argparse.Namespace) -> None:
         address = (self._connected if args.address is None else args.address).strip().lower()
@@ -74,7 +76,10 @@ class GatewayCommands:
         # The session goes first: a token that TLS has protected must never be sent in plaintext.
         self._store.forget_gateway(address)
         self._trusted.forget(address)
-        print(f"Forgot {render.printable(address)}. To use it again, start a new shell and sign in.")
+        print(
+            f"Removed {render.printable(address)} from your saved gateways. To use it again, start a new shell and "
+            "sign in."
+        )
 
 
 def _row(facts: dict[str, object]) -> list[str]:

@@ -23,31 +23,33 @@ if TYPE_CHECKING:
     from cloudgrpc.client.places import Places
     from cloudgrpc.client.session import Session
 
-FROM_TRASH = "its name, its former path, or its ID or the start of it"
+FROM_TRASH = "the item's name, original path, ID or ID prefix"
 
 
 def _restore_parser() -> Parser:
     parser = Parser(
         "restore",
         """
-        Restore files and folders from the trash to where they were. If the name is taken
-        or the folder no longer exists, you are asked what to do. Without a terminal,
-        restore then fails, unless you add --anyway.
+        Restore files and folders from the trash to their original location. If the name
+        is taken or the folder no longer exists, you'll be asked what to do. Without a
+        terminal, the command fails in these cases unless you add --anyway.
         """,
         """
         restore cat.jpg
         restore /photos/cat.jpg /photos/dog.jpg
-        restore 3f9c2a17                   by an ID from the list of trash
+        restore 3f9c2a17                   by ID, as listed by the trash command
         restore cat.jpg --to /animals --as tom.jpg
         restore cat.jpg --anyway           as "cat (2).jpg" if cat.jpg exists
-        restore --since 2h                 all that was deleted in the last two hours
+        restore --since 2h                 everything deleted in the last two hours
         """,
     )
     TRASH.on(parser.add_argument("names", metavar="NAME", nargs="*", help=FROM_TRASH))
-    words = "instead of names: all that was deleted since 30m, yesterday, '2026-12-31 18:00'; as with --anyway"
+    words = (
+        "instead of NAME, restore everything deleted since DATE: 30m, yesterday, '2026-12-31 18:00'; implies --anyway"
+    )
     parser.add_argument("--since", metavar="DATE", help=words)
-    REMOTE_FOLDER.on(parser.add_argument("--to", metavar="FOLDER", help="restore to this folder, which must exist"))
-    parser.add_argument("--as", metavar="NAME", dest="name", default="", help="restore under this name")
+    REMOTE_FOLDER.on(parser.add_argument("--to", metavar="FOLDER", help="restore to this existing folder"))
+    parser.add_argument("--as", metavar="NAME", dest="name", default="", help="restore with this name")
     parser.add_argument(
         "--anyway",
         action="store_true",
@@ -60,25 +62,34 @@ def _rewind_parser() -> Parser:
     parser = Parser(
         "rewind",
         """
-        Put a folder back to a moment of the last 30 days: contents, names and places.
-        What was added since goes to the trash, except photos and videos. Nothing is deleted permanently.
-        Links and shares show nothing that they have never shown before.
+        Rewind a folder's contents, names and locations to a point in the last 30 days.
+        Anything added since then is moved to the trash, except photos and videos. Nothing
+        is permanently deleted. Links and shares won't reveal anything they haven't shown
+        before.
         """,
         """
-        rewind / --to 2h                   the whole drive as it was two hours ago
+        rewind / --to 2h                   rewind your whole drive by two hours
         rewind /work --to '2026-12-31 18:00' --dry-run
         rewind --undo                      undo the last rewind
         """,
     )
-    REMOTE_FOLDER.on(parser.add_argument("path", metavar="FOLDER", nargs="?", help="a folder of your drive"))
-    parser.add_argument("--to", metavar="DATE", help="30m, yesterday, '2026-12-31 18:00'; a day means its start")
-    parser.add_argument("--undo", action="store_true", help="instead of FOLDER and --to: undo the last rewind")
-    parser.add_argument("--dry-run", action="store_true", help="only show what would change")
+    REMOTE_FOLDER.on(parser.add_argument("path", metavar="FOLDER", nargs="?", help="a folder in your drive"))
     parser.add_argument(
-        "--reveal", action="store_true", help="also bring back what a link or share would show for the first time"
+        "--to",
+        metavar="DATE",
+        help="time to rewind to: 30m, yesterday, '2026-12-31 18:00'; a date without a time means the start of that day",
+    )
+    parser.add_argument("--undo", action="store_true", help="undo the last rewind (use without FOLDER and --to)")
+    parser.add_argument("--dry-run", action="store_true", help="show what would change without changing anything")
+    parser.add_argument(
+        "--reveal",
+        action="store_true",
+        help="also restore items that would become visible through a link or share for the first time",
     )
     parser.add_argument(
-        "--trash-photos", action="store_true", help="also trash new photos and videos, which may be the only copies"
+        "--trash-photos",
+        action="store_true",
+        help="also move new photos and videos to the trash; they may be your only copies",
     )
     add_yes(parser)
     return parser
@@ -105,23 +116,23 @@ class HistoryCommands:
     def commands(self) -> list[Command]:
         return [
             Command("List deleted files, or empty the trash.", self._trash_parser(), run_action),
-            Command("Restore something from the trash.", _restore_parser(), self._restore),
-            Command("List the versions of a file, or restore one.", self._versions_parser(), run_action),
-            Command("Put a folder back to an earlier moment.", _rewind_parser(), self._rewind),
+            Command("Restore items from the trash.", _restore_parser(), self._restore),
+            Command("List a file's versions, or restore one.", self._versions_parser(), run_action),
+            Command("Rewind a folder to an earlier point in time.", _rewind_parser(), self._rewind),
         ]
 
     def _trash_parser(self) -> Parser:
         parser = Parser(
             "trash",
             """
-            List what was deleted and can be restored, newest first, and when it expires.
-            The trash counts towards your quota.
+            List the deleted items you can restore, newest first, with their expiry dates.
+            Items in the trash count towards your storage.
             """,
             """
             trash
             trash --json
-            trash rm old.iso               delete one item permanently
-            trash empty                    delete everything in it permanently
+            trash rm old.iso               permanently delete one item
+            trash empty                    permanently delete everything in the trash
             """,
         )
         parser.add_argument("--json", action="store_true", help="print as JSON, with full IDs")
@@ -131,7 +142,7 @@ class HistoryCommands:
         )
         add_yes(empty)
         remove = actions.add(
-            "rm", self._remove, "Permanently delete items in the trash.", "trash rm old.iso\ntrash rm 3f9c2a17"
+            "rm", self._remove, "Permanently delete items from the trash.", "trash rm old.iso\ntrash rm 3f9c2a17"
         )
         TRASH.on(remove.add_argument("names", metavar="NAME", nargs="+", help=FROM_TRASH))
         add_yes(remove)
@@ -141,17 +152,17 @@ class HistoryCommands:
         parser = _VersionsParser(
             "versions",
             """
-            List the versions of a file, newest first. Every upload to an existing name adds
-            one. Older versions count towards your quota, and are deleted automatically when
-            there are too many. The last one of recent days and weeks stays while there is
-            free storage.
+            List a file's versions, newest first. Uploading a file with the same name adds a
+            new version. Previous versions count towards your storage and are deleted
+            automatically when there are too many. The last version from each recent day and
+            week is kept as long as you have storage available.
             """,
             """
-            versions plan.odt              the same as: versions list plan.odt
-            versions restore plan.odt 3    add a copy of version 3 as the newest
-            versions rm plan.odt 1 2       delete two versions permanently
-            versions rm / --older          delete the older versions of all files
-            versions ./rm                  a file with the name rm
+            versions plan.odt              same as: versions list plan.odt
+            versions restore plan.odt 3    save a copy of version 3 as the latest
+            versions rm plan.odt 1 2       permanently delete two versions
+            versions rm / --older          delete the previous versions of all files
+            versions ./rm                  list the versions of a file named rm
             """,
         )
         parser.usage = (
@@ -163,28 +174,32 @@ class HistoryCommands:
         parser.add_argument("--json", action="store_true", help="print as JSON")
         actions = Actions(parser, self._versions)
         REMOTE.on(actions.added)
-        listing = actions.add("list", self._versions, "List the versions of a file.", "versions list plan.odt")
+        listing = actions.add("list", self._versions, "List a file's versions.", "versions list plan.odt")
         REMOTE.on(listing.add_argument("path", metavar="PATH", help="a file"))
         listing.add_argument("--json", action="store_true", help="print as JSON")
         restore = actions.add(
             "restore",
             self._restore_version,
-            "Restore an older version as a new, newest version. No version is lost.",
+            "Restore a previous version by saving a copy as the latest version. No versions are lost.",
             "versions restore plan.odt 3",
         )
         REMOTE.on(restore.add_argument("path", metavar="PATH", help="a file"))
-        restore.add_argument("number", metavar="N", type=version_number, help="number of the version")
-        add_if_version(restore, "only if this is the newest version of the file")
+        restore.add_argument("number", metavar="N", type=version_number, help="version number")
+        add_if_version(restore, "restore only if the file's latest version is N")
         add_yes(restore)
         remove = actions.add(
             "rm",
             self._remove_versions,
-            "Permanently delete older versions.",
+            "Permanently delete previous versions.",
             "versions rm plan.odt 1 2\nversions rm / --older",
         )
-        REMOTE.on(remove.add_argument("path", metavar="PATH", help="a file, or with --older also a folder"))
-        remove.add_argument("numbers", metavar="N", nargs="*", type=version_number, help="numbers of the versions")
-        remove.add_argument("--older", action="store_true", help="instead of numbers: all but the newest of each file")
+        REMOTE.on(remove.add_argument("path", metavar="PATH", help="a file (or a folder, with --older)"))
+        remove.add_argument("numbers", metavar="N", nargs="*", type=version_number, help="version numbers")
+        remove.add_argument(
+            "--older",
+            action="store_true",
+            help="delete all but the latest version of each file (use without version numbers)",
+        )
         add_yes(remove)
         return parser
 
@@ -203,9 +218,11 @@ class HistoryCommands:
 
     def _restore(self, args: argparse.Namespace) -> None:
         if bool(args.names) == (args.since is not None):
-            raise UsageWrong(reason="give either NAME or --since DATE")
+            raise UsageWrong(reason="specify either NAME or --since DATE")
         if args.since is not None and (args.to is not None or args.name):
-            raise UsageWrong(reason="--since restores to the former places, so it takes neither --to nor --as")
+            raise UsageWrong(
+                reason="--since restores items to their original locations, so it can't be used with --to or --as"
+            )
         places = self._places()
         if args.since is not None:
             Restoring(self._session(), places).restore_since(args.since)
@@ -216,7 +233,7 @@ class HistoryCommands:
     def _rewind(self, args: argparse.Namespace) -> None:
         given = (args.path is not None, args.to is not None, args.undo)
         if given not in {(True, True, False), (False, False, True)}:
-            raise UsageWrong(reason="give either FOLDER and --to DATE, or --undo")
+            raise UsageWrong(reason="specify either FOLDER with --to DATE, or --undo")
         session = self._session()
         folder = None if args.undo else self._places().folder(args.path)
         moment = "" if args.undo else dates.start(args.to, session.now())
@@ -235,7 +252,7 @@ class HistoryCommands:
 
     def _remove_versions(self, args: argparse.Namespace) -> None:
         if bool(args.numbers) == args.older:
-            raise UsageWrong(reason="give either the numbers of versions or --older")
+            raise UsageWrong(reason="specify either version numbers or --older")
         versions = Versions(self._session(), self._places())
         if args.older:
             versions.remove_older(args.path, args.yes)

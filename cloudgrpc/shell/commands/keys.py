@@ -23,7 +23,7 @@ class KeyCommands:
     def commands(self) -> list[Command]:
         parser = Parser(
             "keys",
-            "List, create or end access keys. With one, a program uses your files without a sign-in.",
+            "List, create or revoke access keys. An access key lets an app use your files without signing in.",
             """
             keys
             keys add nightly --folder /backup
@@ -34,15 +34,23 @@ class KeyCommands:
         parser.add_argument("--json", action="store_true", help="print as JSON")
         actions = Actions(parser, self._list)
         example = "keys add frame --folder /photos --read-only --until 90d"
-        key_text.add_options(actions.add("add", self._add, "Create a key, and show it once.", example))
-        end = actions.add("end", self._end, "End a key at once, wherever it is used.", "keys end nightly")
-        end.add_argument("name", metavar="NAME", help="its name or ID")
-        end.add_argument("--with-links", action="store_true", help="also end the public links that it has created")
-        return [Command("Manage access keys for programs.", parser, run_action)]
+        key_text.add_options(
+            actions.add("add", self._add, "Create an access key. It will only be shown once.", example)
+        )
+        end = actions.add(
+            "end", self._end, "Revoke an access key. It will stop working everywhere immediately.", "keys end nightly"
+        )
+        end.add_argument("name", metavar="NAME", help="key name or ID")
+        end.add_argument(
+            "--with-links", action="store_true", help="also disable the public links created with this key"
+        )
+        return [Command("Manage access keys for apps.", parser, run_action)]
 
     def _list(self, args: argparse.Namespace) -> None:
         found = account.keys(self._session())
-        key_text.print_all(found.keys, "You have no access keys. Create one with: keys add NAME", is_json=args.json)
+        key_text.print_all(
+            found.keys, "You don't have any access keys. Create one with: keys add NAME", is_json=args.json
+        )
 
     def _add(self, args: argparse.Namespace) -> None:
         session = self._session()
@@ -50,4 +58,4 @@ class KeyCommands:
 
     def _end(self, args: argparse.Namespace) -> None:
         account.end_key(self._session(), args.name, with_links=args.with_links)
-        print(f"Ended the access key {render.printable(args.name)}.")
+        print(f"Access key {render.printable(args.name)} revoked.")

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from cloudgrpc.client.places import Places
     from cloudgrpc.client.session import Session
 
-LINK = "its ID from the list, its address, or the path of a file or folder with one link"
+LINK = "the link's ID (shown by the links command) or URL, or the path of a file or folder that has only one link"
 MAX_DOWNLOADS = 1_000_000_000
 
 
@@ -29,9 +29,9 @@ def _link_parser() -> Parser:
     parser = Parser(
         "link",
         """
-        Create a public link to a file or folder, and print its address. Anyone who has it
-        can open it in a browser, without an account. To list, change and end links, use
-        links.
+        Create a public link to a file or folder and print its URL. Anyone with the link
+        can open it in a browser without an account. To list, change or disable links, use
+        the links command.
         """,
         """
         link /photos/2026
@@ -46,32 +46,34 @@ def _link_parser() -> Parser:
 
 
 def _add_options(parser: Parser) -> None:
-    parser.add_argument("--until", metavar="DATE", help="when it ends: 2026-12-31, '2026-12-31 18:00', 12h, 7d, never")
+    parser.add_argument(
+        "--until", metavar="DATE", help="when the link expires: 2026-12-31, '2026-12-31 18:00', 12h, 7d, never"
+    )
     parser.add_argument(
         "--password",
         action=argparse.BooleanOptionalAction,
-        help="require a password, which is asked for or read from standard input",
+        help="require a password, entered at a prompt or read from standard input",
     )
-    parser.add_argument("--downloads", type=int, metavar="N", help="allow only N downloads; 0 for no limit")
+    parser.add_argument("--downloads", type=int, metavar="N", help="limit the link to N downloads; 0 for no limit")
     access = parser.add_mutually_exclusive_group()
     for flag, value, words in [
         ("--read-only", "read", "visitors can only download (default)"),
-        ("--upload", "upload", "visitors can also add files to the folder"),
-        ("--upload-only", "drop", "visitors can add files to the folder, and see nothing in it"),
-        ("--join", "join_read", "an invitation: people who sign in get a share of the folder, read-only"),
-        ("--join-write", "join_write", "like --join, but for reading and writing"),
+        ("--upload", "upload", "visitors can also upload files to the folder"),
+        ("--upload-only", "drop", "visitors can upload files to the folder but can't see its contents"),
+        ("--join", "join_read", "make it an invitation link: anyone who opens it and signs in can view the folder"),
+        ("--join-write", "join_write", "like --join, but people can also edit"),
     ]:
         access.add_argument(flag, dest="access", action="store_const", const=value, help=words)
-    parser.add_argument("--upload-limit", metavar="SIZE", help="how much all visitors together can add, such as 2GB")
+    parser.add_argument("--upload-limit", metavar="SIZE", help="upload limit for all visitors combined, such as 2GB")
     parser.add_argument(
-        "--notify", action=argparse.BooleanOptionalAction, help="mail you when files arrive (default: yes)"
+        "--notify", action=argparse.BooleanOptionalAction, help="get an email when files are uploaded (default: yes)"
     )
     parser.add_argument(
         "--hide-position",
         action=argparse.BooleanOptionalAction,
-        help="give pictures and videos without where they were taken",
+        help="hide location data in photos and videos",
     )
-    parser.add_argument("--name", metavar="TEXT", help="a name for the link, which visitors do not see")
+    parser.add_argument("--name", metavar="TEXT", help="a name for the link (not shown to visitors)")
     parser.add_argument("--json", action="store_true", help="print as JSON")
 
 
@@ -83,13 +85,13 @@ class LinkCommands:
     def commands(self) -> list[Command]:
         return [
             Command("Create a public link to a file or folder.", _link_parser(), self._create),
-            Command("List, change and end your public links.", self._links_parser(), run_action),
+            Command("List, change or disable your public links.", self._links_parser(), run_action),
         ]
 
     def _links_parser(self) -> Parser:
         parser = Parser(
             "links",
-            "List your public links with their use, or change or end one.",
+            "List your public links and their usage, or change or disable a link.",
             """
             links
             links change 8c0e5f2d --until 30d --no-password
@@ -98,13 +100,13 @@ class LinkCommands:
         )
         parser.add_argument("--json", action="store_true", help="print as JSON")
         actions = Actions(parser, lambda args: self._links().print_all(is_json=args.json))
-        words = "Change the options that you give. The address stays the same."
+        words = "Change a link. Only the options you specify are updated, and the URL stays the same."
         change = actions.add("change", self._change, words, "links change 8c0e5f2d --downloads 10")
         REMOTE.on(change.add_argument("link", metavar="LINK", help=LINK))
         _add_options(change)
         # The usage is written by hand, because argparse does not wrap the long group of options.
         change.usage = "%(prog)s [OPTION ...] LINK"
-        end = actions.add("end", self._end, "End a link permanently.", "links end 8c0e5f2d")
+        end = actions.add("end", self._end, "Permanently disable a link.", "links end 8c0e5f2d")
         REMOTE.on(end.add_argument("link", metavar="LINK", help=LINK))
         end.add_argument("--json", action="store_true", help="print as JSON")
         return parser
@@ -127,7 +129,7 @@ class LinkCommands:
         pictures and videos without the place where they were taken.
         """
         if not 0 <= (args.downloads or 0) <= MAX_DOWNLOADS:
-            raise UsageWrong(reason=f"--downloads must be 0 to {MAX_DOWNLOADS}")
+            raise UsageWrong(reason=f"--downloads must be between 0 and {MAX_DOWNLOADS}")
         options = pb.LinkOptions(access=args.access, label=args.name, max_downloads=args.downloads, notify=args.notify)
         if args.hide_position is not None:
             options.hide_position = args.hide_position
@@ -146,9 +148,11 @@ class LinkCommands:
 def _read_password() -> str:
     """Read a password. As an argument, it would be in the history and visible to other users of the machine."""
     try:
-        password = getpass.getpass("Password for the link: ") if terminal.can_ask() else sys.stdin.readline()
+        password = getpass.getpass("Link password: ") if terminal.can_ask() else sys.stdin.readline()
     except EOFError:
         password = ""
     if not password.strip():
-        raise UsageWrong(reason="--password needs a password, typed or as a line on standard input")
+        raise UsageWrong(
+            reason="--password requires a password; enter it at the prompt or pass it as a line on standard input"
+        )
     return password.strip()

@@ -23,14 +23,16 @@ if TYPE_CHECKING:
 def _lcd_parser() -> Parser:
     parser = Parser(
         "lcd",
-        "Change the folder on this computer in which upload, download, sync and !COMMAND work.",
+        "Change the local folder used by upload, download, sync and !COMMAND.",
         """
         lcd ~/photos
-        lcd -            back to where you were
+        lcd -            back to the previous folder
         lcd              to your home folder
         """,
     )
-    LOCAL_FOLDER.on(parser.add_argument("path", metavar="FOLDER", nargs="?", help="default: your home folder"))
+    LOCAL_FOLDER.on(
+        parser.add_argument("path", metavar="FOLDER", nargs="?", help="folder to change to (default: your home folder)")
+    )
     return parser
 
 
@@ -42,7 +44,7 @@ class LocalCommands:
         shows = "Show the current folder on this computer."
         return [
             Command("Change the current folder on this computer.", _lcd_parser(), self._lcd),
-            Command(shows, Parser("lpwd", f"{shows} !ls lists it.", "lpwd"), self._lpwd),
+            Command(shows, Parser("lpwd", f"{shows} Use !ls to list its contents.", "lpwd"), self._lpwd),
         ]
 
     def _lcd(self, args: argparse.Namespace) -> None:
@@ -69,9 +71,9 @@ def run_local(command: str, *, is_prompting: bool) -> None:
     """
     words = command.split()
     if words[:1] == ["cd"] and set(command).isdisjoint(";&|"):
-        raise UsageWrong(reason="!cd has no lasting effect; change the local folder with lcd")
+        raise UsageWrong(reason="!cd has no lasting effect; use lcd to change the local folder")
     if not words and not is_prompting:
-        raise UsageWrong(reason="! needs a command")
+        raise UsageWrong(reason="! must be followed by a command")
     started = console.shell_command(command if words else "", is_interactive=is_prompting)
     # The command must not read a script's next lines.
     stdin = None if is_prompting else subprocess.DEVNULL
@@ -79,7 +81,7 @@ def run_local(command: str, *, is_prompting: bool) -> None:
     try:
         process = subprocess.Popen(started, stdin=stdin)  # noqa: S603 - the user typed it
     except OSError as error:
-        raise LocalFile(path=error.filename or "The system's shell", reason=error.strerror or error) from error
+        raise LocalFile(path=error.filename or "System shell", reason=error.strerror or error) from error
     while is_prompting and process.returncode is None:
         # Ctrl-C is meant for the command, which may keep running, as an editor does.
         with suppress(KeyboardInterrupt):
@@ -92,4 +94,4 @@ def _current_folder() -> str:
     try:
         return str(Path.cwd())
     except OSError as error:
-        raise LocalFile(path="The local folder", reason=error.strerror or error) from error
+        raise LocalFile(path="Local folder", reason=error.strerror or error) from error

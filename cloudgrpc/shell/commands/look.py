@@ -30,15 +30,15 @@ def _cd_parser() -> Parser:
     parser = Parser(
         "cd",
         """
-        Change the current folder. Paths that do not begin with / start there. What
-        others share with you is in shared:
+        Change the current folder. Paths that don't start with / are relative to it.
+        Items shared with you are under shared:
         """,
         """
         cd /photos/2026
         cd ..                            to the parent folder
-        cd -                             back to where you were
+        cd -                             back to the previous folder
         cd                               to your root folder
-        cd shared:alice@example.org      to what Alice shares with you
+        cd shared:alice@example.org      to the items Alice has shared with you
         """,
     )
     REMOTE_FOLDER.on(parser.add_argument("path", metavar="FOLDER", nargs="?", default="/", help="default: /"))
@@ -64,29 +64,31 @@ def _list_parser(name: str) -> Parser:
     parser = ListParser(
         name,
         """
-        List folders in your drive, or in what others share with you. IDs are left out if
-        the terminal is too narrow; stat shows them.
+        List the contents of folders in your drive or shared with you. IDs are hidden if
+        the terminal is too narrow; use stat to see them.
         """,
         f"""
         {name}
         {name} /photos
         {name} *.jpg /photos/2026
-        {name} -R /photos           and all folders below
-        {name} --deleted            and what was deleted here
-        {name} shared:              people who share something with you
+        {name} -R /photos           include all subfolders
+        {name} --deleted            include items deleted from this folder
+        {name} shared:              people who have shared something with you
         """,
     )
-    paths = parser.add_argument("paths", metavar="PATH", nargs="*", help="folders and files (default: this folder)")
+    paths = parser.add_argument("paths", metavar="PATH", nargs="*", help="files and folders (default: current folder)")
     REMOTE.on(paths)
     parser.add_argument(
         "-l",
         "--long",
         action="store_true",
-        help="also show versions, and what is shared directly; stat also shows shares of the folders above",
+        help="also show versions and direct shares; use stat to see shares inherited from parent folders too",
     )
-    parser.add_argument("-a", "-A", "--all", action="store_true", help="no effect: names with a dot are always shown")
-    parser.add_argument("-R", "--recursive", action="store_true", help="also list all folders below")
-    parser.add_argument("--deleted", action="store_true", help="also show what is in the trash")
+    parser.add_argument(
+        "-a", "-A", "--all", action="store_true", help="has no effect; names starting with a dot are always shown"
+    )
+    parser.add_argument("-R", "--recursive", action="store_true", help="also list all subfolders")
+    parser.add_argument("--deleted", action="store_true", help="also show items in the trash")
     parser.add_argument("--json", action="store_true", help=AS_JSON)
     return parser
 
@@ -101,7 +103,11 @@ def _tree_parser() -> Parser:
         tree -d               folders only
         """,
     )
-    REMOTE_FOLDER.on(parser.add_argument("path", metavar="FOLDER", nargs="?", default=".", help="default: this folder"))
+    REMOTE_FOLDER.on(
+        parser.add_argument(
+            "path", metavar="FOLDER", nargs="?", default=".", help="folder to show (default: current folder)"
+        )
+    )
     parser.add_argument("-d", "--folders", action="store_true", help="show only folders")
     parser.add_argument("-L", "--depth", metavar="DEPTH", type=whole_number, default=0, help="number of levels to show")
     parser.add_argument("--json", action="store_true", help=AS_JSON)
@@ -111,10 +117,10 @@ def _tree_parser() -> Parser:
 def _stat_parser() -> Parser:
     parser = Parser(
         "stat",
-        "Show the details of files and folders: size, type, version, checksum, dates, owner and shares.",
+        "Show file and folder details: size, type, version, checksum, dates, owner and shares.",
         "stat cat.jpg\nstat /photos *.pdf\nstat 8c0e5f2d4b1a49d3a1f0c2b3d4e5f607     find a file or folder by its ID",
     )
-    REMOTE.on(parser.add_argument("paths", metavar="PATH", nargs="+", help="files, folders, or IDs"))
+    REMOTE.on(parser.add_argument("paths", metavar="PATH", nargs="+", help="files, folders or IDs"))
     parser.add_argument("--json", action="store_true", help=AS_JSON)
     return parser
 
@@ -123,13 +129,13 @@ def _cat_parser() -> Parser:
     parser = Parser(
         "cat",
         """
-        Print files, one after the other. At a terminal, files that are not plain text
-        are printed only with --force.
+        Print the contents of one or more files. In a terminal, files that aren't plain
+        text are only printed if you add --force.
         """,
         "cat notes.txt\ncat part1.txt part2.txt\ncat --force log-with-colours.txt",
     )
     REMOTE.on(parser.add_argument("paths", metavar="PATH", nargs="+", help="files"))
-    parser.add_argument("--force", action="store_true", help="print any file, even at a terminal")
+    parser.add_argument("--force", action="store_true", help="print to the terminal even if the file isn't plain text")
     return parser
 
 
@@ -143,11 +149,11 @@ class LookCommands:
         return [
             Command("Change the current folder.", _cd_parser(), self._cd),
             Command("Show the current folder.", _pwd_parser(), self._pwd),
-            Command("List folders.", _list_parser("ls"), self._ls),
+            Command("List folder contents.", _list_parser("ls"), self._ls),
             Command("Same as ls.", _list_parser("list"), self._ls),
             Command("Show a folder as a tree.", _tree_parser(), self._tree),
-            Command("Show the details of files and folders.", _stat_parser(), self._stat),
-            Command("Print files.", _cat_parser(), self._cat),
+            Command("Show file and folder details.", _stat_parser(), self._stat),
+            Command("Print file contents.", _cat_parser(), self._cat),
         ]
 
     def _cd(self, args: argparse.Namespace) -> None:
@@ -156,7 +162,7 @@ class LookCommands:
         is_back = args.path == BACK
         place = places.at(places.working.previous) if is_back else _folder_to_enter(places, args.path)
         if not place.is_folder:
-            raise UsageWrong(reason=f"{place.path} is a file; a folder is needed here")
+            raise UsageWrong(reason=f"{place.path} is a file, not a folder")
         places.working.go(address_of(place.path))
         if is_back:
             print(render.printable(place.path))
@@ -180,7 +186,7 @@ class LookCommands:
         places = self._places()
         top = places.find(args.path)
         if not top.is_folder:
-            raise UsageWrong(reason=f"{top.path} is a file; a folder is needed here")
+            raise UsageWrong(reason=f"{top.path} is a file, not a folder")
         tree = Tree(places, args.depth, args.folders)
         if args.json:
             render.print_json_list(_tree_facts(tree.branches(top)))

@@ -26,9 +26,14 @@ LINES = 20
 
 
 def _storage_parser() -> Parser:
-    parser = Parser("storage", "Show your quota and what uses it.", "storage\nstorage --json\nstorage --auto-free on")
+    parser = Parser(
+        "storage",
+        "Show how much storage you have and what's using it.",
+        "storage\nstorage --json\nstorage --auto-free on",
+    )
     words = (
-        "make room automatically: if your upload does not fit, the oldest trash and versions are deleted permanently"
+        "free up space automatically: if your upload doesn't fit, permanently delete the oldest trash items and "
+        "previous versions"
     )
     parser.add_argument("--auto-free", choices=("on", "off"), help=words)
     parser.add_argument("--json", action="store_true", help="print as JSON")
@@ -38,7 +43,7 @@ def _storage_parser() -> Parser:
 def _history_parser() -> Parser:
     parser = Parser(
         "history",
-        "Show the events of your drive and account, or who changed what in a folder, newest first.",
+        "Show activity in your drive and account, or who changed what in a folder, newest first.",
         """
         history
         history -n 100
@@ -46,7 +51,7 @@ def _history_parser() -> Parser:
         history shared:alice@example.org/trip
         """,
     )
-    words = "only the changes in this folder, by anybody"
+    words = "show only changes in this folder, made by anyone"
     REMOTE_FOLDER.on(parser.add_argument("folder", metavar="FOLDER", nargs="?", help=words))
     parser.add_argument(
         "-n",
@@ -54,7 +59,7 @@ def _history_parser() -> Parser:
         metavar="N",
         type=whole_number,
         default=LINES,
-        help=f"number of events (default: {LINES}); 0 shows all",
+        help=f"number of events to show (default: {LINES}); 0 for all",
     )
     parser.add_argument("--json", action="store_true", help="print as JSON")
     return parser
@@ -68,8 +73,8 @@ class OverviewCommands:
 
     def commands(self) -> list[Command]:
         return [
-            Command("Show your quota and what uses it.", _storage_parser(), self._storage),
-            Command("Show past events.", _history_parser(), self._history),
+            Command("Show how much storage you have and what's using it.", _storage_parser(), self._storage),
+            Command("Show activity history.", _history_parser(), self._history),
         ]
 
     def _storage(self, args: argparse.Namespace) -> None:
@@ -110,7 +115,7 @@ def _show(session: Session, pages: Iterator[list[pb.HistoryEntry]]) -> None:
     from cloudgrpc.terminal.stream_table import StreamTable
 
     me = account.who_am_i(session).email
-    table = StreamTable(["When", "What"])
+    table = StreamTable(["Date", "Activity"])
     for page in pages:
         table.add([(render.local_time(entry.timestamp), _words(entry, me)) for entry in page])
 

@@ -31,21 +31,23 @@ if TYPE_CHECKING:
     from cloudgrpc.terminal.sign_in import SignInFlow, SignInPrompts
 
 LINES = 20
-ID_HELP = "ID of the payment, or the start of it (default: the newest)"
+ID_HELP = "payment ID or ID prefix (default: latest payment)"
 
 
 def _buy_words(buy: Parser) -> None:
-    TIER.on(buy.add_argument("--tier", metavar="T", help="ID of the tier to buy, from pay tiers"))
-    words = "this many times its storage and price, in one payment (default: 1)"
+    TIER.on(buy.add_argument("--tier", metavar="T", help="ID of the plan to buy (see pay tiers)"))
+    words = "buy N times the plan's storage at N times the price, in one payment (default: 1)"
     buy.add_argument("--quantity", metavar="N", type=small_number, default=1, help=words)
-    buy.add_argument("--gift", action="store_true", help="buy a voucher for somebody else instead of storage")
+    buy.add_argument(
+        "--gift", action="store_true", help="buy a gift voucher for someone else instead of storage for yourself"
+    )
     _paying_words(buy)
 
 
 def _paying_words(buy: Parser) -> None:
-    buy.add_argument("--provider", choices=sorted(PROVIDERS), help="mobile operator (default: chosen by the number)")
-    buy.add_argument("--phone", metavar="N", help="mobile number that pays, such as 670000001")
-    buy.add_argument("--to", metavar="PLACE", help="send the money yourself, to this place from pay tiers")
+    buy.add_argument("--provider", choices=sorted(PROVIDERS), help="mobile network (default: detected from the number)")
+    buy.add_argument("--phone", metavar="N", help="mobile number to pay from, such as 670000001")
+    buy.add_argument("--to", metavar="PLACE", help="send the money yourself to this payment number (see pay tiers)")
     add_yes(buy)
     waiting = buy.add_mutually_exclusive_group()
     waiting.add_argument(
@@ -53,10 +55,14 @@ def _paying_words(buy: Parser) -> None:
         metavar="SECONDS",
         type=whole_number,
         default=WAIT_S,
-        help=f"how long to wait for the confirmation (default: {WAIT_S})",
+        help=f"how long to wait for confirmation (default: {WAIT_S})",
     )
     waiting.add_argument(
-        "--no-wait", dest="wait", action="store_const", const=0, help="start the payment and do not wait for it"
+        "--no-wait",
+        dest="wait",
+        action="store_const",
+        const=0,
+        help="start the payment without waiting for confirmation",
     )
     _json(buy)
 
@@ -82,7 +88,7 @@ class PayCommands:
     def _parser(self) -> Parser:
         parser = Parser(
             "pay",
-            "Buy storage with mobile money, and manage your payments.",
+            "Buy storage with mobile money and manage your payments.",
             """
             pay tiers
             pay buy
@@ -92,8 +98,8 @@ class PayCommands:
             """,
         )
         actions = Actions(parser, lambda _: parser.print_help())
-        listing = actions.add("tiers", self._tiers, "Show the storage tiers and their prices.", _TIERS_EXAMPLES)
-        words = "also propose the cheapest purchase that adds this much, such as 6.35GB"
+        listing = actions.add("tiers", self._tiers, "Show storage plans and prices.", _TIERS_EXAMPLES)
+        words = "also suggest the cheapest way to add this much storage, such as 6.35GB"
         listing.add_argument("--need", metavar="SIZE", type=size, help=words)
         _json(listing)
         buy = actions.add("buy", self._buy, _BUY, _BUY_EXAMPLES)
@@ -105,16 +111,19 @@ class PayCommands:
         claim = actions.add("claim", self._claim, _CLAIM, "pay claim SGH7K2LM9P")
         claim.add_argument("text", metavar="TEXT", nargs="*", help="the transaction ID, or the whole SMS in quotes")
         claim.add_argument(
-            "--payer", metavar="NAME", default="", help="name or number that paid; without an ID, the number"
+            "--payer",
+            metavar="NAME",
+            default="",
+            help="payer's name or number; use the number if you don't have a transaction ID",
         )
-        _payment_id(claim, "ID of the payment, or the start of it (default: your open order)")
+        _payment_id(claim, "payment ID or ID prefix (default: your pending order)")
         _json(claim)
         redeem = actions.add("redeem", self._redeem, "Redeem a voucher.", "pay redeem 7K2M-QX9D-04TB-HW3E")
-        redeem.add_argument("code", metavar="CODE", nargs="+", help="its code; case, spaces and dashes do not matter")
-        redeem.add_argument("--yes", action="store_true", help="do not show the result first, as without a terminal")
+        redeem.add_argument("code", metavar="CODE", nargs="+", help="voucher code; case, spaces and dashes are ignored")
+        redeem.add_argument("--yes", action="store_true", help="skip the preview (always skipped without a terminal)")
         _json(redeem)
         gift = actions.add("gift", self._gift, _GIFT, "pay gift\npay gift --payment-id 3f9c2a17")
-        _payment_id(gift, "ID of the payment, or the start of it (default: your newest unused gift)")
+        _payment_id(gift, "payment ID or ID prefix (default: your latest unused gift)")
         _json(gift)
         status = actions.add("status", self._status, "Show the status of a payment.", _STATUS_EXAMPLES)
         _payment_id(status, ID_HELP)
@@ -126,15 +135,15 @@ class PayCommands:
             metavar="N",
             type=whole_number,
             default=LINES,
-            help=f"number of payments (default: {LINES}); 0 shows all",
+            help=f"number of payments to show (default: {LINES}); 0 for all",
         )
         _json(history)
-        cancel = actions.add("cancel", self._cancel, "Cancel an open payment.", _CANCEL_EXAMPLES)
-        _payment_id(cancel, "ID of the payment, or the start of it (default: the only open one)")
+        cancel = actions.add("cancel", self._cancel, "Cancel a pending payment.", _CANCEL_EXAMPLES)
+        _payment_id(cancel, "payment ID or ID prefix (default: your pending payment, if there's only one)")
         add_yes(cancel)
         _json(cancel)
         for action in (listing, buy, renew, claim, redeem, gift, status, history, cancel):
-            action.add_argument("--email", metavar="WHO", help="account to act for; signs in to it first if needed")
+            action.add_argument("--email", metavar="WHO", help="account to use; signs you in first if needed")
         return parser
 
     def _tiers(self, args: argparse.Namespace) -> None:
@@ -183,7 +192,9 @@ class PayCommands:
 
     def _claim(self, args: argparse.Namespace) -> None:
         if not args.text and not args.payer:
-            raise UsageWrong(reason="give the transaction ID, or if you got none, your number with --payer")
+            raise UsageWrong(
+                reason="specify the transaction ID; if you didn't get one, use --payer with your phone number"
+            )
         payments = Payments(self._session(args.email))
         payment_id = payments.id_of(args.payment_id) if args.payment_id else transfers.order_to_claim(payments)
         payment = payments.claim(payment_id, " ".join(args.text), args.payer)
@@ -203,7 +214,7 @@ class PayCommands:
             preview = Payments(session).preview(code)
             if not preview.payment_id:
                 sources.show_preview(preview)
-                if not terminal.confirm_change("Redeem it?"):
+                if not terminal.confirm_change("Redeem this voucher?"):
                     return
         payment = Payments(session).redeem(code)
         if args.json:
@@ -249,16 +260,16 @@ class PayCommands:
             table.add([receipt.row(payment) for payment in page])
             rows += len(page)
         if not rows:
-            print("You have bought nothing yet. See the tiers with: pay tiers")
+            print("You haven't bought anything yet. To see the plans, run: pay tiers")
 
     def _cancel(self, args: argparse.Namespace) -> None:
         payments = Payments(self._session(args.email))
         if not args.yes and not terminal.can_ask():
-            raise UsageWrong(reason="cannot ask for confirmation without a terminal; add --yes")
+            raise UsageWrong(reason="can't ask for confirmation without a terminal; add --yes")
         payment_id = payments.id_of(args.payment_id) if args.payment_id else _only(payments.under_way())
         if payment_id and not args.yes:
             self._user.tell(receipt.one_line(payments.check(payment_id).payment))
-        if not payment_id or not (args.yes or terminal.confirm("Cancel it?")):
+        if not payment_id or not (args.yes or terminal.confirm("Cancel this payment?")):
             self._user.tell("Nothing was cancelled.")
             return
         payment = payments.cancel(payment_id)
@@ -268,8 +279,8 @@ class PayCommands:
         if payment.mode == TRANSFER:
             print(f"Payment {short(payment)}: {payment.message}")
             return
-        print(f"Payment {short(payment)} is cancelled. Do not confirm it on your phone.")
-        print("If you are charged anyway, the storage is added.")
+        print(f"Payment {short(payment)} was cancelled. Don't confirm it on your phone.")
+        print("If you're charged anyway, the storage will still be added.")
 
     def _session(self, email: str | None) -> Session:
         """Return a session for the account `email`, and sign in first if necessary. None means the current account.
@@ -284,7 +295,7 @@ class PayCommands:
             return Session(self._gateway, known.session_token)
         if not self._user.is_there:
             raise SessionEnded.told(
-                f"This shell is not signed in as {email}, and a script cannot be asked for the code."
+                f"This shell isn't signed in as {email}, and it can't ask for a sign-in code in a script."
             )
         return Session(self._gateway, self._sign_in.login(email).session_token)
 
@@ -298,27 +309,27 @@ def _only(under_way: Sequence[pb.PaymentRecord]) -> str:
     if len(under_way) > 1:
         if not terminal.can_ask():
             known = ", ".join(f"{short(payment)} ({payment.tier_name})" for payment in under_way)
-            raise UsageWrong(reason=f"{len(under_way)} payments are open ({known}); choose one with --payment-id")
-        index = terminal.choose("Which payment?", [receipt.one_line(each) for each in under_way])
+            raise UsageWrong(reason=f"{len(under_way)} payments are pending ({known}); choose one with --payment-id")
+        index = terminal.choose("Select a payment:", [receipt.one_line(each) for each in under_way])
     return under_way[index].payment_id if index is not None else ""
 
 
 def _next_words(reply: pb.CheckPaymentStatusResponse) -> str:
     payment = reply.payment
     if payment.status not in OPEN:
-        return f"{payment.message.rstrip('.')}. Your quota is {format_size(reply.quota_bytes)}."
+        return f"{payment.message.rstrip('.')}. Your total storage is {format_size(reply.quota_bytes)}."
     if payment.mode == TRANSFER:
         return payment.message
     return receipt.UNCLEAR if payment.is_unclear else receipt.confirm_words(payment)
 
 
-_BUY = "Buy storage. Asks for missing details, shows the price, and waits until you confirm on your phone."
-_CLAIM = "Report the transaction with which you have sent money to the operator, or correct it."
-_GIFT = "Show the link and the code of a gift that you have paid."
-_RENEW = "Buy your last tier with a duration again, and pay in the same way."
+_BUY = "Buy storage. Asks for any missing details, shows the price and waits for you to confirm on your phone."
+_CLAIM = "Submit or correct the transaction details for a payment you sent to the admin."
+_GIFT = "Show the link and code for a gift you've paid for."
+_RENEW = "Renew your most recent time-limited plan with the same payment method."
 _TIERS_EXAMPLES = "pay tiers\npay tiers --need 6.35GB\npay tiers --json"
-_BUY_EXITS = """exit codes: 0 paid   15 refused, failed or cancelled   17 not confirmed yet or
-unclear, check later   130 interrupted while the payment continues"""
+_BUY_EXITS = """exit codes: 0 paid   15 declined, failed or cancelled   17 not confirmed yet or
+status unknown, check later   130 interrupted, payment still in progress"""
 _BUY_EXAMPLES = """
 pay buy
 pay buy --tier basic --phone 670000001

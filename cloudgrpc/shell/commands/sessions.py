@@ -29,10 +29,10 @@ SHOWN_ID = 8
 def _enroll_parser() -> Parser:
     parser = Parser(
         "enroll",
-        "Create an account. A code is sent to your e-mail address; enter it to verify the address.",
+        "Create an account. You'll get a code by email; enter it to verify your email address.",
         'enroll alice@example.org "Alice Ndi"',
     )
-    parser.add_argument("email", metavar="EMAIL", help="your e-mail address")
+    parser.add_argument("email", metavar="EMAIL", help="your email address")
     parser.add_argument("full_name", metavar="NAME", nargs="+", help="your name")
     return parser
 
@@ -40,20 +40,20 @@ def _enroll_parser() -> Parser:
 def _login_parser() -> Parser:
     parser = Parser(
         "login",
-        "Sign in with a code that is sent to your e-mail address. A session lasts 24 hours."
-        " If the address has no account, you can create one with the same code."
-        " On a drive without mail, enter a sign-in link or a pairing code instead.",
+        "Sign in with a code sent to your email address. Sessions last 24 hours. If you don't have an account, you "
+        "can create one with the same code. If the server doesn't send email, enter a sign-in link or pairing code "
+        "instead.",
         """
         login alice@example.org
-        login                      with the last address that was used here
+        login                      with the email address last used here
         """,
     )
-    parser.add_argument("email", metavar="EMAIL", nargs="?", help="your e-mail address")
+    parser.add_argument("email", metavar="EMAIL", nargs="?", help="your email address")
     return parser
 
 
 def _logout_parser() -> Parser:
-    return Parser("logout", "Sign out and end your session.", "logout")
+    return Parser("logout", "Sign out of your current session.", "logout")
 
 
 class SessionCommands:
@@ -66,15 +66,15 @@ class SessionCommands:
     def commands(self) -> list[Command]:
         return [
             Command("Create an account.", _enroll_parser(), self._enroll),
-            Command("Sign in with a code sent by e-mail.", _login_parser(), self._login),
+            Command("Sign in with a code sent by email.", _login_parser(), self._login),
             Command("Sign out.", _logout_parser(), self._logout),
-            Command("List or end your sessions.", self._sessions_parser(), run_action),
+            Command("List your sessions, or sign out of them.", self._sessions_parser(), run_action),
         ]
 
     def _sessions_parser(self) -> Parser:
         parser = Parser(
             "sessions",
-            "List the devices where you are signed in, or end sessions, such as that of a lost device.",
+            "List the devices where you're signed in, or sign out of a session, such as one on a lost device.",
             """
             sessions
             sessions --json
@@ -85,23 +85,26 @@ class SessionCommands:
         parser.add_argument("--json", action="store_true", help="print as JSON, with full IDs")
         actions = Actions(parser, self._list)
         end = actions.add(
-            "end", self._end, "End one session, or all except this one.", "sessions end 3f9c2a17\nsessions end --others"
+            "end",
+            self._end,
+            "Sign out of one session, or all sessions except this one.",
+            "sessions end 3f9c2a17\nsessions end --others",
         )
         which = end.add_mutually_exclusive_group(required=True)
-        which.add_argument("session_id", metavar="ID", nargs="?", help="ID of the session, or the start of it")
+        which.add_argument("session_id", metavar="ID", nargs="?", help="session ID or ID prefix")
         which.add_argument("--others", action="store_true", help="all sessions except this one")
         return parser
 
     def _enroll(self, args: argparse.Namespace) -> None:
         sign_in = self._sign_in.enroll(args.email, " ".join(args.full_name))
         print(
-            f"Welcome, {render.printable(' '.join(args.full_name))}. "
-            f"You are signed in as {render.printable(sign_in.email)}."
+            f"Welcome, {render.printable(' '.join(args.full_name))}. You're signed in as "
+            f"{render.printable(sign_in.email)}."
         )
 
     def _login(self, args: argparse.Namespace) -> None:
         sign_in = self._sign_in.login(args.email or self._usual_email(), may_enroll=True)
-        print(f"You are signed in as {render.printable(sign_in.email)}.")
+        print(f"You're signed in as {render.printable(sign_in.email)}.")
 
     def _logout(self, _: argparse.Namespace) -> None:
         sign_in = self._store.signed_in(self._gateway.address)
@@ -109,7 +112,7 @@ class SessionCommands:
         with suppress(NotSignedIn):
             account.sign_out(self._session())
         self._store.forget(self._gateway.address)
-        print(f"{render.printable(sign_in.email)} is signed out.")
+        print(f"Signed out of {render.printable(sign_in.email)}.")
 
     def _list(self, args: argparse.Namespace) -> None:
         sessions = account.sessions(self._session())
@@ -117,19 +120,19 @@ class SessionCommands:
             print(json.dumps([_facts(session) for session in sessions], indent=2))
         else:
             rows = [_row(session) for session in sessions]
-            render.print_table(["ID", "Since", "Last used", "From", "Client"], rows)
+            render.print_table(["ID", "Signed in", "Last used", "From", "Client"], rows)
 
     def _end(self, args: argparse.Namespace) -> None:
         if args.others:
             ended = account.end_sessions(self._session(), None)
-            print(f"Ended {render.count(ended, 'other session')}.")
+            print(f"Signed out of {render.count(ended, 'other session')}.")
             return
         session = _named(args.session_id, account.sessions(self._session()))
         account.end_sessions(self._session(), session.session_id)
-        print(f"Ended session {_short(session)}.")
+        print(f"Signed out of session {_short(session)}.")
         if session.is_current:
             self._store.forget(self._gateway.address)
-            print("This was your current session, so you are signed out.")
+            print("That was your current session, so you're now signed out.")
 
     def _session(self) -> Session:
         return Session(self._gateway, self._store.signed_in(self._gateway.address).session_token)
@@ -139,7 +142,7 @@ class SessionCommands:
         if known:
             return known.email
         try:
-            email = self._user.ask("E-mail: ")
+            email = self._user.ask("Email: ")
         except EOFError:
             email = ""
         if not email:
@@ -156,7 +159,7 @@ def _named(beginning: str, sessions: Sequence[pb.SessionInfo]) -> pb.SessionInfo
     if not found:
         raise SessionUnknown(session_id=beginning or repr(beginning))
     if len(found) > 1:
-        raise UsageWrong(reason=f"{len(found)} sessions have an ID that begins with {beginning}; type more of it")
+        raise UsageWrong(reason=f"{len(found)} session IDs start with {beginning}; enter more of the ID")
     return found[0]
 
 

@@ -24,9 +24,9 @@ def _share_parser() -> Parser:
     parser = Parser(
         "share",
         """
-        Share a file, or a folder with its contents, with somebody, read-only or for
-        writing. Without an account yet, they see it as soon as they enroll. To change the
-        permission or the end date, share it again.
+        Share a file or an entire folder with someone so they can view or edit it. If they
+        don't have an account yet, they'll see it as soon as they sign up. To change the
+        permission or expiry date, share it again.
         """,
         """
         share bob@example.org /photos/2026
@@ -35,19 +35,19 @@ def _share_parser() -> Parser:
         share 'ann@example.org, Bob <bob@example.org>' /class --notify
         """,
     )
-    parser.add_argument("who", metavar="WHO", help="an e-mail address, a list of them, or - for standard input")
+    parser.add_argument("who", metavar="WHO", help="one or more email addresses, or - to read them from standard input")
     REMOTE.on(parser.add_argument("path", metavar="PATH", help="files and folders to share"))
     parser.add_argument(
         "--write",
         action="store_true",
-        help="let them change it and add files to a folder, which count towards your quota",
+        help="let them edit the file or folder; files they add to a folder count towards your storage",
     )
     parser.add_argument(
         "--until",
         metavar="DATE",
         help="when the share expires: 2026-12-31, '2026-12-31 18:00', 30m, 12h, 7d, 4w (default: never)",
     )
-    parser.add_argument("--notify", action="store_true", help="tell them by mail")
+    parser.add_argument("--notify", action="store_true", help="notify them by email")
     return parser
 
 
@@ -55,8 +55,8 @@ def _unshare_parser() -> Parser:
     parser = Parser(
         "unshare",
         """
-        Stop sharing something with somebody, or remove something that somebody shares
-        with you, by its path or its token.
+        Stop sharing an item with someone, or remove an item that's shared with you.
+        Specify the item by its path or token.
         """,
         """
         unshare bob@example.org /photos/2026
@@ -64,22 +64,24 @@ def _unshare_parser() -> Parser:
         unshare 8c0e5f2d4b1a49d3a1f0c2b3d4e5f607
         """,
     )
-    parser.add_argument("who", metavar="WHO_OR_TOKEN", help="an e-mail address, a token, or a path in shared:")
-    REMOTE.on(parser.add_argument("path", metavar="PATH", nargs="?", help="what to stop sharing with WHO"))
+    parser.add_argument("who", metavar="WHO_OR_TOKEN", help="an email address, a token, or a path under shared:")
+    REMOTE.on(parser.add_argument("path", metavar="PATH", nargs="?", help="file or folder to stop sharing with WHO"))
     return parser
 
 
 def _shares_parser() -> Parser:
     parser = Parser(
         "shares",
-        "List what you share, with whom, and until when.",
+        "List what you've shared, who has access and when it expires.",
         """
         shares
         shares /photos/2026          only for this folder
         shares --json                with tokens
         """,
     )
-    REMOTE.on(parser.add_argument("path", metavar="PATH", nargs="?", help="only for this file or folder"))
+    REMOTE.on(
+        parser.add_argument("path", metavar="PATH", nargs="?", help="show only the shares for this file or folder")
+    )
     parser.add_argument("--json", action="store_true", help="print as JSON")
     return parser
 
@@ -95,19 +97,19 @@ class SharingCommands:
 
     def commands(self) -> list[Command]:
         return [
-            Command("Share a file or folder with somebody.", _share_parser(), self._share),
-            Command("Stop sharing, or remove what is shared with you.", _unshare_parser(), self._unshare),
-            Command("List what you share.", _shares_parser(), self._shares),
-            Command("List what others share with you.", self._shared_parser(), run_action),
+            Command("Share a file or folder with someone.", _share_parser(), self._share),
+            Command("Stop sharing, or remove an item shared with you.", _unshare_parser(), self._unshare),
+            Command("List items you've shared.", _shares_parser(), self._shares),
+            Command("List items shared with you.", self._shared_parser(), run_action),
         ]
 
     def _shared_parser(self) -> Parser:
         parser = Parser(
             "shared",
             """
-            List what others share with you. The paths begin with shared: and can be used in
-            all commands that take a path. A share from somebody new reaches your devices
-            only after you accept it.
+            List items shared with you. Their paths start with shared: and work in any command
+            that takes a path. A share from someone new won't appear on your devices until you
+            accept it.
             """,
             """
             shared
@@ -122,28 +124,33 @@ class SharingCommands:
         opened = actions.add(
             "open",
             self._open,
-            "Show the file or folder that a token refers to.",
+            "Show the file or folder for a share token.",
             "shared open 8c0e5f2d4b1a49d3a1f0c2b3d4e5f607",
         )
-        opened.add_argument("token", metavar="TOKEN", help="as received from the owner")
+        opened.add_argument("token", metavar="TOKEN", help="the token you received from the owner")
         opened.add_argument("--json", action="store_true", help="print as JSON")
-        words = "Join a folder by an invitation link. Its owner then sees your address."
+        words = "Join a folder using an invitation link. The owner will see your email address."
         join = actions.add("join", self._join, words, "shared join 'https://drive.example.org/join#TOKEN'")
-        join.add_argument("link", metavar="LINK", help="the address of the link")
+        join.add_argument("link", metavar="LINK", help="the invitation link's URL")
         for verb, (words, _) in ANSWERS.items():
             answer = actions.add(verb, partial(self._answer, verb), words, f"shared {verb} alice@example.org")
-            answer.add_argument("who", metavar="WHO", help="their e-mail address")
+            answer.add_argument("who", metavar="WHO", help="their email address")
         actions.add(
-            "blocked", lambda _: self._sharing().print_blocked(), "List whom you have blocked.", "shared blocked"
+            "blocked", lambda _: self._sharing().print_blocked(), "List the people you've blocked.", "shared blocked"
         )
-        words = "List the ended shares that your synced computers still keep. `unshare PATH` removes one."
+        words = (
+            "List items that are no longer shared with you but are still on your synced computers. To remove one, run "
+            "`unshare PATH`."
+        )
         actions.add("ended", lambda _: self._sharing().print_ended(), words, "shared ended")
         return parser
 
     def _share(self, args: argparse.Namespace) -> None:
         # In a script, the rest of the script would be read as the list.
         if args.who == "-" and self._is_in_script():
-            raise UsageWrong(reason="- does not work in a script; run: cloudgrpc shell share - PATH < list.txt")
+            raise UsageWrong(
+                reason="- can't be used in a script; instead, run: cloudgrpc shell share - PATH < list.txt"
+            )
         until = "" if args.until is None else dates.end(args.until, self._session().now())
         self._sharing().share(args.who, args.path, "write" if args.write else "read", until, notify=args.notify)
 

@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 def _rate(word: str) -> int:
     bytes_s = size(word.removesuffix("/s"))
     if 0 < bytes_s < MIN_BYTES_S:
-        raise argparse.ArgumentTypeError(f"{word} is less than 1k a second; write it as 500k or 2M")
+        raise argparse.ArgumentTypeError(f"{word} is below the minimum of 1k per second; use a rate such as 500k or 2M")
     return bytes_s
 
 
@@ -33,17 +33,21 @@ def _with_common_options(parser: Parser) -> Parser:
         "--exclude",
         metavar="PATTERN",
         action="append",
-        help="leave out what matches, as in .gitignore: '*.tmp', build/; may be repeated",
+        help="skip files that match a .gitignore-style pattern, such as '*.tmp' or build/; can be repeated",
     )
     LOCAL.on(
-        parser.add_argument("--exclude-from", metavar="FILE", action="append", help="read such patterns, one a line")
+        parser.add_argument(
+            "--exclude-from", metavar="FILE", action="append", help="read exclude patterns from FILE, one per line"
+        )
     )
-    parser.add_argument("--limit-rate", metavar="SIZE", type=_rate, help="at most this much a second, such as 500k")
+    parser.add_argument(
+        "--limit-rate", metavar="SIZE", type=_rate, help="maximum transfer rate per second, such as 500k"
+    )
     return parser
 
 
 def _add_flush(parser: Parser) -> None:
-    parser.add_argument("--flush", action="store_true", help="wait until large downloads are on the disk, too")
+    parser.add_argument("--flush", action="store_true", help="also wait for large downloads to be written to disk")
 
 
 def _common_options(args: argparse.Namespace) -> CommonOptions:
@@ -56,37 +60,42 @@ def _upload_parser() -> Parser:
     parser = Parser(
         "upload",
         """
-        Upload files and folders to your drive, with their times and modes. If a file of that
-        name has another content, the upload becomes its newest version. In a folder,
-        relative links that stay within it are kept, and what its file .cloudgrpcignore names
-        is left out.
+        Upload files and folders to your drive, preserving timestamps and permissions. If a
+        file with the same name has different content, the upload becomes its latest version.
+        When you upload a folder, relative symlinks that point inside it are preserved, and
+        anything listed in its .cloudgrpcignore file is skipped.
 
-        Without --to, the last of several arguments is the FOLDER in the drive, unless it
-        can be uploaded itself. If it could be either, a terminal asks, and a script should
-        use --to. FOLDER may also be a file, which then gets PATH as its newest version.
+        If you give several arguments without --to, the last one is the destination FOLDER in
+        your drive, unless it's something that can be uploaded. If it could be either, you'll
+        be asked to choose; in scripts, use --to. FOLDER can also be a file, in which case
+        PATH becomes its latest version.
 
-        An interrupted upload is kept for some days. Use --resume to continue it.
+        Interrupted uploads are kept for a few days. Use --resume to continue them.
         """,
         """
-        upload cat.jpg                     to the current folder of your drive
+        upload cat.jpg                     uploads to the current folder in your drive
         upload cat.jpg /photos
         upload a.pdf b.pdf c.pdf --to /papers
         upload *.pdf /papers
         upload -r ~/photos /backup         creates /backup/photos with its contents
-        upload --resume film.mkv           sends only what is missing
+        upload --resume film.mkv           uploads only the missing parts
         upload -r --resume ~/photos /backup
         """,
     )
     LOCAL_TO_REMOTE.on(
-        parser.add_argument("paths", metavar="PATH", nargs="+", help="on this computer; - for standard input")
+        parser.add_argument("paths", metavar="PATH", nargs="+", help="local file or folder, or - for standard input")
     )
     REMOTE.on(parser.add_argument("--to", metavar="FOLDER", help="existing folder in your drive"))
-    parser.add_argument("-r", "--recursive", action="store_true", help="upload folders with their contents")
+    parser.add_argument("-r", "--recursive", action="store_true", help="upload folders and their contents")
     parser.add_argument("--resume", action="store_true", help="resume interrupted uploads")
-    parser.add_argument("--force", action="store_true", help="send files even if the drive has the same content")
-    parser.add_argument("--name", metavar="NAME", help="with -: the name of the file in the drive (default: stdin)")
+    parser.add_argument(
+        "--force", action="store_true", help="upload files even if your drive already has the same content"
+    )
+    parser.add_argument("--name", metavar="NAME", help="file name to use in your drive when PATH is - (default: stdin)")
     add_if_version(
-        parser, "upload one file only if N is its newest version; 0: only if it does not exist", version_or_none
+        parser,
+        "upload a single file only if its latest version is N; use 0 to upload only if it doesn't exist",
+        version_or_none,
     )
     return _with_common_options(parser)
 
@@ -95,13 +104,13 @@ def _download_parser() -> Parser:
     parser = Parser(
         "download",
         """
-        Download files, and folders with -r. The last of several arguments is the OUTPUT,
-        unless -o is given. A file appears, or replaces an existing one, only after its
-        checksum was verified. To resume an interrupted download, run the same command
+        Download files, or folders with -r. If you give several arguments without -o, the
+        last one is the OUTPUT. A file is only saved, or an existing one replaced, after its
+        checksum has been verified. To resume an interrupted download, run the same command
         again.
 
-        If a file with another content exists here, a terminal asks. A script replaces it and
-        says so.
+        If a local file with the same name has different content, you'll be asked what to do.
+        In a script, the file is replaced and a message is printed.
         """,
         """
         download /photos/cat.jpg
@@ -109,30 +118,35 @@ def _download_parser() -> Parser:
         download *.jpg ~/Pictures/
         download -r /photos ~/Pictures     creates ~/Pictures/photos
         download film.mkv --range 0-1023   creates film.mkv.0-1023
-        download notes.txt --version 2 -   to standard output
+        download notes.txt --version 2 -   writes to standard output
         """,
     )
     REMOTE_TO_LOCAL.on(
-        parser.add_argument("words", metavar="PATH", nargs="+", help="in your drive; wildcards * ? [abc] are supported")
+        parser.add_argument(
+            "words", metavar="PATH", nargs="+", help="path in your drive; supports the wildcards * ? [abc]"
+        )
     )
     LOCAL.on(
         parser.add_argument(
-            "-o", "--output", metavar="OUTPUT", help="file, folder, or - for standard output (default: this folder)"
+            "-o", "--output", metavar="OUTPUT", help="file, folder, or - for standard output (default: current folder)"
         )
     )
-    parser.add_argument("-r", "--recursive", action="store_true", help="download folders with their contents")
-    parser.add_argument("--version", metavar="N", type=version_number, default=0, help="an older version")
+    parser.add_argument("-r", "--recursive", action="store_true", help="download folders and their contents")
+    parser.add_argument("--version", metavar="N", type=version_number, default=0, help="download a previous version")
     parser.add_argument(
         "--range",
         metavar="A-B",
         type=read_range,
-        help="only the bytes from A to B, counted from 0 and including B; A- for all from A, -N for the last N",
+        help=(
+            "download only bytes A to B (inclusive, starting at 0); use A- for byte A onwards, or -N for the last N "
+            "bytes"
+        ),
     )
     existing = parser.add_mutually_exclusive_group()
     for flag, effect in (
-        ("--replace", "replace existing files without a question"),
-        ("--skip-existing", "leave existing files as they are"),
-        ("--keep-both", "leave existing files, and download under a name such as 'a (2).txt'"),
+        ("--replace", "replace existing files without asking"),
+        ("--skip-existing", "skip files that already exist"),
+        ("--keep-both", "keep existing files and save downloads under a new name, such as 'a (2).txt'"),
     ):
         existing.add_argument(flag, dest="existing", action="store_const", const=flag, help=effect)
     _add_flush(parser)
@@ -143,36 +157,40 @@ def _sync_parser() -> Parser:
     parser = Parser(
         "sync",
         """
-        Copy the contents of the folder SOURCE to the folder TARGET. One of them is in
-        your drive: put drive: before it (shared:OWNER/NAME needs no prefix). The other is
-        on this computer. Only files with a different content are transferred. Times, modes
-        and relative links within the folder are kept. Files that exist only in TARGET stay,
-        unless you add --delete, which also moves renamed files in the drive. What the local
-        folder's file .cloudgrpcignore names is neither transferred nor deleted.
+        Copy the contents of the SOURCE folder to the TARGET folder. One must be on this
+        computer and the other in your drive, prefixed with drive: (shared:OWNER/NAME needs
+        no prefix). Only files whose content differs are transferred. Timestamps, permissions
+        and relative symlinks within the folder are preserved. Files that exist only in
+        TARGET are kept unless you add --delete, which also moves renamed files in your
+        drive. Anything listed in the local folder's .cloudgrpcignore file is never
+        transferred or deleted.
 
-        In the drive, changed files get a new version and deleted ones go to the trash. On
-        this computer, files are replaced and deleted permanently. If something else is in
-        the way, such as a file where a folder is needed, it is left alone and sync fails.
-        --delete replaces it, unless it is a special file or a link that leads out.
+        In your drive, changed files get a new version and deleted files go to the trash. On
+        this computer, files are replaced and deleted permanently. If there's a conflict,
+        such as a file where a folder is needed, the item is left unchanged and the sync
+        fails. With --delete, it's replaced, unless it's a special file or a symlink that
+        points outside the folder.
         """,
         """
         sync ~/photos drive:/photos
         sync drive:/photos ~/photos
-        sync --dry-run --delete ~/photos drive:/photos     show what would happen
+        sync --dry-run --delete ~/photos drive:/photos     shows what would happen
         sync shared:alice@example.org/trip trip
-        sync ./drive:odd drive:/odd       a local folder with the name drive:odd
+        sync ./drive:odd drive:/odd       syncs a local folder named drive:odd
         """,
     )
     SIDE.on(
-        parser.add_argument("source", metavar="SOURCE", help="a folder, such as drive:/photos if it is in your drive")
+        parser.add_argument(
+            "source", metavar="SOURCE", help="folder to copy from, such as drive:/photos for a folder in your drive"
+        )
     )
-    SIDE.on(parser.add_argument("target", metavar="TARGET", help="a folder, which is created if it does not exist"))
-    parser.add_argument("--delete", action="store_true", help="delete what exists only in TARGET")
-    parser.add_argument("--dry-run", action="store_true", help="show what would be done, but change nothing")
+    SIDE.on(parser.add_argument("target", metavar="TARGET", help="folder to copy to; created if it doesn't exist"))
+    parser.add_argument("--delete", action="store_true", help="delete items that exist only in TARGET")
+    parser.add_argument("--dry-run", action="store_true", help="show what would happen without making changes")
     parser.add_argument(
-        "--checksum", action="store_true", help="read local files even if they have not changed since the last sync"
+        "--checksum", action="store_true", help="read local files even if they haven't changed since the last sync"
     )
-    parser.add_argument("--yes", action="store_true", help="with --delete: continue even if SOURCE is empty")
+    parser.add_argument("--yes", action="store_true", help="with --delete, continue even if SOURCE is empty")
     parser.add_argument("--json", action="store_true", help="print the differences and the result as JSON")
     _add_flush(parser)
     return _with_common_options(parser)
@@ -195,15 +213,16 @@ class TransferCommands:
             Command("Upload files and folders.", _upload_parser(), self._upload),
             Command("Download files and folders.", _download_parser(), self._download),
             Command("List or discard unfinished uploads.", self._uploads_parser(), run_action),
-            Command("Synchronize a folder with your drive.", _sync_parser(), self._sync),
+            Command("Sync a folder with your drive.", _sync_parser(), self._sync),
         ]
 
     def _uploads_parser(self) -> Parser:
         parser = Parser(
             "uploads",
             """
-            List your unfinished uploads, and those that others send to your drive. Each is kept
-            for some days and holds quota for its whole size. Continue yours with upload --resume.
+            List unfinished uploads, including other people's uploads to your drive. Each one is
+            kept for a few days, and its full size counts towards your storage. To continue one
+            of your own, use upload --resume.
             """,
             """
             uploads
@@ -215,8 +234,8 @@ class TransferCommands:
         parser.add_argument("--json", action="store_true", help="print as JSON")
         actions = Actions(parser, self._show_uploads)
         drop = actions.add("drop", self._drop_uploads, "Discard unfinished uploads.", "uploads drop --all")
-        drop.add_argument("ids", metavar="ID", nargs="*", help="ID from the list of uploads")
-        drop.add_argument("--all", action="store_true", help="all of your own that can be resumed")
+        drop.add_argument("ids", metavar="ID", nargs="*", help="upload ID, as shown by the uploads command")
+        drop.add_argument("--all", action="store_true", help="discard all of your own resumable uploads")
         return parser
 
     # The following methods import the modules for transfers only when needed, so that other commands start faster.

@@ -64,4 +64,4 @@ class Attempts:
             raise first
         for failure in self._failures:
             print(render.printable(str(failure)), file=sys.stderr)
-        raise type(first).told(f"{len(self._failures)} of {self._made} could not be {done}.")
+        raise type(first).told(f"{len(self._failures)} of {self._made} couldn't be {done}.")

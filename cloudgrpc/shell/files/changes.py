@@ -60,11 +60,11 @@ class Changes:
         Raises: UsageWrong; Missing if the target does not exist; one error for all failures.
         """
         if if_version is not None and not may_replace:
-            raise UsageWrong(reason="--if-version refers to the file that is replaced, so it needs --replace")
+            raise UsageWrong(reason="--if-version requires --replace, because it applies to the file being replaced")
 
         def copy(source: RemotePlace, target: Target) -> None:
             if source.is_folder and not is_recursive:
-                raise UsageWrong(reason=f"{source.path} is a folder; add -r to copy it with its contents")
+                raise UsageWrong(reason=f"{source.path} is a folder; add -r to copy it and its contents")
             try:
                 copied = changes.copy(self._session, source, target, may_replace, if_version)
             except NameTaken as error:
@@ -112,7 +112,7 @@ class Changes:
         if found.is_folder and found.entry_id != source.entry_id:
             return Target(self._places.folder(word), "")
         if self._places.address(found.path).parent.is_shared_list:
-            raise UsageWrong(reason=f"{found.path} is shared without its folder, so it cannot be replaced")
+            raise UsageWrong(reason=f"{found.path} can't be replaced because it was shared without its parent folder")
         # A name that only looks like the typed one is never replaced.
         is_exact = ID.fullmatch(word) or name_key(self._places.address(word).name) == name_key(found.name)
         return Target(*self._places.new(found.path if is_exact else word))
@@ -125,7 +125,7 @@ def _print_made(folder: RemotePlace) -> None:
 def check_if_version(number: int | None, places: Sequence[RemotePlace]) -> None:
     """Check that --if-version is used with a single file. Raises: UsageWrong."""
     if number is not None and (len(places) != 1 or places[0].is_folder):
-        raise UsageWrong(reason="--if-version works with one file only")
+        raise UsageWrong(reason="--if-version only works with a single file")
 
 
 def words_of(place: RemotePlace) -> str:
@@ -136,7 +136,7 @@ def _taken(path: str, is_final: bool) -> CloudError:
     """Return the error for a name that already exists. `is_final`: do not suggest --replace, which would fail, too."""
     if is_final:
         return NameTaken(name=path)
-    return NameTaken.told(f"{path} already exists; --replace makes the copy its next version.")
+    return NameTaken.told(f"{path} already exists. Add --replace to save the copy as a new version.")
 
 
 def _what(copied: pb.CopyFileResponse) -> str:

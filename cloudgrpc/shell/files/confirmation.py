@@ -57,7 +57,7 @@ def agreed_to_delete(paths: Sequence[str], counted: Sequence[pb.Loss]) -> bool:
         amounts.insert(0, f"{render.count(sum(loss.files for loss in counted), 'file')} in total")
     if counted:
         what += f" ({', '.join(amounts)})"
-    return terminal.confirm(f"Permanently delete {what}? This cannot be undone.")
+    return terminal.confirm(f"Permanently delete {what}? This can't be undone.")
 
 
 def delete_if_confirmed(preview: Callable[[], pb.Loss], delete: Callable[[str], T], what: str, where: str) -> T | None:

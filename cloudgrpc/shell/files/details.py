@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 LABEL_LETTERS = 13
-MAY = {"own": "do everything", "write": "read and write", "read": "read"}
+MAY = {"own": "do everything", "write": "edit", "read": "view"}
 
 
 class Details:
@@ -66,11 +66,11 @@ class Details:
         elif place.folder:
             yield "Kind", "folder"
             if place.folder.HasField("total_bytes"):
-                yield "Size", f"{format_size(place.folder.total_bytes)}, with subfolders"
-            yield "Holds", f"{render.count(place.folder.file_count, 'file')}, not counting subfolders"
+                yield "Size", f"{format_size(place.folder.total_bytes)}, including subfolders"
+            yield "Contains", f"{render.count(place.folder.file_count, 'file')}, excluding subfolders"
             yield "ID", place.folder.folder_id
         else:
-            yield "Kind", "what others share with you"
+            yield "Kind", "items shared with you"
         entry = place.file or place.folder
         if entry is None:
             return
@@ -83,11 +83,11 @@ class Details:
         yield "Owner", place.owner_email
         # The permission is that of the account, and a key may allow less.
         if not self._is_key:
-            yield "You may", MAY.get(place.permission, place.permission)
+            yield "You can", MAY.get(place.permission, place.permission)
         for share, through in self._shares(place):
-            may = f"may {MAY.get(share.permission, share.permission)}"
+            may = f"can {MAY.get(share.permission, share.permission)}"
             end = f", until {render.local_time(share.until)}" if share.until else ""
-            way = f", through {through}" if through else ""
+            way = f", inherited from {through}" if through else ""
             yield "Shared with", f"{share.shared_with_email} {may}{end}{way}"
 
     def _shares(self, place: RemotePlace) -> list[tuple[pb.ShareEntry, str]]:
@@ -123,4 +123,4 @@ def _of_file(file: pb.FileEntry) -> Iterator[tuple[str, str]]:
     yield "Type", file.mime_type
     yield "Version", str(file.version)
     yield "ID", file.file_id
-    yield "Checksum", file.checksum or "unknown: not verified yet, or the key of the file is damaged"
+    yield "Checksum", file.checksum or "unknown (not verified yet, or the file's key is damaged)"

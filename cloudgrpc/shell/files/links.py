@@ -28,27 +28,28 @@ class OwnLinks:
         _print(link, render.printable(link.url), is_json=is_json)
         if not is_json:
             terminal.hint(
-                f"For anyone who has it: {link_text.terms(link)}", f"End it with: links end {link.link_id[:ID_LETTERS]}"
+                f"Access for anyone with the link: {link_text.terms(link)}",
+                f"To disable it, run: links end {link.link_id[:ID_LETTERS]}",
             )
 
     def change(self, link: pb.LinkInfo, options: pb.LinkOptions, *, is_json: bool) -> None:
         """Change a link's options. A change without options is allowed only to resume a suspended link."""
         if not options.ListFields() and link.state != "suspended":
-            raise UsageWrong(reason="give an option to change, such as --until 7d")
+            raise UsageWrong(reason="specify an option to change, such as --until 7d")
         changed = sharing.change_link(self._session, link.link_id, options)
         _print(changed, _block(changed), is_json=is_json)
 
     def end(self, link: pb.LinkInfo, *, is_json: bool) -> None:
         sharing.end_link(self._session, link.link_id)
         link.state = "ended"
-        _print(link, f"Ended the link to {link_text.title(link)}", is_json=is_json)
+        _print(link, f"Disabled the link to {link_text.title(link)}", is_json=is_json)
 
     def print_all(self, *, is_json: bool) -> None:
         if is_json:
             render.print_json_list(map(link_text.facts, sharing.links(self._session)))
         else:
             links = sorted(sharing.links(self._session), key=lambda link: path_key(link.path or link.name))
-            print("\n".join(map(_block, links)) or "You have no public links. Create one with: link PATH")
+            print("\n".join(map(_block, links)) or "You don't have any public links. To create one, run: link PATH")
 
     def find(self, word: str) -> pb.LinkInfo:
         """Return the link with this ID, address or path. Raises: LinkUnknown, UsageWrong if several match."""
@@ -63,7 +64,9 @@ class OwnLinks:
         if not found:
             raise LinkUnknown
         if len(found) > 1:
-            raise UsageWrong(reason=f"{word} has several links: {', '.join(one.link_id[:ID_LETTERS] for one in found)}")
+            raise UsageWrong(
+                reason=f"{word} has more than one link: {', '.join(one.link_id[:ID_LETTERS] for one in found)}"
+            )
         return found[0]
 
 
@@ -74,7 +77,7 @@ def _is_named(link: pb.LinkInfo, word: str) -> bool:
 
 def _block(link: pb.LinkInfo) -> str:
     """Return lines instead of a table's row, in which the address would be broken and could not be copied."""
-    address = render.printable(link.url) or "(the address can no longer be shown)"
+    address = render.printable(link.url) or "(the URL can no longer be shown)"
     about = f"{link_text.terms(link)}; {link_text.use(link)}"
     return f"{link.link_id[:ID_LETTERS]}  {link_text.title(link)}\n  {address}\n  {about}"
 

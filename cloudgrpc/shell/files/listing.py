@@ -122,7 +122,7 @@ class Listing:
             rows = list(zip(*(map(cell, page) for cell in columns.values()), names, strict=True))
             table.add(rows, [name_style(place) for place in page])
         if table is None:
-            print("The folder is empty.")
+            print("This folder is empty.")
 
     def _columns(self, page: Sequence[RemotePlace], names: Sequence[str]) -> Columns:
         """Return the columns of the table.

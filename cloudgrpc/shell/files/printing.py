@@ -27,7 +27,7 @@ def print_file(session: Session, place: RemotePlace, *, is_checked: bool) -> Non
     Raises: UsageWrong for a folder, and for content that is not plain text.
     """
     if place.is_folder:
-        raise UsageWrong(reason=f"{place.path} is a folder; cat takes files")
+        raise UsageWrong(reason=f"{place.path} is a folder; cat only works with files")
     file = RemoteFile(Transfers(session), place)
     pieces = iter(lambda: file.read(PIECE_BYTES) or b"", b"")
     sys.stdout.flush()
@@ -55,4 +55,6 @@ def checked(pieces: Iterator[bytes], name: str) -> Iterator[bytes]:
 
 
 def _not_text(name: str) -> UsageWrong:
-    return UsageWrong(reason=f"{name} is not plain text and could confuse the terminal; download it, or add --force")
+    return UsageWrong(
+        reason=f"{name} isn't plain text and could garble your terminal; download it instead, or add --force"
+    )

@@ -106,7 +106,7 @@ class Removal:
         with suppress(CloudError, IndexError):
             newest = next(history.trash_pages(self._session, size=1))[0]
             name = terminal.shell_quoted(gone[-1].path) if len(gone) == 1 else "NAME"
-            terminal.hint(f"You can restore it until {render.local_time(newest.ends_at)} with: restore {name}")
+            terminal.hint(f"To restore it before {render.local_time(newest.ends_at)}, run: restore {name}")
 
 
 def _without_nested(places: Sequence[RemotePlace]) -> list[RemotePlace]:

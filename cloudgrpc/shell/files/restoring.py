@@ -43,7 +43,7 @@ class Restoring:
     def restore(self, words: Sequence[str], options: RestoreOptions) -> None:
         """Restore the named items. Raises: UsageWrong; one error for all failures."""
         if options.name and len(words) > 1:
-            raise UsageWrong(reason="--as works with one item only")
+            raise UsageWrong(reason="--as only works with a single item")
         attempts = Attempts()
         for entry in Trash(self._session, self._places).named(words, attempts):
             with attempts.one():
@@ -55,13 +55,18 @@ class Restoring:
         since = dates.start(word, self._session.now())
         done = history.restore_since(self._session, since)
         if not done.restored and not done.failed:
-            print(f"The trash has nothing that was deleted since {render.local_time(since)}.")
+            print(f"There are no items in the trash deleted since {render.local_time(since)}.")
             return
-        print(f"Restored {counted_items(done.restored)}, deleted since {render.local_time(since)}.")
+        print(f"Restored {counted_items(done.restored)} deleted since {render.local_time(since)}.")
         if done.displaced:
-            print(f"{done.displaced:,} got a number in the name or went to the root folder. To see which: history")
+            print(
+                f"Restored {done.displaced:,} of them with a numbered name or to the root folder. For details, run: "
+                "history"
+            )
         if done.failed:
-            raise PathTooLong.told(f"Left {counted_items(done.failed)} in the trash: the path would be too long.")
+            raise PathTooLong.told(
+                f"Couldn't restore {counted_items(done.failed)} from the trash because the path would be too long."
+            )
 
     def _restore(self, entry: pb.TrashEntry, options: RestoreOptions) -> None:
         """Restore one item. If that fails, ask the user for another target, until it succeeds or the user gives up.
@@ -77,7 +82,7 @@ class Restoring:
                 _print(entry, path)
                 return
             if other is None:
-                print(f"{words_of(entry)} stays in the trash.")
+                print(f"Left {words_of(entry)} in the trash.")
                 return
             options = other
 
@@ -90,7 +95,7 @@ class Restoring:
         if not terminal.can_ask():
             raise _taken(options.name or entry.name) if is_taken else error
         usual = "restore it with a number added to its name" if is_taken else "restore it to the root folder"
-        another = "restore it under another name" if is_taken else "restore it to another folder"
+        another = "restore it with a different name" if is_taken else "restore it to a different folder"
         choice = terminal.choose(str(error), [usual, another, "leave it in the trash"])
         if choice == 0:
             return replace(options, is_anyway=True)
@@ -102,7 +107,9 @@ class Restoring:
 
 
 def _taken(name: str) -> CloudError:
-    return NameTaken.told(f"{name} already exists. Add --anyway to restore it under a free name, or --as NAME.")
+    return NameTaken.told(
+        f"{name} already exists. Add --anyway to restore it with an unused name, or --as NAME to choose one."
+    )
 
 
 def _print(entry: pb.TrashEntry, path: str) -> None:

@@ -14,15 +14,15 @@ if TYPE_CHECKING:
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 CHANGE_HEADINGS = {
-    "reverted": "Get their earlier content",
-    "restored": "Come back from the trash",
-    "moved": "Get their earlier name or folder",
-    "trashed": "Go to the trash",
+    "reverted": "Revert to earlier content",
+    "restored": "Restore from the trash",
+    "moved": "Revert to earlier name or folder",
+    "trashed": "Move to the trash",
 }
 LEFT_OUT_HEADINGS = {
-    "kept": "New photos and videos, which stay unless you add --trash-photos",
-    "withheld": "Not rewound unless you add --reveal, because a link or share would show them for the first time",
-    "lost": "Cannot be brought back",
+    "kept": "New photos and videos (kept unless you add --trash-photos)",
+    "withheld": "Skipped because a link or share would expose them for the first time (add --reveal to rewind them)",
+    "lost": "Can't be restored",
 }
 
 
@@ -43,11 +43,11 @@ def _rewind_once(session: Session, preview: pb.PreviewRewindResponse, *, is_dry_
         if preview.counts.get(action):
             _print_changes(preview, action, heading)
     if preview.reaches_others:
-        print("People with a link or share will see some of these.")
+        print("People who have access through a link or share will see some of these changes.")
 
     moment = render.local_time(preview.moment)
     if not any(change.action in CHANGE_HEADINGS for change in preview.changes):
-        print(f"There is nothing {'else ' if preview.changes else ''}to undo since {moment}.")
+        print(f"There's nothing {'else ' if preview.changes else ''}to undo since {moment}.")
         return
     if is_dry_run:
         return
@@ -57,8 +57,11 @@ def _rewind_once(session: Session, preview: pb.PreviewRewindResponse, *, is_dry_
 
     failed_count = history.rewind(session, preview, _print_progress, if_match=preview.change_token if must_ask else "")
     if failed_count:
-        print(f"{render.count(failed_count, 'change')} could not be made: a name is taken, or a path is too long.")
-    print(f"Rewound to {moment}. To undo this: rewind --undo")
+        print(
+            f"Couldn't make {render.count(failed_count, 'change')} because a name is already in use or a path is too "
+            "long."
+        )
+    print(f"Rewound to {moment}. To undo this, run: rewind --undo")
 
 
 def _print_changes(preview: pb.PreviewRewindResponse, action: str, heading: str) -> None:
@@ -76,4 +79,4 @@ def _print_changes(preview: pb.PreviewRewindResponse, action: str, heading: str)
 
 
 def _print_progress(left_count: int) -> None:
-    terminal.hint(f"{left_count:,} changes are left.")
+    terminal.hint(f"Changes remaining: {left_count:,}")

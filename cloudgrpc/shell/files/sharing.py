@@ -24,14 +24,14 @@ if TYPE_CHECKING:
     from cloudgrpc.errors import CloudError
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
-PERMISSIONS = {"read": "read-only", "write": "for reading and writing"}
+PERMISSIONS = {"read": "can view", "write": "can edit"}
 
 # Each answer has its help text, and the message that is printed afterwards.
 ANSWERS = {
-    "accept": ("Accept what somebody shares, now and later.", "Shares from {} now reach your devices."),
-    "decline": ("End the waiting shares from somebody.", "The waiting shares from {} have ended."),
-    "block": ("End all shares from somebody, also on your devices, and hide later ones.", "{} is blocked."),
-    "unblock": ("Let shares from somebody wait for your answer again.", "{} is not blocked."),
+    "accept": ("Accept current and future shares from someone.", "Shares from {} will now appear on your devices."),
+    "decline": ("Decline pending shares from someone.", "Declined pending shares from {}."),
+    "block": ("Remove all shares from someone, including from your devices, and hide future ones.", "Blocked {}."),
+    "unblock": ("Unblock someone so you can accept or decline their shares again.", "Unblocked {}."),
 }
 
 LIST = re.compile(r"[\s,;<]|mailto:", re.IGNORECASE)
@@ -58,11 +58,11 @@ class Sharing:
             token = sharing.share(self._session, place, who, permission, until, notify=notify)
         except InvalidField as error:
             raise _naming_address(error, who) from error
-        print(f"Shared {words_of(place)} with {render.printable(who)} {PERMISSIONS[permission]}{_ending(until)}")
+        print(f"Shared {words_of(place)} with {render.printable(who)} ({PERMISSIONS[permission]}){_ending(until)}")
         print(f"Token {render.printable(token)}")
         terminal.hint(
-            "They can see it with: shared",
-            f"Stop sharing it with: unshare {terminal.shell_quoted(who)} {terminal.shell_quoted(place.path)}",
+            "They can see it by running: shared",
+            f"To stop sharing, run: unshare {terminal.shell_quoted(who)} {terminal.shell_quoted(place.path)}",
         )
 
     def _share_with_list(self, who: str, word: str, permission: str, until: str, *, notify: bool) -> None:
@@ -74,29 +74,32 @@ class Sharing:
         text = typed_text.from_file(who, "list") if who == "-" else typed_text.from_argument(who, "list")
         report = sharing.share_with_list(self._session, place, text, permission, until, notify=notify)
         for email in report.shared_with:
-            print(f"Shared {words_of(place)} with {render.printable(email)} {PERMISSIONS[permission]}{_ending(until)}")
+            print(
+                f"Shared {words_of(place)} with {render.printable(email)} ({PERMISSIONS[permission]}){_ending(until)}"
+            )
         if report.not_mailed:
             print(
-                f"Today's mails are used up, so tell these yourself: {render.printable(', '.join(report.not_mailed))}"
+                "Today's email limit has been reached, so you'll need to tell these people yourself: "
+                f"{render.printable(', '.join(report.not_mailed))}"
             )
         if report.not_understood:
-            raise InvalidField.told(f"No address was found in: {render.printable('; '.join(report.not_understood))}")
+            raise InvalidField.told(f"No email address found in: {render.printable('; '.join(report.not_understood))}")
 
     def join(self, link: str) -> None:
         place = self._places.by_id(sharing.join(self._session, link))
-        print(f"You can use {words_of(place)} {PERMISSIONS.get(place.permission, 'as its owner')}")
+        print(f"You now have access to {words_of(place)} ({PERMISSIONS.get(place.permission, 'owner')})")
 
     def answer(self, who: str, verb: str) -> None:
         sharing.answer(self._session, who, verb)
         print(ANSWERS[verb][1].format(render.printable(who)))
 
     def print_blocked(self) -> None:
-        print("\n".join(map(render.printable, sharing.blocked(self._session))) or "You have blocked nobody.")
+        print("\n".join(map(render.printable, sharing.blocked(self._session))) or "You haven't blocked anyone.")
 
     def print_ended(self) -> None:
         rows = [(_until(one.kept_until), render.path_words(path, one.is_folder)) for path, one in self._ended().items()]
         if not rows:
-            print("Your computers keep no ended share.")
+            print("Your computers don't have copies of anything that's no longer shared with you.")
             return
         render.print_table(["Kept until", "Path"], rows)
 
@@ -105,15 +108,15 @@ class Sharing:
         _check_recipient(who, word)
         place = self._places.find(word)
         sharing.unshare(self._session, place, who)
-        print(f"{render.printable(who)} can no longer use {words_of(place)}")
+        print(f"Stopped sharing {words_of(place)} with {render.printable(who)}")
 
     def end(self, word: str) -> None:
         """End a share. `word`: the share's token, or the path of something that another user shares with this user."""
         if not word.startswith(SHARED):
             if "@" in word:
-                raise UsageWrong(reason=f"name what to stop sharing with {word}, or give only a token")
+                raise UsageWrong(reason=f"specify what to stop sharing with {word}, or pass just a token")
             sharing.end_share(self._session, _token(word))
-            print("That share has ended.")
+            print("The share was removed.")
             return
         try:
             place = self._places.find(word)
@@ -126,16 +129,16 @@ class Sharing:
             return
         entry = next((entry for _, entry in self._with_me() if entry.file_id == place.entry_id), None)
         if entry is None:
-            raise UsageWrong(reason=f"{place.path} was not shared separately; name the folder that was shared")
+            raise UsageWrong(reason=f"{place.path} is part of a shared folder; specify that folder instead")
         sharing.end_share(self._session, entry.share_token)
         print(f"{words_of(place)} is no longer shared with you.")
 
     def print_mine(self, word: str | None) -> None:
         shares = sorted(self._mine(word), key=lambda share: (path_key(share.path), sort_key(share.shared_with_email)))
         if not shares:
-            print("You do not share anything." if word is None else "You do not share it.")
+            print("You aren't sharing anything." if word is None else "You aren't sharing this item.")
             return
-        render.print_table(["With", "Access", "Until", "Path"], [_my_row(share) for share in shares])
+        render.print_table(["Shared with", "Access", "Expires", "Path"], [_my_row(share) for share in shares])
 
     def print_mine_json(self, word: str | None) -> None:
         render.print_json_list(_my_facts(share) for share in self._mine(word))
@@ -144,12 +147,12 @@ class Sharing:
         found = list(self._with_me())
         rows = [_row(path, entry) for path, entry in found]
         if not rows:
-            print("Nobody shares anything with you.")
+            print("Nothing is shared with you.")
             return
-        render.print_table(["Size", "Access", "Until", "Path"], rows, right=["Size"])
+        render.print_table(["Size", "Access", "Expires", "Path"], rows, right=["Size"])
         if waiting := dict.fromkeys(entry.shared_by_email for _, entry in found if entry.is_waiting):
-            print(f"Waiting for your answer: {render.printable(', '.join(waiting))}")
-            terminal.hint("Answer with: shared accept WHO, shared decline WHO or shared block WHO")
+            print(f"Pending shares from: {render.printable(', '.join(waiting))}")
+            terminal.hint("To respond, run: shared accept WHO, shared decline WHO or shared block WHO")
 
     def print_with_me_json(self) -> None:
         render.print_json_list(_facts(path, entry) for path, entry in self._with_me())
@@ -168,8 +171,8 @@ class Sharing:
             render.print_json(_facts(path, entry))
         else:
             words = render.path_words(path, entry.is_folder)
-            print(f"It is {words}, shared with you {PERMISSIONS[entry.permission]}{_ending(entry.until)}")
-            terminal.hint(f"See it with: {'ls' if entry.is_folder else 'stat'} {terminal.shell_quoted(path)}")
+            print(f"{words} is shared with you ({PERMISSIONS[entry.permission]}){_ending(entry.until)}")
+            terminal.hint(f"To view it, run: {'ls' if entry.is_folder else 'stat'} {terminal.shell_quoted(path)}")
 
     def _ended(self) -> dict[str, pb.EndedShare]:
         return {f"{SHARED}{one.owner_email}/{one.share_name}": one for one in sharing.ended(self._session)}
@@ -197,7 +200,9 @@ def _check_recipient(who: str, word: str) -> None:
     if _are_user_names(who, word):
         return
     if "@" not in who or who.startswith((SHARED, "/")) or not who.isprintable():
-        raise InvalidField(field="WHO", reason=f"{who} is not an e-mail address; put the address first, then the path")
+        raise InvalidField(
+            field="WHO", reason=f"{who} isn't an email address; put the email address first, then the path"
+        )
 
 
 def _naming_address(error: InvalidField, who: str) -> CloudError:
@@ -227,7 +232,7 @@ def _my_facts(share: pb.ShareEntry) -> dict[str, object]:
     permission  "read" or "write"
     shared_at
     until       when the share expires; null for never
-    is_suspended  by an operator, after a restore
+    is_suspended  by an admin, after a restore
     """
     return {
         "path": share.path or None,

@@ -28,9 +28,9 @@ class BarSegment:
 def parts(info: pb.StorageInfoResponse, usage: pb.StorageUsageResponse) -> list[BarSegment]:
     return [
         BarSegment("your files", usage.live_bytes, "#", "32"),
-        BarSegment("older versions", usage.version_bytes, "v", "36"),
+        BarSegment("previous versions", usage.version_bytes, "v", "36"),
         BarSegment("in the trash", usage.trash_bytes, "t", "33"),
-        BarSegment("running uploads", usage.reserved_bytes, "u", "35"),
+        BarSegment("active uploads", usage.reserved_bytes, "u", "35"),
         BarSegment("free", max(0, info.available_bytes), ".", "2"),
     ]
 
@@ -56,10 +56,14 @@ def show(info: pb.StorageInfoResponse, usage: pb.StorageUsageResponse) -> None:
     for part in parts(info, usage):
         print(f"  {render.styled(part.sign, part.style)}  {part.words:<18}{format_size(part.size):>10}")
     if info.auto_free:
-        print("\nRoom is made automatically: the oldest trash and versions go when your upload needs their storage.")
+        print(
+            "\n"
+            "Space is freed automatically: when your upload needs it, the oldest trash and previous versions are "
+            "deleted."
+        )
     print(f"\n{render.count(usage.total_files, 'file')}, {render.count(usage.total_folders, 'folder')}")
     if usage.usage_by_type:
-        print("\nBy type, including older versions and the trash:")
+        print("\nBy type, including previous versions and trash:")
         kinds = sorted(usage.usage_by_type.items(), key=lambda kind: (-kind[1], kind[0]))
         rows = [(format_size(size), render.printable(name)) for name, size in kinds]
         render.print_table(["Size", "Type"], rows, right=["Size"])

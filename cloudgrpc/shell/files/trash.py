@@ -49,8 +49,8 @@ class Trash:
         StreamTable(["ID", "Size", "Deleted", "Expires", "Path"], right=["Size"]).add(rows)
         if terminal.can_hint():
             terminal.hint(
-                "To restore something: restore NAME_OR_ID",
-                f"To permanently delete everything ({format_size(self._bytes())}): trash empty",
+                "To restore an item, run: restore NAME_OR_ID",
+                f"To permanently delete everything ({format_size(self._bytes())}), run: trash empty",
             )
 
     def print_json(self) -> None:
@@ -73,7 +73,10 @@ class Trash:
         if emptied.entries:
             print(f"Permanently deleted {counted_items(emptied.entries)} and freed {format_size(emptied.bytes)}.")
         elif next(self.entries(), None):
-            print("What you deleted in shared folders stays. Only their owners can delete it permanently.")
+            print(
+                "Items you deleted from shared folders are still in the trash. Only their owners can permanently "
+                "delete them."
+            )
         else:
             print("The trash is empty.")
 
@@ -126,7 +129,7 @@ class Trash:
         newest = [_choice_words(entry) for entry in found[:MAX_CHOICES]]
         if not terminal.can_ask():
             raise SeveralInTrash(count=len(found), name=word, which="; ".join(newest))
-        title = f"{len(found)} items in the trash have the name {word}, newest first:"
+        title = f"{len(found)} items in the trash are named {word} (newest first):"
         choice = terminal.choose(title, [*newest, "none of these"])
         return found[choice] if choice is not None and choice < len(newest) else None
 
@@ -156,7 +159,7 @@ class Trash:
         around = next((entry.path for entry in entries if path.startswith(f"{name_key(entry.path)}/")), None)
         if around is None:
             return NotInTrash(name=word)
-        return NotInTrash.told(f"{word} may be in {around}, which is in the trash as one item.")
+        return NotInTrash.told(f"{word} may be inside {around}, which is in the trash as a single item.")
 
     def _bytes(self) -> int:
         return storage_usage(self._session).trash_bytes

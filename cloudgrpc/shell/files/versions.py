@@ -28,10 +28,10 @@ class Versions:
     def print(self, word: str) -> None:
         file = self._file(word)
         versions = list(history.versions(self._session, file))
-        columns = ["Version", "Size", "Made", "By"]
+        columns = ["Version", "Size", "Created", "By"]
         render.print_table(columns, [_row(version) for version in versions], right=["Version", "Size"])
         if len(versions) > 1:
-            terminal.hint(f"To restore one: versions restore {terminal.shell_quoted(file.path)} N")
+            terminal.hint(f"To restore a version, run: versions restore {terminal.shell_quoted(file.path)} N")
 
     def print_json(self, word: str) -> None:
         render.print_json_list(_facts(version) for version in history.versions(self._session, self._file(word)))
@@ -41,12 +41,15 @@ class Versions:
         file = self._file(word)
         path = render.printable(file.path)
         if not is_sure and terminal.can_ask() and self._is_unpublished(file, number):
-            question = f"People with a link or share of {path} will see version {number} for the first time. Restore?"
+            question = (
+                f"People who can access {path} through a link or share will see version {number} for the first time. "
+                "Restore it?"
+            )
             if not terminal.confirm_change(question):
                 return
         newest = history.restore_version(self._session, file, number, if_version)
         if file.file is not None and file.file.version == newest:
-            print(f"{path} already has the content of version {number}.")
+            print(f"{path} is already identical to version {number}.")
         else:
             print(f"Restored version {number} of {path} as version {newest}")
 
@@ -74,10 +77,10 @@ class Versions:
             print("Nothing was deleted.")
             return
         if deleted.versions:
-            count = render.count(deleted.versions, "older version")
+            count = render.count(deleted.versions, "previous version")
             print(f"Permanently deleted {count} {what} and freed {format_size(deleted.bytes)}.")
         else:
-            print(f"There are no older versions {what}.")
+            print(f"There are no previous versions {what}.")
 
     def _is_unpublished(self, file: RemotePlace, number: int) -> bool:
         return any(one.version == number and one.is_unpublished for one in history.versions(self._session, file))
@@ -115,9 +118,9 @@ def _facts(version: pb.VersionEntry) -> dict[str, object]:
 
 def _row(version: pb.VersionEntry) -> tuple[str, str, str, str]:
     if version.is_newest:
-        mark = "  (the newest)"
+        mark = "  (latest)"
     elif version.is_extra:
-        mark = "  (kept while there is free storage)"
+        mark = "  (kept while storage is available)"
     else:
         mark = ""
     made = render.local_time(version.created_at)

@@ -74,11 +74,11 @@ class PurchaseOptions:
             if self.place is None and len(offer.places) > 1:
                 missing.append(f"--to (one of {', '.join(repr(place.name) for place in offer.places)})")
         elif self.phone is None and self.place is None:
-            missing.append("--phone (the mobile number that pays)")
+            missing.append("--phone (the mobile number to charge)")
         if not self.is_sure:
-            missing.append("--yes (to buy without confirmation)")
+            missing.append("--yes (to skip confirmation)")
         if missing:
-            raise UsageWrong(reason=f"cannot ask questions without a terminal; add {' and '.join(missing)}")
+            raise UsageWrong(reason=f"can't prompt for input without a terminal; add {' and '.join(missing)}")
 
 
 class Buying:
@@ -100,7 +100,7 @@ class Buying:
         if options.tier_id is not None:
             return tier_of(offer, options.tier_id)
         self._user.tell(
-            f"Your quota is {format_size(offer.quota_bytes)}, of which {format_size(offer.used_bytes)} is used."
+            f"You're using {format_size(offer.used_bytes)} of your {format_size(offer.quota_bytes)} of storage."
         )
         if offer.used_bytes > offer.quota_bytes:
             self._user.tell(proposal_words(offer, offer.used_bytes - offer.quota_bytes))
@@ -109,7 +109,7 @@ class Buying:
             self._user.tell(f"{number:3}  {choice_words(tier)}")
         while True:
             try:
-                return chosen_tier(offer, self._ask("\nWhich one? Enter its number or ID, or press Enter to cancel: "))
+                return chosen_tier(offer, self._ask("\nChoose a plan by number or ID, or press Enter to cancel: "))
             except TierUnknown as error:
                 self._user.tell(str(error))
 
@@ -133,7 +133,7 @@ class Buying:
             self._user.tell(charged)
         elif not terminal.confirm(f"{charged} Continue?"):
             raise NothingBought
-        self._user.tell("Contacting Campay ...")
+        self._user.tell("Contacting Campay...")
         return self._initiate(order(self._session, tier, provider, phone, options.quantity, is_gift=options.is_gift))
 
     def _place(self, offer: pb.GetStorageTiersResponse, options: PurchaseOptions) -> pb.PaymentPlace | None:
@@ -147,8 +147,8 @@ class Buying:
             return offer.places[0]
         ways = [f"Send the money to {place_words(place)}" for place in offer.places]
         if has_campay:
-            ways.append("Confirm a request on your MTN or Orange phone")
-        index = terminal.choose("How do you pay?", ways)
+            ways.append("Approve a payment request on your MTN or Orange phone")
+        index = terminal.choose("How would you like to pay?", ways)
         if index is None:
             raise NothingBought
         return offer.places[index] if index < len(offer.places) else None
@@ -169,7 +169,7 @@ class Buying:
             return normalised(given)
         while True:
             try:
-                return normalised(self._ask("Mobile number that pays (Enter cancels): "))
+                return normalised(self._ask("Mobile number to charge (press Enter to cancel): "))
             except PhoneWrong as error:
                 self._user.tell(f"That {error.reason}. {error.advice}")
 
@@ -180,9 +180,9 @@ class Buying:
             return known_operator(phone)
         except PhoneWrong:
             if not terminal.can_ask():
-                reason = f"--provider is missing, {PROVIDER_WORDS}: the operator of {phone} is not known"
+                reason = f"can't detect the mobile network for {phone}; add --provider ({PROVIDER_WORDS})"
                 raise UsageWrong(reason=reason) from None
-        index = terminal.choose(f"Which operator does {phone} belong to?", list(OPERATORS.values()))
+        index = terminal.choose(f"Which mobile network is {phone} on?", list(OPERATORS.values()))
         if index is None:
             raise NothingBought
         return list(OPERATORS)[index]
@@ -204,13 +204,13 @@ class Buying:
             try:
                 return self._session.call(service.InitiatePayment, request, BEGIN_TIMEOUT_S)
             except (GatewayUnreachable, CallTooSlow) as error:
-                self._user.tell(f"{error} Trying again; you are not charged twice.")
+                self._user.tell(f"{error} Retrying. You won't be charged twice.")
             time.sleep(RETRY_PAUSE_S)
             reply = self._session.call(service.InitiatePayment, request, BEGIN_TIMEOUT_S)
         except (GatewayUnreachable, CallTooSlow) as error:
             raise PaymentLost from error
         except KeyboardInterrupt:
-            raise PaymentLeft(how="the payment may have started anyway", which="") from None
+            raise PaymentLeft(how="the payment may have already started", which="") from None
         # This flag would tell the user about an earlier purchase, but only this call was repeated.
         reply.is_repeat = False
         return reply
@@ -222,14 +222,15 @@ def _order_words(offer: pb.GetStorageTiersResponse, tier: pb.StorageTier, option
         return purchase_words(offer, tier, options.quantity)
     price = format_money(tier.price_xaf, tier.currency)
     return (
-        f"A gift voucher of {format_size(tier.storage_bytes)} {duration(tier.days)}, for {price}. Your own quota stays."
+        f"Gift voucher: {format_size(tier.storage_bytes)} {duration(tier.days)}, at {price}. Your own storage won't "
+        "change."
     )
 
 
 def renewal(offer: pb.GetStorageTiersResponse, given: PurchaseOptions) -> PurchaseOptions:
     """Return the options that repeat the last purchase with a duration. Raises: UsageWrong if there was none."""
     if not offer.HasField("plan"):
-        raise UsageWrong(reason="you have bought no tier with a duration; choose one with: pay buy")
+        raise UsageWrong(reason="you don't have a time-limited plan to renew; choose one with: pay buy")
     plan = offer.plan
     place = given.place
     if place is None and given.phone is None and given.provider is None:

@@ -16,7 +16,7 @@ from cloudgrpc.terminal.money import duration, mode_words, place_facts, place_wo
 if TYPE_CHECKING:
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
-NOTHING_NOW = "Storage cannot be bought here now. For information, these are the tiers:"
+NOTHING_NOW = "You can't buy storage here right now. These plans are shown for reference:"
 
 
 def tier_of(offer: pb.GetStorageTiersResponse, tier_id: str) -> pb.StorageTier:
@@ -30,7 +30,7 @@ def tier_of(offer: pb.GetStorageTiersResponse, tier_id: str) -> pb.StorageTier:
 def times(offer: pb.GetStorageTiersResponse, tier: pb.StorageTier, quantity: int) -> pb.StorageTier:
     """Return a tier with the storage, price and amount of this many of it. Raises: UsageWrong."""
     if quantity > _max_quantity(tier):
-        raise UsageWrong(reason=f"--quantity must be 1 to {_max_quantity(tier)}")
+        raise UsageWrong(reason=f"--quantity must be between 1 and {_max_quantity(tier)}")
     total = copy(tier)
     total.storage_bytes = quantity * tier.storage_bytes
     total.price_xaf = quantity * tier.price_xaf
@@ -52,22 +52,25 @@ def proposal(offer: pb.GetStorageTiersResponse, needed_bytes: int) -> tuple[pb.S
 
 def proposal_words(offer: pb.GetStorageTiersResponse, needed_bytes: int) -> str:
     if not (found := proposal(offer, needed_bytes)):
-        return f"No single payment adds {format_size(needed_bytes)}."
+        return f"You can't add {format_size(needed_bytes)} in a single payment."
     tier = times(offer, *found)
     quantity = found[1]
     command = f"pay buy --tier {tier.tier_id}" + (f" --quantity {quantity}" if quantity > 1 else "")
     price = format_money(tier.price_xaf, tier.currency)
-    return f"{format_size(tier.storage_bytes)} {duration(tier.days)} suffice, for {price}: {command}"
+    return (
+        f"{format_size(tier.storage_bytes)} {duration(tier.days)} would be enough. To buy it for {price}, run: "
+        f"{command}"
+    )
 
 
 def need_words(offer: pb.GetStorageTiersResponse) -> str:
-    return f"Your files and your next photos need {format_size(offer.needed_bytes)} more."
+    return f"You need {format_size(offer.needed_bytes)} more for your files and upcoming photos."
 
 
 def purchase_words(offer: pb.GetStorageTiersResponse, tier: pb.StorageTier, quantity: int) -> str:
     """Say what a purchase gives, and if that is too little. `tier`: as `times` returns it."""
     is_short = offer.needed_bytes > max(0, tier.storage_bytes - _replaced_bytes(offer, tier))
-    return _gain_words(offer, tier, quantity) + (f" That is not enough. {need_words(offer)}" if is_short else "")
+    return _gain_words(offer, tier, quantity) + (f" That won't be enough. {need_words(offer)}" if is_short else "")
 
 
 def _replaced_bytes(offer: pb.GetStorageTiersResponse, tier: pb.StorageTier) -> int:
@@ -81,13 +84,16 @@ def _gain_words(offer: pb.GetStorageTiersResponse, tier: pb.StorageTier, quantit
     price = format_money(tier.price_xaf, tier.currency)
     held_bytes = offer.plan.storage_bytes
     if not tier.days:
-        return f"{name}: {size} more storage for {price}."
-    words = f"{name}: {size} {duration(tier.days)}, for {price}."
+        return f"{name}: {size} of extra storage for {price}."
+    words = f"{name}: {size} {duration(tier.days)}, at {price}."
     if tier.storage_bytes == held_bytes:
-        return f"{words} The time is added to the end."
+        return f"{words} This will extend your current plan."
     if tier.storage_bytes < held_bytes:
-        return f"{words} It begins when your {format_size(held_bytes)} end."
-    replaces = f" It replaces your {format_size(held_bytes)}, and what is left of them becomes further days."
+        return f"{words} It will start when your current {format_size(held_bytes)} plan expires."
+    replaces = (
+        f" It will replace your current {format_size(held_bytes)} plan, and the remaining time will be converted into "
+        "extra days."
+    )
     return words + (replaces if held_bytes else "")
 
 
@@ -97,31 +103,31 @@ def money_words(offer: pb.GetStorageTiersResponse) -> str:
         return NOTHING_NOW
     test_words = mode_words(offer.mode, max((tier.amount_xaf for tier in offer.tiers), default=0))
     if test_words and offer.places:
-        return f"{test_words} Money that you send yourself is real, and the whole price."
+        return f"{test_words} If you send money yourself, it's a real payment at full price."
     return test_words
 
 
 def show(offer: pb.GetStorageTiersResponse, *, is_mine: bool) -> None:
     """Print the tiers. `is_mine`: `offer` includes the data of a signed-in user."""
     if is_mine:
-        print(f"Your quota is {format_size(offer.quota_bytes)}, of which {format_size(offer.used_bytes)} is used.")
+        print(f"You're using {format_size(offer.used_bytes)} of your {format_size(offer.quota_bytes)} of storage.")
     if words := money_words(offer):
         print(words)
     print()
-    titles = ["ID", "Name", "Storage", "Lasts", "Price", *(["Bought"] if is_mine else []), "For"]
+    titles = ["ID", "Name", "Storage", "Duration", "Price", *(["Purchased"] if is_mine else []), "Description"]
     tiers = sorted(offer.tiers, key=lambda tier: (not tier.days, tier.days, tier.storage_bytes))
     rows = [_row(tier, is_mine=is_mine) for tier in tiers]
-    render.print_table(titles, rows, right=["Storage", "Price", "Bought"])
+    render.print_table(titles, rows, right=["Storage", "Price", "Purchased"])
     if offer.places:
-        print("\nPlaces to pay:")
+        print("\nPayment numbers:")
     for place in offer.places:
         print(f"  {place_words(place)}")
     under_way = [tier for tier in offer.tiers if tier.open_payment_id]
     if under_way:
-        print("\nOpen payments:")
+        print("\nPending payments:")
     for tier in under_way:
         name = render.printable(tier_title(tier))
-        print(f"  {name}; see its status with: pay status --payment-id {tier.open_payment_id[:SHOWN_ID]}")
+        print(f"  {name}; to check its status, run: pay status --payment-id {tier.open_payment_id[:SHOWN_ID]}")
 
 
 def facts(offer: pb.GetStorageTiersResponse, *, is_mine: bool) -> dict[str, object]:
@@ -177,7 +183,7 @@ def _row(tier: pb.StorageTier, *, is_mine: bool) -> list[str]:
         tier.tier_id,
         render.printable(tier_title(tier)),
         storage,
-        render.count(tier.days, "day") if tier.days else "for ever",
+        render.count(tier.days, "day") if tier.days else "forever",
         price,
         *bought,
         render.printable(tier.plain_description if tier.days else tier.description),

@@ -29,8 +29,8 @@ if TYPE_CHECKING:
 
 POLL_S = 2.0
 WAIT_S = 120
-WAITING = "Waiting for your confirmation (Ctrl-C stops waiting, not the payment)"
-UNCLEAR = "Checking whether you were charged (Ctrl-C stops waiting, not the payment)"
+WAITING = "Waiting for you to confirm (Ctrl-C stops waiting but won't cancel the payment)"
+UNCLEAR = "Checking if you were charged (Ctrl-C stops waiting but won't cancel the payment)"
 # After these errors the payment's status is still unknown, so it is requested again.
 STATUS_UNKNOWN = (Unavailable, TooSlow, TooMany)
 
@@ -45,9 +45,9 @@ def wait_for(payments: Payments, started: pb.PaymentRecord, seconds: float) -> p
             return poll(lambda: payments.check(started.payment_id), seconds, time.monotonic, time.sleep)
     except KeyboardInterrupt:
         how = (
-            "is still being checked, so do not pay again"
+            "is still being checked, so don't pay again"
             if started.is_unclear
-            else "continues, and its storage is added once it is confirmed"
+            else "is still in progress, and the storage will be added once it's confirmed"
         )
         raise PaymentLeft(how=f"payment {short(started)} {how}", which=f" --payment-id {short(started)}") from None
 
@@ -95,9 +95,9 @@ def _pending_error(payment: pb.PaymentRecord) -> PaymentPending:
     """Return the error for an open payment, which says what must happen next."""
     short_id = short(payment)
     if payment.mode == TRANSFER and payment.status == State.PENDING:
-        words = f"Payment {short_id} waits for your money and its transaction ID."
+        words = f"Payment {short_id} is waiting for you to send the money and submit the transaction ID."
     elif payment.is_gift:
-        words = f"Payment {short_id} is not confirmed yet. Once it is, get the gift's link with: pay gift"
+        words = f"Payment {short_id} hasn't been confirmed yet. Once it has, get the gift link with: pay gift"
     else:
         return PaymentPending(short=short_id)
     return PaymentPending.told(words, {"short": short_id})

@@ -43,7 +43,7 @@ class Purchase:
         try:
             started = self._start(options)
         except NothingBought:
-            self._user.tell("Nothing was bought.")
+            self._user.tell("No purchase was made.")
             return
         is_transfer = started.mode == TRANSFER
         if is_transfer:
@@ -60,7 +60,7 @@ class Purchase:
             if not is_json:
                 self.show_paid(payment)
         elif not is_json:
-            print(f"Payment {short(payment)} is still open. See its status with: pay status")
+            print(f"Payment {short(payment)} is still pending. To check its status, run: pay status")
 
     def _start(self, options: PurchaseOptions) -> pb.PaymentRecord:
         """Return the payment to wait for: the user's open payment for the chosen tier, or else a new one.
@@ -73,7 +73,9 @@ class Purchase:
         tier = buying.choose(offer, options)
         known = self._under_way(tier.open_gift_payment_id if options.is_gift else tier.open_payment_id)
         if known and known.mode == TRANSFER:
-            self._user.tell(f"Payment {short(known)} for {known.tier_name} is still open. To end it: pay cancel")
+            self._user.tell(
+                f"Payment {short(known)} for {known.tier_name} is still pending. To cancel it, run: pay cancel"
+            )
             return known
         if known and _may_replace(known, options):
             known = self._offer_cancel(known)
@@ -100,9 +102,12 @@ class Purchase:
 
     def _offer_cancel(self, payment: pb.PaymentRecord) -> pb.PaymentRecord | None:
         """Offer to cancel an open payment. Return None if a new one may start, or else the payment to continue."""
-        self._user.tell(f"Payment {short(payment)} for {payment.tier_name} is still open on {payment.phone_number}.")
-        self._user.tell("If you have confirmed it there, keep it: you would pay and get the storage twice.")
-        if not terminal.confirm("Cancel it and pay with another number?"):
+        self._user.tell(f"Payment {short(payment)} for {payment.tier_name} is still pending on {payment.phone_number}.")
+        self._user.tell(
+            "If you've already confirmed it on that phone, don't cancel it, or you'll pay twice and get the storage "
+            "twice."
+        )
+        if not terminal.confirm("Cancel it and pay with a different number?"):
             return payment
         try:
             self._payments.cancel(payment.payment_id)
@@ -110,7 +115,7 @@ class Purchase:
             # The payment has ended while the user thought about the question.
             ended = self._payments.check(payment.payment_id).payment
             return None if ended.status == State.FAILED else ended
-        self._user.tell(f"Payment {short(payment)} is cancelled. Do not confirm it on your phone.")
+        self._user.tell(f"Payment {short(payment)} was cancelled. Don't confirm it on your phone.")
         return None
 
     def _under_way(self, payment_id: str) -> pb.PaymentRecord | None:
@@ -119,12 +124,12 @@ class Purchase:
         return payment if payment and payment.status in OPEN else None
 
     def _tell_repeat(self, payment: pb.PaymentRecord) -> None:
-        words = f"Payment {short(payment)} for {payment.tier_name} was already started. You are not charged again."
+        words = f"Payment {short(payment)} for {payment.tier_name} was already started. You won't be charged again."
         self._user.tell(words)
         if payment.status in OPEN and payment.mode != TRANSFER:
             self._user.tell(
-                f"It waits for {payment.phone_number}. To use another number, first run:"
-                f" pay cancel --payment-id {short(payment)}"
+                f"It's waiting for confirmation from {payment.phone_number}. To use a different number, first run: "
+                f"pay cancel --payment-id {short(payment)}"
             )
 
     def show_paid(self, payment: pb.PaymentRecord, done: str = "Paid") -> None:
@@ -135,7 +140,11 @@ class Purchase:
             show_gift(self._payments.gift_voucher(payment.payment_id))
             return
         if payment.days:
-            print(f"\n{done}. {format_size(payment.storage_bytes)} are yours from {receipt.period_words(payment)}.\n")
+            print(
+                "\n"
+                f"{done}. You have {format_size(payment.storage_bytes)} of storage from "
+                f"{receipt.period_words(payment)}.\n"
+            )
         else:
             print(f"\n{done}. {format_size(payment.storage_added)} of storage was added.\n")
         receipt.show(payment)
@@ -146,8 +155,8 @@ class Purchase:
 def show_gift(voucher: pb.IssueGiftVoucherResponse) -> None:
     if voucher.url:
         print(render.printable(f"Send this link: {voucher.url}"))
-    print(render.printable(f"In the shell, it is redeemed with: pay redeem {voucher.code}"))
-    print("Whoever has the link or the code can use the gift, once.")
+    print(render.printable(f"To redeem it in the shell, run: pay redeem {voucher.code}"))
+    print("Anyone with the link or code can use this gift. It can only be used once.")
 
 
 def _may_replace(payment: pb.PaymentRecord, options: PurchaseOptions) -> bool:

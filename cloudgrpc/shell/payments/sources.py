@@ -15,21 +15,22 @@ if TYPE_CHECKING:
 def show(offer: pb.GetStorageTiersResponse) -> None:
     if any(source.payment_id for source in offer.sources):
         print()
-        render.print_table(["Storage", "From", "Lasts"], [_row(source) for source in offer.sources], right=["Storage"])
+        render.print_table(["Storage", "From", "Period"], [_row(source) for source in offer.sources], right=["Storage"])
     if notes := _notes(offer):
         print("", *notes, sep="\n")
 
 
 def show_preview(voucher: pb.PreviewVoucherResponse) -> None:
-    lasting = f"for {render.count(voucher.days, 'day')}" if voucher.days else "for ever"
+    lasting = f"for {render.count(voucher.days, 'day')}" if voucher.days else "forever"
     print(f"{render.printable(voucher.tier_name)}: {format_size(voucher.storage_bytes)} {lasting}.")
     if voucher.periods:
-        print("Your storage with a duration will then be:")
+        print("After you redeem it, your time-limited storage will be:")
     for size, _, period in map(_row, voucher.periods):
         print(f"  {size:>9}  {period}")
     if voucher.former_until:
         print(
-            f"It now lasts until {render.local_time(voucher.former_until)}. That time becomes days of the larger size."
+            f"Your current plan expires on {render.local_time(voucher.former_until)}. The remaining time will be "
+            "converted into days on the larger plan."
         )
 
 
@@ -56,7 +57,7 @@ def facts(offer: pb.GetStorageTiersResponse | None) -> dict[str, object]:
 def _row(source: pb.StorageSource) -> list[str]:
     period = f"{render.local_time(source.valid_from)} to {render.local_time(source.valid_until)}"
     name = render.printable(source.tier_name) or "your account"
-    return [format_size(source.storage_bytes), name, period if source.valid_until else "for ever"]
+    return [format_size(source.storage_bytes), name, period if source.valid_until else "forever"]
 
 
 def _notes(offer: pb.GetStorageTiersResponse) -> list[str]:
@@ -67,23 +68,29 @@ def _notes(offer: pb.GetStorageTiersResponse) -> list[str]:
     notes = []
     plan = offer.plan
     if plan.ended_at:
-        advice = "" if offer.has_no_shop else " Renew it with: pay renew"
-        notes.append(f"Your paid storage ran out on {render.local_time(plan.ended_at)}.{advice}")
+        advice = "" if offer.has_no_shop else " To renew it, run: pay renew"
+        notes.append(f"Your paid storage expired on {render.local_time(plan.ended_at)}.{advice}")
     elif plan.is_ending:
         size = format_size(plan.storage_bytes)
-        advice = "" if offer.has_no_shop else " Renew them with: pay renew"
-        notes.append(f"Your {size} end on {render.local_time(plan.until)}.{advice}")
+        advice = "" if offer.has_no_shop else " To renew it, run: pay renew"
+        notes.append(f"Your {size} plan expires on {render.local_time(plan.until)}.{advice}")
     if (excess := offer.used_bytes - offer.quota_bytes) > 0:
-        notes.append(f"You are {format_size(excess)} over your quota, so you can read and delete files, but add none.")
+        notes.append(
+            f"You're {format_size(excess)} over your storage limit. You can view and delete files, but you can't add "
+            "new ones."
+        )
     elif not offer.quota_bytes:
-        advice = "" if offer.has_no_shop else " See the tiers with: pay tiers"
-        notes.append(f"You have no storage, so you can add no files.{advice}")
+        advice = "" if offer.has_no_shop else " To see plans, run: pay tiers"
+        notes.append(f"You don't have any storage, so you can't add files.{advice}")
     if offer.is_freeing_enough:
-        notes.append("Deleting the oldest trash and versions makes enough room: storage --auto-free on")
+        notes.append(
+            "You can free up enough space by deleting the oldest trash items and previous versions. To do this "
+            "automatically, run: storage --auto-free on"
+        )
     elif offer.needed_bytes:
         notes.append(offers.need_words(offer))
         notes += [offers.proposal_words(offer, offer.needed_bytes)] if offer.mode and offer.tiers else []
     if notes and offer.has_no_shop:
         contact = f" Contact: {render.printable(offer.operator_contact)}" if offer.operator_contact else ""
-        notes.append(f"The operator can raise the quota.{contact}")
+        notes.append(f"The admin can increase the storage limit.{contact}")
     return notes

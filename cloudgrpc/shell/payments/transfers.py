@@ -35,21 +35,24 @@ def instructions(payment: pb.PaymentRecord, places: Sequence[pb.PaymentPlace]) -
     report = f"pay claim TRANSACTION_ID --payment-id {short(payment)}"
     if place is None:
         return [
-            "The number of this order is no longer in use. Send no money there, and cancel it with: pay cancel",
-            f"If you have already paid, report it with: {report}",
+            (
+                "The payment number for this order is no longer in use. Don't send money to it. To cancel the order, "
+                "run: pay cancel"
+            ),
+            f"If you've already paid, report your payment with: {report}",
         ]
     lines = [
         f"Send exactly {format_money(payment.amount_xaf, payment.currency)} to {place_words(place)}.",
         render.printable(place.instruction),
-        f"Then report the transaction ID from your SMS, now or later with: {report}",
-        "If you get no ID, write --payer and your number in its place.",
+        f"Then submit the transaction ID from your SMS. You can do this now, or later with: {report}",
+        "If you don't get an ID, replace TRANSACTION_ID with --payer and your phone number.",
     ]
     return [line for line in lines if line]
 
 
 def ask_for_claim(payments: Payments, order: pb.PaymentRecord, tell: Callable[[str], None]) -> pb.PaymentRecord:
     """Ask for the transaction ID, and claim the order. Return the order as it is if the user only presses Enter."""
-    while text := terminal.ask("Transaction ID (Enter finishes later): "):
+    while text := terminal.ask("Transaction ID (press Enter to finish later): "):
         try:
             return payments.claim(order.payment_id, text)
         except TransactionIdUnclear as error:
@@ -66,8 +69,10 @@ def order_to_claim(payments: Payments) -> str:
     orders = [one for one in undecided if one.status == State.PENDING]
     candidates = orders or undecided
     if not candidates:
-        raise PaymentUnknown.told("You have no order to report. Start one with: pay buy")
+        raise PaymentUnknown.told(
+            "You don't have any orders waiting for a transaction ID. To place an order, run: pay buy"
+        )
     if len(candidates) > 1:
         known = ", ".join(f"{short(one)} ({render.printable(one.tier_name)})" for one in candidates)
-        raise UsageWrong(reason=f"{len(candidates)} payments could be meant ({known}); choose one with --payment-id")
+        raise UsageWrong(reason=f"found {len(candidates)} possible payments ({known}); choose one with --payment-id")
     return candidates[0].payment_id

@@ -125,7 +125,7 @@ class Candidate:
     is_whole: bool = True
 
 
-TOO_MANY = Candidate("", "...", f"more than {SHOWN}; type another letter", is_whole=False)
+TOO_MANY = Candidate("", "...", f"more than {SHOWN} matches; type another letter", is_whole=False)
 
 
 class Completer:
@@ -228,9 +228,7 @@ class Completer:
         elif word.startswith(SHARED):
             yield from self._remote(word, is_folder_wanted=True)
         else:
-            yield from _with_prefix(
-                [(DRIVE, "your drive"), (SHARED, "what others share with you")], word, is_whole=False
-            )
+            yield from _with_prefix([(DRIVE, "your drive"), (SHARED, "items shared with you")], word, is_whole=False)
             yield from _local(word, is_folder_wanted=True)
 
     def _trash(self, word: str) -> Iterator[Candidate]:
@@ -240,7 +238,9 @@ class Completer:
         for entry in next(trash_pages(session, SHOWN)):
             key = name_key(entry.name)
             if key.startswith(start):
-                yield Candidate(key[len(start) :], render.printable(entry.name), f"was {render.printable(entry.path)}")
+                yield Candidate(
+                    key[len(start) :], render.printable(entry.name), f"originally {render.printable(entry.path)}"
+                )
 
     def _tiers(self, word: str) -> Iterable[Candidate]:
         session = self._places().session
@@ -268,7 +268,7 @@ class Completer:
             head = SHARED
             start = word.removeprefix(SHARED)
         elif SHARED.startswith(word) and len(word) >= MIN_SHARED_LETTERS:
-            yield Candidate(SHARED[len(word) :], SHARED, "what others share with you", is_whole=False)
+            yield Candidate(SHARED[len(word) :], SHARED, "items shared with you", is_whole=False)
         if start == "..":
             yield Candidate("/", "../", is_whole=False)
         places = self._places()

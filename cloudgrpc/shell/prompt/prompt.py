@@ -114,7 +114,7 @@ class Prompt(cmd2.Cmd):
             found = self._completer.complete(line[:endidx])
         except Exception:
             # Ignore errors: a bug in the completion must not delete the line that the user is typing.
-            log.debug("completing failed unexpectedly", exc_info=True)
+            log.debug("tab completion failed unexpectedly", exc_info=True)
             found = []
         # Take the type from the session instead of importing it: prompt_toolkit is a dependency of cmd2, not of
         # CloudGrpc.
@@ -143,9 +143,9 @@ class Prompt(cmd2.Cmd):
 
 def _greeting(shell: Shell) -> Iterator[str]:
     yield f"CloudGrpc {__version__} at {shell.gateway.address}."
-    yield "Type help to list all commands, and exit to leave. Press Tab to complete a word."
+    yield "Type help to list all commands, or exit to quit. Press Tab to autocomplete."
     if not shell.where:
-        yield "To begin, type: login EMAIL   or: enroll EMAIL NAME"
+        yield "To get started, type: login EMAIL   or: enroll EMAIL NAME"
 
 
 def _function(command: Command, run: Callable[[cmd2.Statement], bool | None]) -> Callable[[cmd2.Statement], Any]:

@@ -92,7 +92,7 @@ class Downloading:
             tell(f"{found[0].path} is excluded")
             return
         if output_path.endswith(SEPARATORS) and not target.is_dir():
-            raise UsageWrong(reason=f"{output_path} is not a folder on this computer")
+            raise UsageWrong(reason=f"{output_path} isn't a folder on this computer")
         if output_path == STDOUT:
             self._write_out(found[0])
         elif self._options.range:
@@ -120,8 +120,8 @@ class Downloading:
                 return False
         except (Missing, InvalidField):
             return False
-        title = f"{word} exists on this computer and in your drive."
-        choice = choose(title, ["Download it, too", f"Save the download as {word}"])
+        title = f"{word} exists both on this computer and in your drive."
+        choice = choose(title, ["Download it too", f"Save the download as {word}"])
         if choice is None:
             raise KeyboardInterrupt
         return choice == 0
@@ -130,11 +130,11 @@ class Downloading:
         """Check that the command's options can be used with the found files and folders. Raises: UsageWrong."""
         for place in found:
             if place.is_shared_list:
-                raise UsageWrong(reason=f"{place.path} lists what others share; name something in it")
+                raise UsageWrong(reason=f"{place.path} is a list of items shared with you; specify an item inside it")
             if place.is_folder and not self._options.is_recursive:
-                raise UsageWrong(reason=f"{place.path} is a folder; add -r to download it with its contents")
+                raise UsageWrong(reason=f"{place.path} is a folder; add -r to download it and its contents")
         if (self._options.range or self._options.version) and (len(found) > 1 or found[0].is_folder):
-            raise UsageWrong(reason="--range and --version work with one file only")
+            raise UsageWrong(reason="--range and --version only work with a single file")
 
     def _download_one(self, place: RemotePlace, target: Path) -> None:
         """Download one file or symbolic link, unless this computer has its content already.
@@ -150,7 +150,10 @@ class Downloading:
         # A single link is refused if another person made it or it leads out of its folder, because it could point to
         # a private file that a later upload would send.
         if attributes.link_target and (is_foreign or not HAS_LINKS or not is_kept_link(attributes.link_target, 0)):
-            reason = f"{place.path} is a link to {attributes.link_target}; download that, or a folder with both"
+            reason = (
+                f"{place.path} is a symlink to {attributes.link_target}; download the target instead, or a folder that "
+                "contains both"
+            )
             raise UsageWrong(reason=reason)
         wanted = destination(target, file.filename)
         with metered("Comparing", file.file_size) as meter:
@@ -158,12 +161,12 @@ class Downloading:
         if is_here:
             if not self._is_keeping:
                 restore(wanted, attributes)
-            print(f"{render.printable(str(wanted))} already has this content, so nothing was downloaded.")
+            print(f"{render.printable(str(wanted))} already has the same content, so nothing was downloaded.")
             return
         path = Overwriting(self._options.existing).path_for(wanted, partial(is_equal, file=file))
         if path and attributes.link_target:
             place_link(path, attributes)
-            print(render.printable(f"Downloaded {path} (a link to {attributes.link_target})"))
+            print(render.printable(f"Downloaded {path} (symlink to {attributes.link_target})"))
         elif path:
             self._receive(place, path, file.file_size)
 

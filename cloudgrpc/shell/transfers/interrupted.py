@@ -39,7 +39,7 @@ def resumable(transfers: Transfers, command: str, how: str = SAME, *, goes_on: b
         kept = _kept_words(transfers)
         if not kept and not goes_on:
             raise
-        raise TransferStopped(kept=kept or "what was finished is kept", command=command) from None
+        raise TransferStopped(kept=kept or "completed files have been kept", command=command) from None
     except CloudError as error:
         going_on = going_on_words(transfers, how)
         if not going_on:
@@ -50,7 +50,7 @@ def resumable(transfers: Transfers, command: str, how: str = SAME, *, goes_on: b
 def going_on_words(transfers: Transfers, how: str = SAME) -> str:
     """Describe what is kept of interrupted transfers and how to resume them. Return "" if nothing is kept."""
     kept = _kept_words(transfers)
-    return f"{kept}, and {how} resumes the transfer" if kept else ""
+    return f"{kept}, and you can resume the transfer with {how}" if kept else ""
 
 
 def line_of(command: str, options: Sequence[str], words: Sequence[str]) -> str:
@@ -64,14 +64,14 @@ def _kept_words(transfers: Transfers) -> str:
     if uploads:
         return _upload_words(uploads)
     here = transfers.kept_parts()
-    return f"{format_size(here)} is kept on this computer" if here else ""
+    return f"{format_size(here)} has been saved on this computer" if here else ""
 
 
 def _upload_words(uploads: Sequence[UploadProgress]) -> str:
     until = render.local_time(uploads[0].ends_at)
     if any(kept.stored_bytes is None for kept in uploads):
-        return f"the uploaded part is kept until {until}"
+        return f"the partial upload will be kept until {until}"
     stored = format_size(sum(kept.stored_bytes or 0 for kept in uploads))
     if len(uploads) > 1:
-        return f"{stored} of {render.count(len(uploads), 'file')} is kept until {until}"
-    return f"{stored} of {uploads[0].path.name} ({format_size(uploads[0].size)}) is kept until {until}"
+        return f"{stored} uploaded from {render.count(len(uploads), 'file')} will be kept until {until}"
+    return f"{stored} of {uploads[0].path.name} ({format_size(uploads[0].size)}) will be kept until {until}"

@@ -22,7 +22,7 @@ def tell(text: str) -> None:
 
 
 def tell_grown(path: Path, size: int) -> None:
-    tell(f"{path} grew during the upload. It was sent as it was at the start ({format_size(size)}).")
+    tell(f"{path} grew during the upload. It was uploaded as it was when the upload started ({format_size(size)}).")
 
 
 def travel_words(size: int, kept_bytes: int, where: str, seconds: float) -> str:

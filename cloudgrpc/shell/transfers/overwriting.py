@@ -51,20 +51,20 @@ class Overwriting:
             case Existing.REPLACE:
                 return path
             case Existing.SKIP:
-                tell(f"{path} exists and was skipped")
+                tell(f"Skipped {path} because it already exists")
                 return None
             case Existing.KEEP_BOTH:
                 other = self._beside(path, is_equal)
-                tell(f"{path} is kept, and the file from the drive is named {other.name}")
+                tell(f"Keeping {path} and saving the download as {other.name}")
                 return other
 
     def _ask(self, path: Path) -> Existing:
         """Ask what to do with an existing file. An answer with "all" also applies to the rest. A script replaces."""
         if not can_ask():
-            tell(f"Replacing {path} (--skip-existing or --keep-both would keep it)")
+            tell(f"Replacing {path} (use --skip-existing or --keep-both to keep existing files)")
             return Existing.REPLACE
-        for_all = '; add "all" for the rest, too' if self._planned else ""
-        question = f"{path} exists. Replace it? (k keeps both{for_all}) [y/N/k] "
+        for_all = '; add "all" to apply to the rest' if self._planned else ""
+        question = f"{path} already exists. Replace it? (k to keep both{for_all}) [y/N/k] "
         while True:
             answer = ask(render.printable(question)).lower()
             if choice := ANSWERS.get(answer.removesuffix(" all")):

@@ -35,7 +35,7 @@ if TYPE_CHECKING:
 KINDS = {
     Kind.FILE: "a file",
     Kind.FOLDER: "a folder",
-    Kind.OTHER: "a link or a special file",
+    Kind.OTHER: "a symlink or special file",
     Kind.EXCLUDED: "excluded",
 }
 REUSED = {Action.MOVE: "moved", Action.COPY: "copied", Action.UPDATE: "updated"}
@@ -115,9 +115,11 @@ class Syncing:
         """Return the direction of the sync. Raises: UsageWrong unless exactly one of both paths is in the drive."""
         if _is_drive(source) == _is_drive(target):
             example = f"sync photos {DRIVE}/photos"
-            raise UsageWrong(reason=f"put {DRIVE} before the path in your drive, and only there, as in: {example}")
+            raise UsageWrong(
+                reason=f"exactly one path must be in your drive and start with {DRIVE}, for example: {example}"
+            )
         if not source or not target:
-            raise UsageWrong(reason="a path is empty; write . for the current folder")
+            raise UsageWrong(reason="paths can't be empty; use . for the current folder")
         is_up = _is_drive(target)
         path = _existing(source) if is_up else Path(target)
         excludes = self._excludes.within(path)
@@ -139,7 +141,8 @@ class Syncing:
             comparison.steps = [step for step in comparison.steps if step.action is not Action.UPDATE]
         if self._options.is_deleting and would_empty(way) and not (self._options.is_sure or self._options.is_dry):
             reason = (
-                f"{way.source.path} is empty, so --delete would delete all of {way.target.path}; add --yes to do that"
+                f"{way.source.path} is empty, so --delete would delete everything in {way.target.path}; add --yes to "
+                "confirm"
             )
             raise UsageWrong(reason=reason)
         return comparison
@@ -217,7 +220,7 @@ def _word(word: str) -> str:
 def _existing(word: str) -> Path:
     path = Path(word)
     if not path.exists():
-        raise LocalFile(path=path, reason="does not exist")
+        raise LocalFile(path=path, reason="doesn't exist")
     return path
 
 
@@ -233,11 +236,11 @@ def _line(way: Up | Down, step: Step) -> str:
         case Action.MAKE:
             return f"create    {path}"
         case Action.CLASH:
-            return f"clash     {path} is {KINDS[item.kind]} in the target but not in the source; it was left alone"
+            return f"conflict  {path} is {KINDS[item.kind]} in the target but not in the source; left unchanged"
         case Action.LEAVE:
-            return f"leave     {render.printable(left_out_words(way, step))}"
+            return f"skip      {render.printable(left_out_words(way, step))}"
         case Action.CLEAR:
-            return f"delete    {path}, which is replaced by something else"
+            return f"delete    {path} (to be replaced)"
     origin = f"{render.printable(way.target.display_path(step.origin))} to " if step.origin else ""
     return f"{step.action:<10}{origin}{path}"
 
@@ -259,8 +262,8 @@ def _step_facts(way: Up | Down, step: Step) -> dict[str, object]:
 
 
 def _rest_words(comparison: Comparison) -> str:
-    same = "1 file is unchanged" if comparison.same == 1 else f"{comparison.same:,} files are unchanged"
+    same = "1 file unchanged" if comparison.same == 1 else f"{comparison.same:,} files unchanged"
     parts = [same]
-    parts += [f"{comparison.clashes:,} left alone"] if comparison.clashes else []
+    parts += [f"{comparison.clashes:,} skipped due to conflicts"] if comparison.clashes else []
     parts += [f"{comparison.extra:,} only in the target"] if comparison.extra else []
     return ", ".join(parts)

@@ -29,7 +29,7 @@ class Unfinished:
             render.print_json([_facts(upload, folder) for upload, folder in uploads])
             return
         if not uploads:
-            print("You have no unfinished uploads.")
+            print("You don't have any unfinished uploads.")
             return
         rows = [
             (
@@ -49,7 +49,7 @@ class Unfinished:
         Raises: UsageWrong; one error for all failures.
         """
         if is_all == bool(upload_ids):
-            raise UsageWrong(reason="uploads drop needs --all or IDs from the list of uploads")
+            raise UsageWrong(reason="uploads drop requires either --all or IDs from the list of uploads")
         known = {upload.upload_id: upload for upload in unfinished_uploads(self._session, whole_drive=True)}
         # The user cannot resume an upload that another person sends, or one that runs as a single stream.
         own = [upload_id for upload_id, upload in known.items() if not (upload.sender_email or upload.is_single_stream)]
@@ -61,10 +61,13 @@ class Unfinished:
                 drop(self._session, upload_id)
                 print(f"Discarded the upload of {render.printable(known[upload_id].filename)}")
         if is_all and not known:
-            print("You have no unfinished uploads.")
+            print("You don't have any unfinished uploads.")
         elif is_all and len(known) > len(own):
-            print(f"{len(known) - len(own)} more are running or come from others. Drop those by their IDs.")
-        attempts.finish("dropped")
+            print(
+                f"Skipped uploads that are still in progress or from other people: {len(known) - len(own)}. To "
+                "discard them, specify their IDs."
+            )
+        attempts.finish("discarded")
 
 
 def _facts(upload: pb.UploadStatus, folder: str | None) -> dict[str, object]:

@@ -74,17 +74,19 @@ class UploadWords:
         if word == "/" or (Path(word).is_dir() and not self._is_recursive):
             # The local folder could not be uploaded, so the word must mean the target.
             return found
-        both = f"{word} exists on this computer and in your drive"
+        both = f"{word} exists both on this computer and in your drive"
         if can_ask():
             self.has_asked = True
             here = self._places.working.path
-            choice = choose(f"{both}.", [f"Upload it, too, to {here}", f"Upload the rest into {found.path}"])
+            choice = choose(
+                f"{both}.", [f"Upload it to {here} along with the rest", f"Upload the rest into {found.path}"]
+            )
             if choice is None:
                 raise KeyboardInterrupt
             return found if choice else None
         if word.startswith(("/", SHARED)):
             raise UsageWrong(
-                reason=f"{both}; write --to {shell_quoted(word)} to upload into it, or add --to . to upload it"
+                reason=f"{both}; use --to {shell_quoted(word)} to upload into it, or add --to . to upload it"
             )
         # Scripts rely on `upload -r a b` sending both folders each time.
         return None

@@ -80,7 +80,7 @@ class Uploading:
         Raises: one error for all failures, which has the type of the first.
         """
         if not all(words):
-            raise UsageWrong(reason="a path is empty; write . for the current folder")
+            raise UsageWrong(reason="paths can't be empty; use . for the current folder")
         is_expanding = self._options.is_typed or not console.EXPANDS_WILDCARDS
         reader = UploadWords(self._places, is_recursive=self._options.is_recursive, is_expanding=is_expanding)
         paths, target = reader.split(words, to)
@@ -88,9 +88,9 @@ class Uploading:
         local = [Path(path) for path in paths]
         is_single = len(local) == 1 and (STDIN in paths or not local[0].is_dir())
         if self._options.expected_version is not None and not is_single:
-            raise UsageWrong(reason="--if-version works with one file only")
+            raise UsageWrong(reason="--if-version only works with a single file")
         if not target.is_folder and not is_single:
-            raise UsageWrong(reason=f"{target.path} is a file; only a single file can replace it")
+            raise UsageWrong(reason=f"{target.path} is a file, so it can only be replaced by a single file")
         # If the user had to say what the last word means, the command that resumes states the answer with --to.
         command = self._command(paths, target.path) if reader.has_asked else self._command(words, to)
         if not is_single or self._excludes.matches(Path(local[0].name), Path(), is_folder=False):
@@ -107,11 +107,13 @@ class Uploading:
         """
         if STDIN not in paths:
             if self._options.name is not None:
-                raise UsageWrong(reason="--name works only with -, which reads standard input")
+                raise UsageWrong(reason="--name only works with - (standard input)")
         elif len(paths) > 1:
-            raise UsageWrong(reason="- reads standard input and cannot be combined with other paths")
+            raise UsageWrong(reason="- (standard input) can't be combined with other paths")
         elif self._options.is_typed or sys.stdin is None or sys.stdin.isatty():
-            raise UsageWrong(reason="- needs a pipe, as in: tar c photos | cloudgrpc shell upload - --name photos.tar")
+            raise UsageWrong(
+                reason="- requires piped input, for example: tar c photos | cloudgrpc shell upload - --name photos.tar"
+            )
 
     @contextmanager
     def _opened(self, word: str, target: RemotePlace) -> Iterator[Source]:
@@ -136,7 +138,10 @@ class Uploading:
         shown = render.printable(target.path if target.file else f"{target.path.rstrip('/')}/{name}")
         if there := self._equal_file(source, target):
             update_in_drive(self._session, there, source.attributes)
-            print(f"{shown} already has this content, so nothing was sent; version {there.version}, ID {there.file_id}")
+            print(
+                f"{shown} already has the same content, so nothing was uploaded; version {there.version}, ID "
+                f"{there.file_id}"
+            )
             return
         started = time.monotonic()
         with metered(name, source.size) as meter:
@@ -158,7 +163,7 @@ class Uploading:
         `is_any`: there was an upload to resume.
         """
         if self._options.is_resuming and not is_any:
-            print("There was no upload to resume, so the whole file was sent.", file=sys.stderr)
+            print("There was no upload to resume, so the whole file was uploaded.", file=sys.stderr)
 
     def _equal_file(self, source: Source, target: RemotePlace) -> pb.FileEntry | None:
         """Return the file that the upload would replace, if it has the same content.
@@ -213,7 +218,10 @@ class Uploading:
             # The names differ if the user named the folder as . or ..
             if folder.path.name != folder.name:
                 contents = line_of("sync", [], [str(folder.path), f"drive:{target.path}"])
-                tell(f"The folder {folder.path} becomes {folder.drive_path}. To send only its contents: {contents}")
+                tell(
+                    f"The folder {folder.path} will be uploaded as {folder.drive_path}. To upload only its contents, "
+                    f"run: {contents}"
+                )
         is_resuming = self._options.is_resuming
         unfinished = self._transfers.unfinished() if is_resuming else {}
         started = time.monotonic()

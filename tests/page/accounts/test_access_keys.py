@@ -17,12 +17,12 @@ def test_a_person_creates_a_key_sees_its_use_and_ends_it(visit, user):
     tab = visit(user, "/account", "phone", "fr")
     tab.unfold("Access keys")
     tab.press("New key")
-    tab.field("What is it for?").fill("<b>frame")
-    tab.field("Only this folder").fill("Été")
-    tab.field("The key can").select_option("read")
-    tab.field("Ends").select_option("date")
-    tab.press("Create the key")
-    program = replace(user, token=tab.page.get_by_label(tab.say("Key"), exact=True).input_value())
+    tab.field("What's this key for?").fill("<b>frame")
+    tab.field("Limit to folder").fill("Été")
+    tab.field("Access").select_option("read")
+    tab.field("Expires").select_option("date")
+    tab.press("Create key")
+    program = replace(user, token=tab.page.get_by_label(tab.say("Access key"), exact=True).input_value())
     assert program.names() == ["a.jpg"]
     with refused("PERMISSION_DENIED"):
         program.mkdir("new")
@@ -35,10 +35,10 @@ def test_a_person_creates_a_key_sees_its_use_and_ends_it(visit, user):
     tab.page.reload()
     tab.unfold("Access keys")
     listed = tab.page.locator(".access-keys")
-    for text in ("<b>frame", "/Été", "127.0.0.1", tab.say("ends on {day}", day="")):
+    for text in ("<b>frame", "/Été", "127.0.0.1", tab.say("expires on {day}", day="")):
         expect(listed).to_contain_text(text)
     listed.get_by_role("button").click()
-    tab.press("End the key")
+    tab.press("Revoke key")
     expect(listed).to_have_count(0)
     with refused("UNAUTHENTICATED"):
         program.ls()

@@ -26,26 +26,26 @@ def test_a_person_moves_exports_closes_and_reopens_the_account(visit, user):
     taken, new = someone(user.cluster).email, f"new-{user.email}"
     tab = visit(user, "/account")
     tab.press("Change")
-    tab.field("New e-mail address").fill(taken)
+    tab.field("New email address").fill(taken)
     tab.enter_code(taken, lambda: (tab.enter_code(user.email, lambda: tab.press("Continue")), tab.sees("Code 2 of 2")))
-    tab.sees("exists already")
-    tab.field("New e-mail address").fill(new)
+    tab.sees("already exists")
+    tab.field("New email address").fill(new)
     tab.enter_code(new, lambda: tab.press("Continue"))
     tab.unfold("History")
-    tab.sees(f"Address changed from {user.email} to {new}")
-    tab.unfold("Export or close the account")
+    tab.sees(f"Email address changed from {user.email} to {new}")
+    tab.unfold("Export or close account")
     with zipfile.ZipFile(tab.download(lambda: tab.press("Download all files"))[1]) as archive:
         assert [archive.read(name) for name in archive.namelist() if name.endswith("a.txt")] == [b"mine"]
 
-    tab.enter_code(new, lambda: tab.press("Close the account"))
-    tab.sees("Its files will be deleted")
+    tab.enter_code(new, lambda: tab.press("Close account"))
+    tab.sees("Your files will be deleted on")
     name, path = tab.download(lambda: tab.press("Export account data"))
     (listed,) = json.loads(path.read_bytes())["links"]
     assert (name, listed["id"], listed["has_password"]) == ("account.json", link.link_id, True)
     assert link.url.rpartition("/")[2].encode() not in path.read_bytes()
     tab.page.locator(".note button").click()
     tab.unfold("History")
-    tab.sees("Account opened again")
+    tab.sees("Account reopened")
 
 
 def test_a_newcomer_learns_that_only_accounts_get_a_mail_now(visit, make_cluster, tmp_path):
@@ -59,7 +59,8 @@ def test_a_newcomer_learns_that_only_accounts_get_a_mail_now(visit, make_cluster
         tab.page.locator("input[type=email]").fill("new@example.org")
         tab.keys("Enter")
         tab.sees(
-            "Code sent to {mail} if it has an account. New accounts get none for some hours.", mail="new@example.org"
+            "If {mail} has an account, we've sent it a code. Codes for new accounts are paused for a few hours.",
+            mail="new@example.org",
         )
         assert len(server.received) == FIRST_MAILS
 
@@ -124,13 +125,13 @@ def test_the_sign_in_page_is_the_operators_and_admits_after_an_invitation(visit,
         admin(cluster, "site", "set", "--name", "Ndi & Fils", "--logo", logo, "--terms-url", terms, "--yes")
         admin(cluster, "site", "set", "--join", "invitation", "--text", "<i>Members</i> only.\nAsk us.", "--yes")
         tab = visit(cluster, "/", "phone")
-        tab.page.get_by_text("Prices of more storage").tap()
+        tab.page.get_by_text("Prices for extra storage").tap()
         for words in ("Ndi & Fils", "<i>Members</i> only.", "need an invitation", "2,500"):
             tab.sees(words)
         expect(tab.page.get_by_role("link", name="Terms")).to_have_attribute("href", terms)
-        tab.field("E-mail address").fill("guest@example.org")
+        tab.field("Email address").fill("guest@example.org")
         tab.enter_code("guest@example.org", lambda: tab.press("Send me a code"))
-        tab.sees("is not admitted here")
+        tab.sees("doesn't have access to this site")
         admin(cluster, "invite", "add", "guest@example.org", "--yes")
         tab.press("Change")
         tab.enrol("guest@example.org")

@@ -28,20 +28,22 @@ def test_a_notice_is_counted_until_it_is_read_and_the_page_reports_its_language(
     expect(tab.page.locator(".notices li")).to_contain_text("<b>Maths {name}")
     expect(tab.page.locator(".bell")).to_have_text("")
     tab.is_accessible()
-    tab.field("Mail me about shares").click()
+    tab.field("Email me about shared files").click()
     calm.wait(lambda: not known().wants_share_mails)
 
     stranger = visit(calm, f"/unsubscribe#{known().mail_token}", *how)
-    stranger.press("Stop these mails")
-    stranger.sees("You get no more mails about shares.")
-    stranger.press("Mail me about shares")
+    stranger.press("Unsubscribe")
+    stranger.sees("You've unsubscribed from sharing emails.")
+    stranger.press("Email me about shared files")
     calm.wait(lambda: known().wants_share_mails)
 
     # A mail program that cannot unsubscribe by itself opens the address in the mail's header.
     stranger.page.goto(f"/unsubscribe?token={known().announcement_mail_token}")
-    stranger.press("Stop these mails")
-    stranger.sees("You get only essential announcements by mail, such as new terms. The others appear under the bell.")
+    stranger.press("Unsubscribe")
+    stranger.sees(
+        "We'll only email you essential announcements, such as new terms. You'll find the rest in your notifications."
+    )
     assert (known().wants_announcement_mails, known().wants_share_mails) == (False, True)
     tab.page.reload()
-    tab.field("Mail me announcements").click()
+    tab.field("Email me announcements").click()
     calm.wait(lambda: known().wants_announcement_mails)

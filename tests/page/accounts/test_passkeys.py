@@ -16,9 +16,9 @@ from support.settings import CALM
 
 pytestmark = pytest.mark.slow
 
-ADD = "Turn on for this device"
-BY_PASSKEY = "Use fingerprint or screen lock"
-PASSKEYS = "Fingerprint or screen lock"
+ADD = "Add a passkey on this device"
+BY_PASSKEY = "Use a passkey"
+PASSKEYS = "Passkeys"
 LOCK = {"protocol": "ctap2", "isUserVerified": True, "hasResidentKey": True, "hasUserVerification": True}
 
 
@@ -51,7 +51,7 @@ def give_lock(tab, transport):
 
 
 def sign_in_by_code(tab, her):
-    tab.field("E-mail address").fill(her.email)
+    tab.field("Email address").fill(her.email)
     tab.enter_code(her.email, lambda: tab.press("Send me a code"))
     tab.sees(ADD)
 
@@ -59,7 +59,7 @@ def sign_in_by_code(tab, her):
 def add(tab):
     tab.press(ADD)
     expect(tab.page.get_by_role("button", name=tab.say(ADD))).to_have_count(0)
-    tab.sees("Your fingerprint or screen lock now signs you in.")
+    tab.sees("You can now sign in with your fingerprint or screen lock.")
 
 
 def forget_session(tab):
@@ -138,7 +138,7 @@ def test_a_phone_that_was_signed_out_from_elsewhere_falls_back_to_a_code(drive, 
     drive.auth.EndSession(pb.EndSessionRequest(session_token=her.token, others=True), timeout=CALL_S)
     phone.page.evaluate("document.dispatchEvent(new Event('visibilitychange'))")
     phone.press(BY_PASSKEY)
-    phone.sees("A mailed code always works.")
+    phone.sees("You can always sign in with a code sent by email.")
     phone.enter_code(her.email, lambda: phone.press("Send me a code"))
     add(phone)
 
@@ -163,12 +163,12 @@ def test_under_a_new_name_of_the_drive_she_signs_in_by_a_code_and_adds_a_new_pas
     try:
         phone.page.goto(renamed)
         phone.press(BY_PASSKEY)
-        phone.sees("This was cancelled, or is not set up on this device.")
+        phone.sees("The request was cancelled, or passkeys aren't set up on this device.")
         sign_in_by_code(phone, her)
         add(phone)
         phone.page.goto(f"{renamed}/account")
         phone.unfold(PASSKEYS)
-        phone.sees("Works only at {host}", host="localhost")
+        phone.sees("Only works on {host}", host="localhost")
     finally:
         drive.kill_gateway()
         drive.start_gateway()

@@ -54,9 +54,9 @@ def newest(server):
 
 
 def ask(tab, server, email):
-    tab.field("E-mail address").fill(email)
+    tab.field("Email address").fill(email)
     tab.press("Send me a code")
-    tab.sees("Enter the code")
+    tab.sees("Enter your code")
     return newest(server)
 
 
@@ -68,7 +68,7 @@ def type_code(tab, code):
 def signed_in(visit, drive, server, email, path):
     tab = visit(drive, path, "phone")
     type_code(tab, ask(tab, server, email).code)
-    tab.page.get_by_role("navigation", name="Places").wait_for()
+    tab.page.get_by_role("navigation", name="Main menu").wait_for()
     return tab
 
 
@@ -76,9 +76,9 @@ def test_a_discarded_tab_keeps_each_step_and_the_page_that_she_wanted(visit, dri
     tab = visit(drive, "/trash?a=1#secret", "phone", "fr")
     first = ask(tab, server, email)
     tab.page.reload()
-    tab.sees("We sent six digits to {mail}.", mail=email)
+    tab.sees("We sent a 6-digit code to {mail}.", mail=email)
     tab.press("Change")
-    expect(tab.field("E-mail address")).to_have_value(email)
+    expect(tab.field("Email address")).to_have_value(email)
     ask(tab, server, email)
     tab.page.close()
     tab.page = tab.context.new_page()
@@ -88,7 +88,7 @@ def test_a_discarded_tab_keeps_each_step_and_the_page_that_she_wanted(visit, dri
     tab.page.reload()
     tab.field("Your name").fill("Aïcha")
     tab.press(ENTER)
-    tab.sees("Nothing is in the trash.")
+    tab.sees("Your trash is empty")
     assert tab.page.url == f"{tab.address}/trash?a=1#secret"
     assert email not in tab.page.evaluate("JSON.stringify(localStorage)")
 
@@ -97,17 +97,17 @@ def test_a_link_survives_a_scanner_and_signs_in_once_in_another_browser(visit, d
     link = ask(visit(drive, "/trash#secret"), server, email).link
     scanner = visit(drive, link)
     scanner.press(ENTER)
-    scanner.field("Your e-mail address").fill("scanner@example.org")
+    scanner.field("Your email address").fill("scanner@example.org")
     scanner.press(ENTER)
-    scanner.sees("This link was not sent to scanner@example.org")
+    scanner.sees("wasn't sent to scanner@example.org")
 
     other, sent = visit(drive, "about:blank", "phone", "fr"), []
     other.page.on("request", lambda request: sent.append(f"{request.url} {request.headers}"))
     other.page.goto(link)
-    other.field("Your e-mail address").fill("typo@example.org")
+    other.field("Your email address").fill("typo@example.org")
     other.press(ENTER)
     expect(other.page.locator("#mail-error")).to_contain_text("pas été envoyé à typo@example.org")
-    other.field("Your e-mail address").fill(email.upper())
+    other.field("Your email address").fill(email.upper())
     other.is_accessible()
     other.press(ENTER)
     other.field("Your name").fill("Aïcha")
@@ -116,9 +116,9 @@ def test_a_link_survives_a_scanner_and_signs_in_once_in_another_browser(visit, d
     assert other.page.url == f"{other.address}/", "the path stays in the browser that asked"
     assert not [request for request in sent if link.rpartition(".")[2] in request]
 
-    scanner.field("Your e-mail address").fill(email)
+    scanner.field("Your email address").fill(email)
     scanner.press(ENTER)
-    scanner.sees(f"This link was not sent to {email}, or it was used")
+    scanner.sees(f"has already been used or wasn't sent to {email}")
 
 
 def test_in_the_same_browser_a_link_takes_one_tap_and_the_first_tab_follows(visit, drive, server, enrolled, email):
@@ -129,16 +129,16 @@ def test_in_the_same_browser_a_link_takes_one_tap_and_the_first_tab_follows(visi
     tab.page.goto(link)
     tab.press(ENTER)
     for tab.page in (tab.page, first):  # noqa: B020
-        tab.sees("Nothing is in the trash.")
+        tab.sees("Your trash is empty")
 
 
 def test_a_link_with_a_path_written_into_it_opens_the_files(visit, drive, server, enrolled, email):
     enrolled(email)
     drive.auth.SendOTP(pb.SendOTPRequest(email=email, link_path="/trash"), timeout=CALL_S)
     tab = visit(drive, newest(server).link.replace("#.", "#L3RyYXNo."))  # "/trash", as earlier releases wrote it
-    tab.field("Your e-mail address").fill(email)
+    tab.field("Your email address").fill(email)
     tab.press(ENTER)
-    tab.page.get_by_role("navigation", name="Places").wait_for()
+    tab.page.get_by_role("navigation", name="Main menu").wait_for()
     assert tab.page.url == f"{tab.address}/"
 
 
@@ -148,11 +148,11 @@ def test_a_strangers_link_signs_her_into_no_account_of_his(visit, drive, server,
     link = ask(visit(drive), server, f"stranger-{email}").link
     tab = signed_in(visit, drive, server, email, "/")
     tab.page.goto(link)
-    tab.sees("You are signed in as {mail}.", mail=email)
-    expect(tab.field("Your e-mail address")).to_have_value("")
-    tab.field("Your e-mail address").fill(email)
+    tab.sees("You're signed in as {mail}.", mail=email)
+    expect(tab.field("Your email address")).to_have_value("")
+    tab.field("Your email address").fill(email)
     tab.press(ENTER)
-    tab.sees(f"This link was not sent to {email}")
+    tab.sees(f"wasn't sent to {email}")
     tab.page.goto("/account")
     expect(tab.page.locator(".address")).to_have_text(email)
 
@@ -163,9 +163,9 @@ def test_the_step_after_the_end_of_a_session_outlasts_a_reload(visit, drive, ser
     tab.sees("This device")
     drive.auth.EndSession(pb.EndSessionRequest(session_token=elsewhere, others=True), timeout=CALL_S)
     tab.page.evaluate("document.dispatchEvent(new Event('visibilitychange'))")
-    tab.sees("No mail? Look in the spam folder.")
+    tab.sees("Didn't get the email? Check your spam folder.")
     tab.page.reload()
-    tab.sees("We sent six digits to {mail}.", mail=email)
+    tab.sees("We sent a 6-digit code to {mail}.", mail=email)
     type_code(tab, newest(server).code)
     tab.sees("This device")
 
@@ -175,19 +175,19 @@ def test_changing_the_address_and_closing_the_account_outlast_reloads(visit, dri
     tab = signed_in(visit, drive, server, email, "/account")
     before = len(server.received)
     tab.press("Change")
-    tab.field("New e-mail address").fill(f"new-{email}")
+    tab.field("New email address").fill(f"new-{email}")
     tab.press("Continue")
     for step in ("Code 1 of 2", "Code 2 of 2"):
         tab.sees(step)
         tab.page.reload()
         tab.sees(step)
         type_code(tab, newest(server).code)
-    tab.sees(f"Your address is now new-{email}")
-    tab.unfold("Export or close the account")
-    tab.press("Close the account")
-    tab.sees("No mail? Look in the spam folder.")
+    tab.sees(f"Your email address was changed to new-{email}")
+    tab.unfold("Export or close account")
+    tab.press("Close account")
+    tab.sees("Didn't get the email? Check your spam folder.")
     tab.page.reload()
     type_code(tab, newest(server).code)
-    tab.sees("Its files will be deleted")
+    tab.sees("Your files will be deleted on")
     codes = [mail for mail in server.received[before:] if "code" in mail.message["Subject"]]
     assert ["/signin" in mail.part("plain") for mail in codes] == [False] * 3

@@ -20,7 +20,7 @@ def drive(make_cluster):
 def test_a_newcomer_reads_the_terms_and_gets_no_account_without_accepting(drive, visit):
     admin(drive, "site", "set", "--server-countries", "Cameroun", "--yes")
     her, email = visit(drive, "/", "phone", "fr"), "aicha@example.org"
-    her.field("E-mail address").fill(email)
+    her.field("Email address").fill(email)
     her.enter_code(email, lambda: her.press("Send me a code"))
     her.field("Your name").fill("Aïcha")
     her.press("Open my files")

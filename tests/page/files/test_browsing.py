@@ -126,7 +126,7 @@ def test_files_can_be_browsed_and_previewed_by_keyboard_alone(visit, user):
     tab.lists("a.txt", "d.txt")
     expect(tab.row("d.txt")).to_be_focused()
     tab.keys("F2", "x", "Escape", "F2", "a", "Enter")
-    tab.sees("“a.txt” exists here already.")
+    tab.sees("“a.txt” already exists here.")
     tab.keys("z", "Enter")
     expect(tab.row("az.txt")).to_be_focused()
     tab.keys("Shift+F10", "m", "Enter")
@@ -156,7 +156,7 @@ def test_a_finger_selects_by_a_long_press_then_moves_and_copies(visit, user):
     tab.press("Move")
     tab.press("z")
     tab.press("Move here")
-    tab.sees("1 of 2 names exists here")
+    tab.sees("1 of 2 names is already used here")
     tab.press("Move")
     tab.lists("z", "c.txt")
     assert user.names(folder) == ["a (2).txt", "a.txt", "b.txt"]
@@ -166,7 +166,7 @@ def test_a_finger_selects_by_a_long_press_then_moves_and_copies(visit, user):
     tab.press("Add")
     tab.press("New folder", "menuitem")
     tab.page.keyboard.type("y/\n")
-    tab.sees("A name cannot contain “/”.")
+    tab.sees("Names can't contain “/”.")
     tab.keys("Backspace", "Enter")
     tab.lists("y", "z", "c (2).txt", "c.txt")
 
@@ -189,9 +189,9 @@ def test_what_others_share_is_found_and_offers_only_what_is_allowed(visit, user)
     owner.share(folder, user.email)
     user.answer(owner.email)
     tab = visit(user, "/search?q=dues")
-    tab.menu("dues.txt", "Open its folder")
+    tab.menu("dues.txt", "Show in folder")
     expect(tab.page.locator(".crumbs li")).to_have_text(["Shared", "Club", "2026"])
-    tab.press("More for dues.txt")
+    tab.press("More options for dues.txt")
     expect(tab.page.get_by_role("menuitem")).to_have_text(
         ["Download", "Add to favourites", "Copy", "Details and versions", "Select all"]
     )
@@ -234,7 +234,7 @@ def test_of_ten_thousand_files_only_those_in_view_are_drawn(visit, make_cluster)
     tab.keys("End")
     expect(tab.row("file009990.jpg")).to_be_in_viewport()
     assert tab.page.locator("[data-id]").count() < 100
-    tab.press("As pictures")
+    tab.press("Grid view")
     tab.page.evaluate("scrollTo(0, document.body.scrollHeight)")
     expect(tab.row("file009990.jpg")).to_be_in_viewport()
     assert tab.page.locator("[data-id]").count() < 100
@@ -248,10 +248,10 @@ def test_every_place_is_accessible(visit, user, screen, language, scheme):
     user.delete(*store(user, "b" * 200))
     tab = visit(user, "/storage", screen, language, color_scheme=scheme)
     places = {
-        "/storage": "Older versions",
+        "/storage": "Previous versions",
         "/account": "This device",
         "/shared?by=me": "Stop sharing",
-        "/trash": "Empty the trash",
+        "/trash": "Empty trash",
     }
     for path, sentence in places.items():
         tab.page.goto(path)
@@ -262,7 +262,7 @@ def test_every_place_is_accessible(visit, user, screen, language, scheme):
     tab.press("Files", "link")
     tab.press("Select {name}", "checkbox", name="old.txt")
     tab.is_accessible()
-    tab.press("As pictures")
+    tab.press("Grid view")
     tab.press("More")
     tab.is_accessible()
     tab.press("Copy", "menuitem")
@@ -303,7 +303,7 @@ def test_the_trash_loads_after_a_lost_line_and_counts_days_by_the_servers_clock(
     tab.sees("Welcome")
     tab.context.set_offline(True)
     tab.press("Trash", "link")
-    tab.sees("This did not load")
+    tab.sees("Couldn't load this content")
     tab.context.set_offline(False)
     tab.sees("30 days left")
     expect(tab.page.get_by_role("heading", name="Trash")).to_be_focused()
@@ -328,7 +328,7 @@ def test_tiles_on_a_phone_have_a_menu_and_show_what_tells_their_names_apart(visi
     for name in ("IMG_20260314_101502.txt", "WhatsApp Image 2026-03-14 at 10.15.07.txt"):
         user.upload(name, b"x")
     tab = visit(user, "/", "phone")
-    tab.press("As pictures")
+    tab.press("Grid view")
     ends = tab.page.locator(".tile .ext")
     expect(tab.page.get_by_role("link", name="WhatsApp Image 2026-03-14 at 10.15.07.txt", exact=True)).to_be_visible()
     for number, tail in enumerate(["101502.txt", "10.15.07.txt"]):
@@ -339,7 +339,7 @@ def test_tiles_on_a_phone_have_a_menu_and_show_what_tells_their_names_apart(visi
     expect(ends).to_have_count(1)
 
 
-@pytest.mark.parametrize(("screen", "advice"), [("phone", "from this phone"), ("desktop", "Drop files here")])
+@pytest.mark.parametrize(("screen", "advice"), [("phone", "from this phone"), ("desktop", "Drop or paste files here")])
 def test_an_empty_folder_advises_what_the_device_can_do_and_the_trash_has_its_name(visit, user, screen, advice):
     user.mkdir("new")  # an empty drive has a welcome instead
     tab = visit(user, "/", screen)
@@ -358,7 +358,7 @@ def test_a_new_name_without_the_ending_is_asked_about(visit, user):
         tab.keys("Enter")
 
     rename("a.pdf", "b")
-    tab.sees("Keep the ending “.pdf”?")
+    tab.sees("Keep the “.pdf” file extension?")
     tab.keys("Escape")
     rename("a.pdf", "c")
     tab.press("Keep .pdf")
@@ -385,5 +385,5 @@ def test_a_tile_shows_that_its_folder_is_shared(visit, calm):
     owner.mkdir("Private")
     owner.share(owner.mkdir("Family"), someone(calm).email)
     tab = visit(owner)
-    tab.press("As pictures")
+    tab.press("Grid view")
     expect(tab.page.locator(".tile", has_text="shared").locator(".file")).to_have_text(["Family"])

@@ -17,7 +17,7 @@ KEPT_TEXTS = """() => new Promise((done) => indexedDB.open("cloudgrpc-drafts").o
 
 def write(tab, text):
     tab.field("Text").fill(text)
-    tab.sees("Not saved yet. This device keeps your text.")
+    tab.sees("Not saved yet. A draft is stored on this device.")
 
 
 def save(tab, version):
@@ -36,7 +36,7 @@ def test_a_new_text_is_written_and_saved_in_versions_and_never_replaces_a_file(v
     tab.press("Add")
     tab.press("New text file", "menuitem")
     tab.press("Create")
-    tab.sees("“{name}” exists here already.", name="Notes.txt")
+    tab.sees("“{name}” already exists here.", name="Notes.txt")
     tab.field("Name").fill("Cours.md")
     tab.press("Create")
     write(tab, "# Leçon\n")
@@ -61,7 +61,7 @@ def test_a_text_keeps_its_encoding_and_line_endings_until_a_letter_needs_utf_8(v
     assert user.download(file_id) == "Dépôt;5 €\r\nŒufs;2 €\r\n".encode("cp1252")
     write(tab, "Ŋgɔ\n")
     tab.press("Save")
-    tab.sees("windows-1252, has no “Ŋ”")
+    tab.sees("(windows-1252) doesn't support “Ŋ”")
     tab.press("Save as UTF-8")
     tab.sees("Saved as version 3")
     assert user.download(file_id) == "Ŋgɔ\r\n".encode("utf-8-sig")
@@ -75,7 +75,7 @@ def test_a_change_by_somebody_else_is_never_replaced_unasked(visit, user):
     write(tab, "mine")
     user.upload("a.txt", b"theirs", folder=folder)
     tab.press("Save")
-    tab.sees(f"{user.email} has saved version 2")
+    tab.sees(f"{user.email} saved version 2")
     assert user.download(file_id) == b"theirs"
     tab.press("Replace")
     tab.sees("Saved as version 3")
@@ -100,8 +100,8 @@ def test_a_text_follows_its_renamed_file_and_outlasts_its_deletion(visit, user):
     write(tab, "third")
     user.delete(file_id)
     tab.press("Save")
-    tab.press("Save as a new file")
-    tab.sees("Your text is saved as “a (2).txt”.")
+    tab.press("Save as new file")
+    tab.sees("Your text was saved as “a (2).txt”.")
     assert contents(user) == {"a.txt": b"another", "a (2).txt": b"third"}
 
 
@@ -119,7 +119,7 @@ def test_unsaved_text_outlasts_leaving_a_reload_and_a_lost_answer(visit, user):
 
     tab.context.route("**/files?*", lose_the_answer, times=1)
     tab.press("Save")
-    tab.sees("Your text was not saved.")
+    tab.sees("Your changes weren't saved.")
     write(tab, "third")
     assert tab.page.evaluate(KEPT_TEXTS) == ["third"]
     tab.page.reload()
@@ -142,10 +142,10 @@ def test_no_editor_opens_for_a_reader_or_a_text_that_it_would_damage(visit, user
     tab.sees("words")
     expect(tab.page.get_by_role("button", name="Edit", exact=True)).to_have_count(0)
     refused = {
-        shared: "You can read this file, but not change it.",
-        user.upload("long.txt", b"a\n" * 140_000).file_id: "Only texts of up to",
-        user.upload("faulty.txt", b"\xef\xbb\xbfcaf\xe9").file_id: "Saving here would damage this file",
-        user.upload("program", bytes(range(256))).file_id: "This file is no text",
+        shared: "You can view this file, but you can't edit it.",
+        user.upload("long.txt", b"a\n" * 140_000).file_id: "only edit text files up to",
+        user.upload("faulty.txt", b"\xef\xbb\xbfcaf\xe9").file_id: "Saving this file here would damage it",
+        user.upload("program", bytes(range(256))).file_id: "This isn't a text file",
     }
     for file_id, words in refused.items():
         tab.page.goto(f"/edit/{file_id}")
@@ -159,12 +159,12 @@ def test_signing_out_asks_before_it_deletes_an_unsaved_text(visit, user):
     assert tab.page.evaluate(KEPT_TEXTS) == ["second"]
     tab.page.goto("/account")
     tab.page.get_by_role("button", name="Sign out: ").first.click()
-    tab.sees("Signing out deletes your unsaved changes to: a.txt")
+    tab.sees("you'll lose your unsaved changes to: a.txt")
     tab.press("Cancel")
     assert tab.page.evaluate(KEPT_TEXTS) == ["second"]
     tab.page.get_by_role("button", name="Sign out: ").first.click()
     tab.page.get_by_role("dialog").get_by_role("button", name="Sign out").click()
-    tab.field("E-mail address").wait_for()
+    tab.field("Email address").wait_for()
     assert tab.page.evaluate(KEPT_TEXTS) == []
 
 
@@ -175,5 +175,5 @@ def test_signing_out_after_an_ended_session_asks_too(visit, user):
     tab.press("Save")
     tab.sees("Sign in again to continue")
     tab.page.get_by_role("dialog").get_by_role("button", name="Sign out").click()
-    tab.sees("Signing out deletes your unsaved changes to: a.txt")
+    tab.sees("you'll lose your unsaved changes to: a.txt")
     assert tab.page.evaluate(KEPT_TEXTS) == ["second"]

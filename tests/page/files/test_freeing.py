@@ -32,7 +32,7 @@ def test_a_person_rewinds_a_folder_after_seeing_what_changes_and_undoes_it(visit
     for name in "cd":
         user.upload(name, b"c", folder=folder)
     tab = visit(user, "/", *look)
-    tab.press("More for this folder")
+    tab.press("Folder options")
     tab.press("Rewind…", "menuitem")
     dialog = tab.page.get_by_role("dialog")
     expect(tab.field("Undo all changes since")).to_have_value("")
@@ -43,8 +43,8 @@ def test_a_person_rewinds_a_folder_after_seeing_what_changes_and_undoes_it(visit
     tab.field("Undo all changes since").fill(yesterday())
     expect(dialog.locator(".trashed summary")).to_contain_text("3 fi")
     tab.is_accessible()
-    tab.press("Move {n} files to the trash", n=3)
-    tab.sees("Rewound.")
+    tab.press("Move {n} files to trash", n=3)
+    tab.sees("Rewind complete.")
     assert user.names() == []
     tab.press("Undo")
     expect(tab.page.get_by_role("row").filter(has_text="b.txt")).to_be_visible()
@@ -52,7 +52,7 @@ def test_a_person_rewinds_a_folder_after_seeing_what_changes_and_undoes_it(visit
 
 
 def choose_yesterday(tab):
-    tab.press("More for this folder")
+    tab.press("Folder options")
     tab.press("Rewind…", "menuitem")
     tab.field("Undo all changes since").fill(yesterday())
 
@@ -66,13 +66,13 @@ def sees_only_the_failure(tab):
     tab.sees("The rewind may be incomplete")
     dialog = tab.page.get_by_role("dialog")
     expect(dialog).to_have_count(1)
-    expect(dialog.locator("p").first).to_have_text(tab.say("The server did not answer."))
+    expect(dialog.locator("p").first).to_have_text(tab.say("The server didn't respond."))
     expect(dialog.get_by_role("button")).to_have_text([tab.say("Close")])
 
 
 @LOOKS
 def test_after_a_lost_answer_a_rewind_needs_a_new_preview_and_a_new_consent(visit, user, look):
-    consent = "Move new photos and videos to the trash, too"
+    consent = "Also move new photos and videos to the trash"
     device = Dav(user)
     for name in "ab":
         device("PUT", f"/{name}.jpg", 201, "photo")
@@ -80,7 +80,7 @@ def test_after_a_lost_answer_a_rewind_needs_a_new_preview_and_a_new_consent(visi
     choose_yesterday(tab)
     tab.field(consent).check()
     tab.page.route(REWIND_CALL, lose_the_answer)
-    tab.press("Move {n} files to the trash", n=2)
+    tab.press("Move {n} files to trash", n=2)
     sees_only_the_failure(tab)
     tab.is_accessible()
 
@@ -97,8 +97,8 @@ def test_an_undo_whose_answer_is_lost_does_not_promise_unchanged_files(visit, us
         user.upload(name, b"added")
     tab = visit(user, "/")
     choose_yesterday(tab)
-    tab.press("Move {n} files to the trash", n=2)
-    tab.sees("Rewound.")
+    tab.press("Move {n} files to trash", n=2)
+    tab.sees("Rewind complete.")
 
     tab.page.route(REWIND_CALL, lose_the_answer)
     tab.press("Undo")
@@ -111,14 +111,14 @@ def test_an_undo_that_fails_after_its_dialog_was_closed_is_reported(visit, user)
     user.cluster.history.Rewind(pb.RewindRequest(session_token=user.token, moment=f"{yesterday()}:00Z"))
     tab = visit(user, "/trash")
     tab.press("Rewind…")
-    tab.page.get_by_role("button", name="Undo the last rewind").click()
+    tab.page.get_by_role("button", name="Undo last rewind").click()
 
     def close_and_fail(route):
         tab.press("Close")
         route.abort()
 
     tab.page.route(REWIND_CALL, close_and_fail)
-    tab.press("Restore that state")
+    tab.press("Rewind to this point")
     sees_only_the_failure(tab)
     assert user.names() == []
     # Somebody who is typing at that moment must not dismiss the dialog.
@@ -138,8 +138,8 @@ def test_a_rewind_closes_its_preview_even_if_the_page_cannot_be_refreshed(visit,
         route.continue_()
 
     tab.page.route(REWIND_CALL, break_the_refresh)
-    tab.press("Move {n} files to the trash", n=2)
-    tab.sees("Rewound.")
+    tab.press("Move {n} files to trash", n=2)
+    tab.sees("Rewind complete.")
     expect(tab.page.get_by_role("dialog")).to_have_count(0)
 
 
@@ -170,7 +170,7 @@ def test_the_trash_lists_what_a_rewind_has_put_there_when_the_line_returns(visit
     tab.page.route(REWIND_CALL, lose_the_line)
     # The page asks for the used storage after it has given up reading the trash.
     with tab.page.expect_request("**/*StorageService/GetStorageInfo"):
-        tab.press("Move {n} files to the trash", n=2)
+        tab.press("Move {n} files to trash", n=2)
     tab.press("Close")
     tab.page.context.set_offline(False)
     expect(tab.page.locator(".trash li")).to_have_count(3)
@@ -194,11 +194,11 @@ def test_photos_and_private_files_are_rewound_only_if_their_boxes_are_ticked(vis
     expect(dialog.locator(".withheld")).to_contain_text("/Trip/passport.pdf")
     expect(dialog.locator(".kept")).to_contain_text("/new.jpg")
     tab.is_accessible()
-    tab.field("Rewind private files, too").check()
-    tab.field("Move new photos and videos to the trash, too").check()
+    tab.field("Also rewind private files").check()
+    tab.field("Also move new photos and videos to the trash").check()
     expect(dialog.locator(".restored")).to_contain_text("/Trip/passport.pdf")
-    tab.press("Restore, and trash {n} files", n=2)
-    tab.sees("Rewound.")
+    tab.press("Rewind and trash {n} files", n=2)
+    tab.sees("Rewind complete.")
     assert (user.names(), user.names(trip)) == ([], ["passport.pdf"])
 
 
@@ -208,10 +208,10 @@ def test_the_page_asks_before_it_restores_a_version_that_a_link_has_never_shown(
     tab = visit(user, "/", "desktop", "en")
     tab.menu("plan.txt", "More options", "Details and versions")
     tab.press("Restore")
-    tab.sees("Show version {n} to others?", n=1)
+    tab.sees("Let others see version {n}?", n=1)
     assert versions_of(user, "plan.txt") == 2
     tab.press("Restore and show")
-    tab.sees("Version {n} is the current one again.", n=1)
+    tab.sees("Version {n} restored.", n=1)
 
 
 def test_a_person_rewinds_what_a_device_has_overwritten_or_says_that_it_was_intended(visit, make_cluster):
@@ -241,7 +241,7 @@ def test_a_person_rewinds_what_a_device_has_overwritten_or_says_that_it_was_inte
     assert {len(device.read(f"/{number}.txt")) for number in range(12)} == {5}
     overwrite()
     tab = visit(user, "/", "desktop", "en")
-    tab.press("It was intended")
+    tab.press("I meant to do this")
     expect(tab.page.locator(".note")).to_have_count(0)
     assert not user.storage().mass_deletions
 
@@ -259,7 +259,7 @@ def test_one_button_brings_back_what_a_device_has_deleted(visit, make_cluster):
     tab = visit(user, "/", "phone", "fr")
     expect(tab.page.locator(".note")).to_contain_text("13 fichiers et dossiers")
     tab.is_accessible()
-    tab.press("Bring them back")
+    tab.press("Restore them")
     expect(tab.page.locator(".note")).to_have_count(0)
     expect(tab.page.get_by_role("row").filter(has_text="Photos")).to_contain_text("12")  # its size, in kB
     assert (len(user.names(folder)), trash(user)) == (12, ["/by hand.txt"])
@@ -276,20 +276,20 @@ def test_a_person_with_a_full_drive_learns_what_fills_it_and_makes_room(visit, u
     past = tab.page.locator(".queue .past a")
     expect(past).to_contain_text("500")
     past.click()
-    tab.sees("Delete older versions")
+    tab.sees("Delete previous versions")
     tab.is_accessible()
-    tab.press("Delete older versions")
+    tab.press("Delete previous versions")
     tab.press("Delete permanently")
     user.cluster.wait(lambda: versions_of(user, "plan.txt") == 1)
     assert trash(user) == ["/old.txt"]
     # The page reads two new figures. Each would move the checkbox or clear it during the click.
     expect(tab.page.locator(".figure b")).to_contain_text("800")
-    expect(tab.page.get_by_role("button", name=tab.say("Delete older versions"))).to_have_count(0)
-    tab.field("Make room automatically").check()
+    expect(tab.page.get_by_role("button", name=tab.say("Delete previous versions"))).to_have_count(0)
+    tab.field("Free up space automatically").check()
     user.cluster.wait(lambda: "new.txt" in user.names())  # the waiting upload continues
     assert trash(user) == []
     tab.page.reload()
-    expect(tab.field("Make room automatically")).to_be_checked()
+    expect(tab.field("Free up space automatically")).to_be_checked()
 
 
 @LOOKS
@@ -297,7 +297,7 @@ def test_a_person_creates_a_key_for_backups(visit, user, look):
     tab = visit(user, "/account", *look)
     tab.unfold("Access keys")
     tab.press("New key")
-    tab.field("What is it for?").fill("restic")
-    tab.field("For a backup program").check()
-    tab.press("Create the key")
+    tab.field("What's this key for?").fill("restic")
+    tab.field("Use with a backup app").check()
+    tab.press("Create key")
     expect(tab.page.locator(".access-keys")).to_contain_text(tab.say("deletes permanently"))

@@ -98,7 +98,7 @@ def test_sheets_show_dates_and_numbers_in_their_formats_and_nothing_hidden(visit
     sheets.nth(1).tap()
     expect(tab.page.get_by_role("cell", name="Aïcha")).to_be_visible()
     sheets.nth(2).tap()
-    tab.sees("There is no text here.")
+    tab.sees("No text to show.")
 
 
 def test_slides_come_in_the_order_of_the_show_and_not_of_their_files(visit, user):
@@ -121,8 +121,8 @@ def test_a_long_sheet_is_cut_and_a_large_file_is_fetched_only_on_request(visit, 
         archive.writestr("xl/media/image1.png", bytes(2 << 20))
     tab = visit(user)
     show(tab, user, "a.xlsx", data.getvalue())
-    tab.page.get_by_role("button", name="Read here, 2").click()
-    tab.sees("This is only the beginning. Download the file to read all of it.")
+    tab.page.get_by_role("button", name="Preview (2").click()
+    tab.sees("This preview shows only the beginning. Download the file to see the rest.")
     expect(tab.page.locator("article tbody tr")).to_have_count(2000)
 
 
@@ -131,13 +131,13 @@ def test_a_file_that_cannot_be_shown_says_why(visit, user):
     size = zipfile.ZipFile(io.BytesIO(bomb)).getinfo("word/document.xml").file_size
     old = made("protected.docx").replace("EncryptedPackage".encode("utf-16-le"), bytes(32))
     files = [
-        ("protected.docx", made("protected.docx"), "This file has a password."),
-        ("old.xls", old, "the format of Office 2003"),
-        ("renamed.docx", old, "the format of Office 2003"),
-        ("bomb.docx", bomb, "too large to be shown here"),
-        ("lying bomb.docx", bomb.replace(struct.pack("<I", size), struct.pack("<I", 100)), "cannot be read here"),
-        ("half.xlsx", made("accounts.xlsx")[:4000], "cannot be read here"),
-        ("letter.pptx", made("letter.docx"), "cannot be read here"),
+        ("protected.docx", made("protected.docx"), "This file is password-protected."),
+        ("old.xls", old, "Office 2003 format"),
+        ("renamed.docx", old, "Office 2003 format"),
+        ("bomb.docx", bomb, "too large to preview"),
+        ("lying bomb.docx", bomb.replace(struct.pack("<I", size), struct.pack("<I", 100)), "may be damaged"),
+        ("half.xlsx", made("accounts.xlsx")[:4000], "may be damaged"),
+        ("letter.pptx", made("letter.docx"), "may be damaged"),
         ("empty.docx", b"", "This file is empty."),
     ]
     tab = visit(user)

@@ -54,7 +54,7 @@ def test_a_student_uploads_reads_and_writes(browser, user, tmp_path):
             window.type("input[type=file]", str(OFFICE / name))
             window.press(f"[data-id] [title='{name}']")
             window.sees("article td", text)
-            window.press("a", "Back to the folder")
+            window.press("a", "Back to folder")
 
         window.press("nav a", "Add")
         window.press("[role=menuitem]", "New text file")

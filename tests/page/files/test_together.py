@@ -31,19 +31,19 @@ def test_a_class_is_invited_by_a_list_and_a_link_and_shares_a_folder(visit, user
     teacher.menu("Maths", "Share")
     teacher.unfold("Invite people or request files")
     others = [f'"Pupil, No. {n}" <pupil{n}.{user.user_id[:6]}@example.org>' for n in range(39)]
-    teacher.field("E-mail addresses").fill("\n".join([", ".join(others), f"Aïcha\t{pupil.email}", "carl@gmail"]))
-    teacher.field("May").select_option("write")
+    teacher.field("Email addresses").fill("\n".join([", ".join(others), f"Aïcha\t{pupil.email}", "carl@gmail"]))
+    teacher.field("Access").select_option("write")
     teacher.press("Invite")
     teacher.sees("Shared with {n} people.", n=40)
-    teacher.sees("Not understood, and left in the field: {text}", text="carl@gmail")
-    expect(teacher.field("E-mail addresses")).to_have_value("carl@gmail")
+    teacher.sees("These entries weren't recognised and are still in the field: {text}", text="carl@gmail")
+    expect(teacher.field("Email addresses")).to_have_value("carl@gmail")
     assert len(calm.rows(f"SELECT email FROM notice WHERE line = '{user.email}'")) == 5  # the account is young
-    teacher.press("Create an invitation link")
+    teacher.press("Create invitation link")
     invitation = teacher.field("Invitation link").input_value()
     teacher.is_accessible()
 
     # The page that was open all the time shows the share.
-    student.sees("Answer requests")
+    student.sees("View requests")
     pupil.answer(user.email)
     received = student.page.get_by_role("region", name=student.say("Shared with you"))
     expect(received).to_contain_text("Maths")
@@ -54,21 +54,21 @@ def test_a_class_is_invited_by_a_list_and_a_link_and_shares_a_folder(visit, user
     newcomer = visit(calm, invitation, *how)
     newcomer.sees("Sign in or create an account to join the shared folder.")
     email = f"new.{user.email}"
-    newcomer.field("E-mail address").fill(email)
+    newcomer.field("Email address").fill(email)
     newcomer.enter_code(email, lambda: newcomer.press("Send me a code"))
     newcomer.field("Your name").fill("Carl Ewane")
     newcomer.press("Open my files")
-    newcomer.sees("{who} lets you read this folder.", who=user.email)
+    newcomer.sees("{who} invited you to view this folder.", who=user.email)
     newcomer.is_accessible()
     newcomer.press("Join")
     newcomer.lists("Week 1")
     assert "#" not in newcomer.page.url
 
-    teacher.press("End the link")
-    teacher.sees("End this link?")
-    teacher.press("End the link")
-    teacher.sees("Create an invitation link")
-    visit(someone(calm), invitation, *how).sees("This invitation no longer works")
+    teacher.press("Disable link")
+    teacher.sees("Disable this link?")
+    teacher.press("Disable link")
+    teacher.sees("Create invitation link")
+    visit(someone(calm), invitation, *how).sees("This invitation is no longer valid")
 
     # The teacher sends what her address bar shows. The student has an own folder "School".
     teacher.page.goto("/files/School/Maths/Week 1")
@@ -78,7 +78,7 @@ def test_a_class_is_invited_by_a_list_and_a_link_and_shares_a_folder(visit, user
     student.page.goto(f"/preview/{notes}?in=/files/School/Maths/Week 1")
     shows(student, "theorem")
     expect(student.page).to_have_url(re.compile(week))
-    student.press("Back to the folder", "link")
+    student.press("Back to folder", "link")
 
     student.menu("notes.txt", "Delete")
     student.press("Undo")
@@ -88,7 +88,7 @@ def test_a_class_is_invited_by_a_list_and_a_link_and_shares_a_folder(visit, user
     student.lists()
     student.page.goto("/trash")
     student.sees("shared by {who}", who=user.email)
-    expect(student.page.get_by_role("button", name=student.say("Empty the trash"))).to_have_count(0)
+    expect(student.page.get_by_role("button", name=student.say("Empty trash"))).to_have_count(0)
     student.press("Restore")
     teacher.lists("notes.txt")
 
@@ -108,9 +108,9 @@ def test_shares_from_new_people_wait_until_they_are_accepted_declined_or_blocked
     for other in (stranger, pest):
         other.share(other.upload("Facture.pdf.exe", b"x").file_id, user.email)
     tab = visit(user, "/", *how)
-    tab.sees("Answer requests")
+    tab.sees("View requests")
     expect(tab.page.get_by_text("Facture")).to_have_count(0)
-    tab.press("Answer requests", "link")
+    tab.press("View requests", "link")
 
     def press(text, of):
         tab.page.get_by_role("button", name=f"{tab.say(text)}: {of}", exact=True).click()
@@ -151,7 +151,7 @@ def test_a_copy_replaces_only_the_version_that_the_question_showed(visit, user):
 def test_in_an_office_nobody_replaces_a_colleagues_work_unnoticed(visit, user, calm, tmp_path, how):
     folder, anna, ben = user.mkdir("Office"), someone(calm), someone(calm)
     tab = visit(ben, "/shared", *how)
-    tab.sees("Nobody shares anything with you yet.")
+    tab.sees("Nothing has been shared with you yet")
     user.share_with_list(folder, f"{anna.email}; {ben.email}", permission="write")
     user.upload("Notes (2).csv", b"old", folder=folder)
     notes = anna.upload("Notes.csv", b"Anna's", folder=folder).file_id
@@ -161,18 +161,18 @@ def test_in_an_office_nobody_replaces_a_colleagues_work_unnoticed(visit, user, c
 
     (mine := tmp_path / "Notes.csv").write_text("Ben's")
     tab.give(mine)
-    tab.sees("Changed by {who}: {time}", who=anna.email, time="")
-    tab.sees("The new one is called “{name}”.", name="Notes (3).csv")
+    tab.sees("Modified by {who}: {time}", who=anna.email, time="")
+    tab.sees("The new item will be named “{name}”.", name="Notes (3).csv")
     tab.is_accessible()
     user.upload("Notes.csv", b"the boss's", folder=folder)
     tab.press("Upload")
-    shows(tab, re.compile("was not uploaded|pas été envoyé"))
+    shows(tab, re.compile("wasn't uploaded|pas été envoyé"))
     assert user.download(notes) == b"the boss's"
     if tab.screen == "phone":
-        tab.press("Show or hide the list")
-    tab.sees("Somebody changed this file meanwhile. Nothing was replaced. Try again to choose.")
+        tab.press("Show or hide uploads")
+    tab.sees("Someone changed this file in the meantime, so it wasn't replaced. Try again to choose what to do.")
     tab.touch(tab.page.get_by_role("button", name=f"{tab.say('Try again')}: Notes.csv"))
-    tab.sees("Changed by {who}: {time}", who=user.email, time="")
+    tab.sees("Modified by {who}: {time}", who=user.email, time="")
     tab.press("Upload")
     shows(tab, re.compile("1 file uploaded|1 fichier envoyé"))
     assert user.download(notes) == b"Ben's"
@@ -186,6 +186,7 @@ def test_in_an_office_nobody_replaces_a_colleagues_work_unnoticed(visit, user, c
     (bill := tmp_path / "Bill.csv").write_text("1 500")
     tab.give(bill)
     if tab.screen == "phone":
-        tab.press("Show or hide the list")
-    whose = re.compile(f"(its owner|son propriétaire), {re.escape(user.email)}, (not yours|pas le vôtre)")
+        tab.press("Show or hide uploads")
+    owner = re.escape(user.email)
+    whose = re.compile(rf"their owner \({owner}\), not to you|son propriétaire, {owner}, pas le vôtre")
     expect(tab.page.get_by_text(whose).filter(visible=True).first).to_be_visible()

@@ -66,7 +66,7 @@ def test_dropped_folders_and_pasted_files_arrive(visit, user, tmp_path):
 @pytest.mark.parametrize(
     ("choice", "wanted"),
     [
-        ("Keep as new versions", {"a.txt": (2, b"new")}),
+        ("Save as new versions", {"a.txt": (2, b"new")}),
         ("Keep both", {"a.txt": (1, b"old"), "a (2).txt": (1, b"new")}),
         ("Skip them", {"a.txt": (1, b"old")}),
     ],
@@ -90,7 +90,7 @@ def test_equal_content_makes_no_version(visit, user, tmp_path, data):
     (tmp_path / "b.txt").write_text("new")
     tab = visit(user)
     tab.give(tmp_path / "a.bin", tmp_path / "b.txt")
-    tab.page.get_by_role("radio", name="Keep as new versions").check()
+    tab.page.get_by_role("radio", name="Save as new versions").check()
     tab.press("Upload")
     tab.sees("2 files uploaded")
     assert stored(user) == {"a.bin": (1, data), "b.txt": (1, b"new")}
@@ -100,10 +100,10 @@ def test_after_a_reload_only_the_rest_is_sent(halfway, user, line, film):
     halfway.page.goto("about:blank")
     line.cut()
     halfway.page.goto("/")
-    halfway.sees("1 upload was cut off")
+    halfway.sees("1 upload was interrupted")
     assert halfway.page.locator(".note").bounding_box()["height"] < 50
     halfway.press("Storage", "link")
-    expect(halfway.page.get_by_text("was cut off")).to_have_count(0)
+    expect(halfway.page.get_by_text("was interrupted")).to_have_count(0)
     halfway.press("Files", "link")
     halfway.press("View")
     expect(halfway.page.get_by_role("dialog")).to_contain_text("film.bin")
@@ -119,14 +119,14 @@ def test_after_a_reload_only_the_rest_is_sent(halfway, user, line, film):
 def test_a_cut_line_and_a_second_tab_store_the_file_once(halfway, user, line, film):
     halfway.context.set_offline(True)
     line.cut()
-    halfway.sees("Uploads wait for the connection")
+    halfway.sees("Waiting for connection")
     halfway.press("Pause all")
     halfway.context.set_offline(False)
     second = copy.copy(halfway)
     second.page = halfway.context.new_page()
     second.page.goto("/")
     second.give(film)
-    halfway.press("Continue all")
+    halfway.press("Resume all")
     for tab in (halfway, second):
         tab.sees("1 file uploaded")
     assert stored(user) == {"film.bin": (1, FILM)}
@@ -147,8 +147,8 @@ def test_a_file_that_changes_is_never_stored_as_a_mixture(halfway, user, line, f
     line.cut()
     film.write_bytes(FILM[::-1])
     os.utime(film, (1e9, 1e9))
-    halfway.press("Continue all")
-    halfway.sees("The file changed while it was sent.")
+    halfway.press("Resume all")
+    halfway.sees("The file changed while it was uploading.")
     assert not stored(user)
     with halfway.page.expect_file_chooser() as chooser:
         halfway.press("Try again: film.bin")
@@ -165,9 +165,9 @@ def test_uploads_wait_for_storage_and_go_on_when_the_trash_is_emptied(visit, use
     tab.give(tmp_path / "new")
     tab.sees("Not enough storage")  # a third is free, so it is not called full
     tab.press("Trash", "link")
-    tab.press("Empty the trash")
-    tab.sees("This cannot be undone.")
-    tab.press("Empty the trash")
+    tab.press("Empty trash")
+    tab.sees("This can't be undone.")
+    tab.press("Empty trash")
     tab.sees("Done")
     assert user.names() == ["new"]
 

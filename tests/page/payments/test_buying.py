@@ -21,13 +21,13 @@ pytestmark = pytest.mark.slow
 
 BEGIN = "**/InitiatePayment"
 QUOTA, STARTER = 1024 * MIB, 250 * MIB
-FORM = "Which number pays?"
-UNANSWERED = "We do not know yet whether the payment started"
+FORM = "Which number will you pay with?"
+UNANSWERED = "We don't know yet if the payment started"
 CONFIRM = "Confirm on your phone"
-UNCLEAR = "We do not know yet whether you paid"
-TO_CHECK = "This payment must be checked"
-NOT_PAID = "Not paid"
-PAID = "You have 1.24 GB now"
+UNCLEAR = "We don't know yet if your payment went through"
+TO_CHECK = "This payment needs to be checked"
+NOT_PAID = "Payment not completed"
+PAID = "You now have 1.24 GB"
 # The headings that may follow the order, in this sequence. The last one must come.
 STORIES = {
     **dict.fromkeys(PLAYS, (CONFIRM, PAID)),
@@ -36,7 +36,7 @@ STORIES = {
     12: (CONFIRM,),
     17: (UNCLEAR,),
     19: (CONFIRM, NOT_PAID, PAID),
-    20: ("There was not enough money",),
+    20: ("Not enough money",),
     21: (CONFIRM, TO_CHECK),
     23: (NOT_PAID,),
 }
@@ -171,15 +171,15 @@ def test_a_full_queue_leads_to_a_purchase_and_a_receipt_and_then_goes_on(visit, 
     tab = visit(buyer, "/", "phone", "fr", color_scheme="dark")
     tab.give(tmp_path / "film")
     tab.press("Buy storage", "link")
-    tab.sees("Your files and your next photos need {size} more.", size="3 Mo")
+    tab.sees("You need {size} more storage for your files and upcoming photos.", size="3 Mo")
     tab.press("Continue")
     pay(tab, "620000001")
-    tab.sees("That is no MTN or Orange number in Cameroon.")
+    tab.sees("That isn't an MTN or Orange number in Cameroon.")
     tab.is_accessible()
     tab.field("MTN MoMo or Orange Money").fill("+237 690 00 00 01")
     tab.sees("This is an {operator} number.", operator="Orange Money")
     tab.page.evaluate("for (const tap of [1, 2]) document.querySelector('[type=submit]').click()")
-    tab.sees("You have {quota} now", quota="251 Mo")
+    tab.sees("You now have {quota}", quota="251 Mo")
     tab.is_accessible()
     tab.press("Back to my files", "link")
     tab.lists("film")
@@ -202,23 +202,23 @@ def test_a_full_queue_leads_to_a_purchase_and_a_receipt_and_then_goes_on(visit, 
 def test_several_of_a_tier_are_proposed_and_bought_in_one_payment(visit, campay, buyer):
     tab = visit(buyer, f"/buy?need={int(6.35 * QUOTA)}", "phone")
     chosen = tab.page.locator(".choice:has(:checked)")
-    expect(chosen).to_contain_text("+ 8 GB10,000 XAF4 \N{MULTIPLICATION SIGN} 2 GB, in one payment")
+    expect(chosen).to_contain_text("+ 8 GB10,000 XAF4 \N{MULTIPLICATION SIGN} 2 GB in one payment")
     tab.press("Continue")
     pay(tab, "670000020")
-    tab.sees("There was not enough money")
+    tab.sees("Not enough money")
     tab.press("Try again", "link")
     tab.sees("8 GB more")
     tab.press("More storage")
     tab.sees("12,500 XAF")
     pay(tab, "670000001")
-    tab.sees("You have 11 GB now")
+    tab.sees("You now have 11 GB")
 
 
 def test_a_second_account_of_a_mailbox_is_told_why_it_has_no_storage(visit, shop, buyer):
     tab = visit(shop.enroll(buyer.email.replace("@", "+again@")), "/", "phone")
-    tab.sees("This account has no storage yet. Free storage is given once for each mailbox")
+    tab.sees("doesn't have any storage yet. Free storage is limited to one account per email inbox")
     tab.press("Buy storage", "link")
-    tab.sees("How much more?")
+    tab.sees("How much more do you need?")
 
 
 def test_a_payment_of_another_device_is_continued_and_can_be_cancelled(visit, campay, buyer):
@@ -227,29 +227,29 @@ def test_a_payment_of_another_device_is_continued_and_can_be_cancelled(visit, ca
     tab.sees(FORM)
     begun = buyer.buy("237670000012")
     pay(tab, "690000001")
-    tab.sees("MTN MoMo asks 67* ** ** 12 for 10 XAF")
+    tab.sees("MTN MoMo is sending a payment request for 10 XAF to 67* ** ** 12")
     expect(tab.page.get_by_role("link", name="Dial")).to_have_attribute("href", "tel:*126%23")
     tab.context.set_offline(True)
-    tab.sees("You see this payment as it was at")
+    tab.sees("Showing this payment's status as of")
     tab.context.set_offline(False)
-    tab.press("Cancel the purchase")
-    tab.sees("you would pay twice")
-    tab.press("Cancel the purchase")
-    tab.sees("The purchase was cancelled")
+    tab.press("Cancel purchase")
+    tab.sees("you'll pay twice")
+    tab.press("Cancel purchase")
+    tab.sees("Purchase cancelled")
     assert (buyer.payment(begun.payment_id).status, collections(campay)) == ("cancelled", 1)
 
 
 def test_a_payment_that_an_operator_closed_is_never_called_uncharged(visit, shop, buyer):
     tab = visit(buyer, f"/payment/{buyer.buy('237670000021').payment_id}")
     tab.sees(TO_CHECK)
-    tab.sees("Do not pay again.")
+    tab.sees("Don't pay again.")
     assert not tab.page.locator("[href^='/buy']").count()
     close = pb.ClosePaymentRequest(
         admin_key=admin_key(shop), payment_id=payment_id(tab), reason="Low balance: paid back"
     )
     shop.admin.ClosePayment(close, timeout=CALL_S)
     tab.sees("Low balance: paid back")
-    assert "Nothing was charged" not in tab.page.inner_text("main")
+    assert not re.search("(weren't|haven't been) charged", tab.page.inner_text("main"))
 
 
 def test_an_order_that_joined_the_payment_of_another_device_is_found_later(visit, shop, campay, buyer):
@@ -276,7 +276,7 @@ def test_nobody_is_charged_for_a_forgotten_order_or_at_another_price(visit, shop
     tab.sees(UNANSWERED)
     tab.page.clock.set_system_time(datetime.now(UTC) + timedelta(hours=1))
     tab.page.unroute(BEGIN)
-    tab.sees("Your order did not reach the server. Nothing was charged.")
+    tab.sees("Your order didn't reach the server. You weren't charged.")
     tab.sees(FORM)
     cheaper = {"tiers": [{"tier_id": "starter", "name": "Starter", "storage_mb": 250, "price_xaf": 7}]}
     shop.admin.SetSite(pb.SetSiteRequest(admin_key=admin_key(shop), settings=cheaper, change=["tiers"]), timeout=CALL_S)
@@ -295,17 +295,17 @@ def test_nearly_full_is_said_once_and_again_after_there_was_space(visit, shop, b
         tab.page.goto("/")
         tab.sees("Buy storage")
         tab.sees(f"{used_bytes} B of")
-        return tab.page.get_by_text("Uploads stop when it is full.").count()
+        return tab.page.get_by_text("Uploads will stop when your storage is full.").count()
 
     tab = visit(buyer, "about:blank")
     assert notes_at(900) == 1
-    tab.press("Hide this note")
+    tab.press("Dismiss")
     assert [notes_at(950), notes_at(899), notes_at(900)] == [0, 0, 1]
 
 
 def test_without_campay_nothing_is_offered(visit, user):
     tab = visit(user, "/buy")
-    tab.sees("Storage is not sold here")
+    tab.sees("This site doesn't sell storage")
     tab.press("Close", "link")
-    tab.sees("Older versions")
+    tab.sees("Previous versions")
     assert not tab.page.locator("[href^='/buy']").count()

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from datetime import UTC, datetime, timedelta
 
 import pytest
@@ -59,7 +58,7 @@ def test_a_year_passes_with_a_reminder_a_renewal_a_lapse_and_a_late_payment(shop
 
     def pay(quota):
         tab.press("Pay {amount}", amount="10 FCFA")
-        tab.sees("You have {quota} now", quota=quota)
+        tab.sees("You now have {quota}", quota=quota)
 
     aicha, start = shop.enroll(EMAIL), datetime.now(UTC)
     shop.change(f"UPDATE account SET quota_bytes = {MIB}")
@@ -71,40 +70,40 @@ def test_a_year_passes_with_a_reminder_a_renewal_a_lapse_and_a_late_payment(shop
     tab.sees("Not enough storage")
     tab.press("Buy storage", "link")
     tab.page.get_by_label("1 an").check()
-    tab.sees("you save {n}%", n=17)
+    tab.sees("save {n}%", n=17)
     tab.is_accessible()
     tab.page.get_by_label("1 mois").check()
     tab.press("Continue")
-    tab.sees("It begins when you have paid, and lasts until {until}.", until=day(30))
+    tab.sees("This plan will start as soon as you pay and last until {until}.", until=day(30))
     tab.field("MTN MoMo or Orange Money").fill(PHONE)
     pay("11 Mo")
-    tab.sees("from {from} until {until}", **{"from": day(0), "until": day(30)})
+    tab.sees("from {from} to {until}", **{"from": day(0), "until": day(30)})
     tab.press("Back to my files", "link")
     tab.lists("mariage")
 
     turn_to(24, "reminders > 0")
-    tab.sees("Your {size} end on {day}.", size="10 Mo", day=day(30))
+    tab.sees("Your {size} of storage expires on {day}.", size="10 Mo", day=day(30))
     tab.page.goto("/buy/large")
-    tab.sees("That includes {n} days for the time that you have left.", n=2)
+    tab.sees("This includes {n} extra days as credit for the time left on your current plan.", n=2)
     tab.page.goto("/buy?renew=1")  # the link of the mail
-    tab.sees("The time is added to the end, so it lasts until {until}.", until=day(60))
+    tab.sees("This will extend your current plan until {until}.", until=day(60))
     tab.is_accessible()
     pay("11 Mo")
     tab.press("Close", "link")
-    tab.sees("from {from} until {until}", **{"from": day(30), "until": day(60)})
+    tab.sees("from {from} to {until}", **{"from": day(30), "until": day(60)})
     expect(tab.page.locator(".note")).to_have_count(0)
 
     sell(shop, "year", "large", "once")
     aicha = turn_to(365, "ended_at IS NOT NULL")
-    tab.sees("Your paid storage ran out on {day}.", day=day(60))
-    tab.sees("You can still download and delete files, but not add any.")
+    tab.sees("Your paid storage expired on {day}.", day=day(60))
+    tab.sees("You can still download and delete files, but you can't add new ones.")
     _, saved = tab.download(lambda: tab.menu("mariage", "Download"))
     assert saved.read_bytes() == (tmp_path / "mariage").read_bytes()
     tab.give(tmp_path / "baptême")
-    expect(tab.page.locator(".queue")).to_contain_text(tab.say("Your paid storage has run out"))
+    expect(tab.page.locator(".queue")).to_contain_text(tab.say("Your paid storage has expired"))
     tab.press("Renew", "link")
-    tab.sees("Your last offer is no longer sold.")
-    tab.sees("It begins when you have paid, and lasts until {until}.", until=day(395))
+    tab.sees("Your previous plan is no longer available.")
+    tab.sees("This plan will start as soon as you pay and last until {until}.", until=day(395))
     pay("51 Mo")
     tab.press("Back to my files", "link")
     tab.lists("baptême", "mariage")
@@ -116,15 +115,15 @@ def test_prices_are_grouped_and_closing_names_the_export_and_the_paid_time(shop,
     sell(shop, "once", "large", "year", "month")
     tab = visit(shop.enroll(EMAIL), "/storage", "phone")
     listed = tab.page.locator("section:has(.prices)").locator("h3, li a")
-    expect(listed).to_have_text(["1 month", "10 MB", "50 MB", "1 year", "10 MB", "for ever", "5 MB"])
+    expect(listed).to_have_text(["1 month", "10 MB", "50 MB", "1 year", "10 MB", "forever", "5 MB"])
     tab.is_accessible()
     tab.page.goto("/buy/month")
     tab.field("MTN MoMo or Orange Money").fill(PHONE)
     tab.page.get_by_role("button", name="Pay ").tap()
-    tab.page.get_by_text(re.compile("You have .* now")).wait_for()
+    tab.page.get_by_text("You now have").wait_for()
     tab.page.goto("/account")
-    tab.unfold("Export or close the account")
-    tab.press("Close the account")
+    tab.unfold("Export or close account")
+    tab.press("Close account")
     dialog = tab.page.get_by_role("dialog")
-    expect(dialog).to_contain_text("You have paid until")
+    expect(dialog).to_contain_text("You've paid until")
     assert tab.download(dialog.get_by_role("button", name="Export account data").tap)[0] == "account.json"

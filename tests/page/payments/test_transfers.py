@@ -32,11 +32,11 @@ def test_two_people_claim_one_transfer_and_the_operator_credits_the_payer(make_c
     console = visit(cluster, "/admin/claims", "phone")
     console.field("Admin key").fill(admin_key(cluster))
     console.press("Sign in")
-    console.press("Add a place")
-    place = {"Name, such as “M-Pesa till”": "M-Pesa till", "Number": "5123456", "Account holder": "Wanjiru Shop"}
+    console.press("Add number")
+    place = {"Name (for example, “M-Pesa till”)": "M-Pesa till", "Number": "5123456", "Account holder": "Wanjiru Shop"}
     for label, text in place.items():
         console.field(label).fill(text)
-    console.press("Save the place")
+    console.press("Save number")
     await_alert("M-Pesa till 5123456 (Wanjiru Shop)")
 
     # A stranger who has seen the ID claims it first, in the shell.
@@ -44,61 +44,61 @@ def test_two_people_claim_one_transfer_and_the_operator_credits_the_payer(make_c
     stranger.is_signed_in_as(cluster.enroll("stranger@example.org"))
     ordered = stranger.here("pay", "buy", "--tier", "month", "--yes", exit_code=Exit.TOO_SLOW)
     assert "Send exactly 100 KES to M-Pesa till 5123456 (Wanjiru Shop)" in ordered
-    assert "waits for your money and its transaction ID" in ordered
-    assert "waits for the operator" in stranger.here("pay", "claim", "sgh7", "k2lm9p")
-    await_alert("1 payment waits for your confirmation")
+    assert "waiting for you to send the money and submit the transaction ID" in ordered
+    assert "is waiting for an admin" in stranger.here("pay", "claim", "sgh7", "k2lm9p")
+    await_alert("1 payment is waiting for your confirmation")
 
     payer = cluster.enroll("payer@example.org")
     quota_bytes = payer.quota()
     tab = visit(payer, "/buy/month", "phone", "fr", permissions=["clipboard-read", "clipboard-write"])
-    tab.sees("How do you pay?")
-    tab.press("Pay by {name}", name="M-Pesa till")
-    for label, text in (("To this number", "5123456"), ("Exactly this amount", "100")):
+    tab.sees("How would you like to pay?")
+    tab.press("Pay with {name}", name="M-Pesa till")
+    for label, text in (("Send to this number", "5123456"), ("Send this exact amount", "100")):
         tab.touch(tab.page.get_by_role("group", name=tab.say(label)).get_by_role("button"))
         assert tab.page.evaluate("navigator.clipboard.readText()") == text
     tab.is_accessible()
     tab.page.goto("/buy/month")
     tab.field("Transaction ID or confirmation SMS").fill(SMS)
-    tab.press("I have paid")
-    tab.sees("Waiting for the operator")
-    await_alert("2 payments wait for your confirmation: 200 KES")
+    tab.press("I've paid")
+    tab.sees("Waiting for the admin to confirm")
+    await_alert("2 payments are waiting for your confirmation: 200 KES")
     await_alert("/admin/claims")
-    assert "Several payments" in admin(
+    assert "more than one payment" in admin(
         cluster, "payment", "confirm", "SGH7K2LM9P", "--amount", 90, "--yes", exit_code=Exit.NOT_NOW
     )
 
     console.page.reload()
     claims = console.page.locator(".claims > li")
-    expect(claims.filter(has_text="Several accounts claim this transaction")).to_have_count(2)
-    console.sees("Compare with your own statement, never with the buyer\u2019s SMS. Anybody can forge an SMS.")
+    expect(claims.filter(has_text="More than one account has claimed this transaction")).to_have_count(2)
+    console.sees("Always check your own statement, never the customer's SMS. Anyone can fake an SMS.")
     console.is_accessible()
-    console.touch(claims.filter(has_text=payer.email).get_by_role("button", name="Refuse"))
-    console.press("Refuse")
+    console.touch(claims.filter(has_text=payer.email).get_by_role("button", name="Reject"))
+    console.press("Reject")
     expect(claims).to_have_count(1)
     tab.page.reload()
-    tab.sees("The operator has not received this transaction.")
+    tab.sees("The admin hasn't received this payment.")
     tab.field("Transaction ID or confirmation SMS").fill("SGH7K2LM9P")
-    tab.field("Name or number that paid (optional)").fill("0712 345 678")
-    tab.press("Send the ID")
-    tab.sees("Waiting for the operator")
+    tab.field("Sender's name or number (optional)").fill("0712 345 678")
+    tab.press("Submit ID")
+    tab.sees("Waiting for the admin to confirm")
 
     console.page.reload()
     console.touch(claims.filter(has_text="0712 345 678").get_by_role("button", name="Confirm"))
-    console.field("Amount in your statement").fill("90")
-    console.field("The buyer gets").select_option(label="The storage for 27 days")
+    console.field("Amount on your statement").fill("90")
+    console.field("Customer gets").select_option(label="27 days of storage")
     console.press("Confirm")
-    console.sees("No transfer waits for you.")
+    console.sees("There are no transfers to confirm.")
     tab.page.reload()
     expect(tab.page.locator(".receipt")).to_contain_text("SGH7K2LM9P")
     assert payer.quota() == quota_bytes + 1024 * MIB
-    assert "counted for another purchase" in stranger.here("pay", "status")
+    assert "already used for another purchase" in stranger.here("pay", "status")
 
     # A script may pass the same line of the statement again.
     again = admin_json(cluster, "payment", "confirm", "sgh7k2lm9p", "--amount", "90.00", "--yes")
     assert (again["email"], again["days"], again["receipt_number"]) == (payer.email, 27, 1)
     stranger.here("pay", "claim", "TGH8A1BC2D")
     assert [one["transaction_id"] for one in admin_json(cluster, "payment", "claims")] == ["TGH8A1BC2D"]
-    assert "is confirmed" in admin(cluster, "payment", "confirm", "TGH8A1BC2D", "--amount", 100, "--yes")
-    assert "no place to pay" in admin(cluster, "places", "remove", "m-pesa till", "--yes")
+    assert "has been confirmed" in admin(cluster, "payment", "confirm", "TGH8A1BC2D", "--amount", 100, "--yes")
+    assert "No payment numbers" in admin(cluster, "places", "remove", "m-pesa till", "--yes")
     assert "Wave" in admin(cluster, "places", "add", "Wave", "77 123 45 67", "--holder", "Awa", "--yes")
     await_alert("Wave 77 123 45 67 (Awa)")

@@ -69,7 +69,7 @@ def take(folder, name, data):
 def choose(tab, *paths):
     tab.page.evaluate(NO_FOLDER_HANDLES)
     with tab.page.expect_file_chooser() as chooser:
-        tab.press("Choose the camera\u2019s folder" if paths[0].is_dir() else "Choose photos")
+        tab.press("Choose camera folder" if paths[0].is_dir() else "Choose photos")
     chooser.value.set_files(paths)
 
 
@@ -97,7 +97,7 @@ def test_a_second_backup_sends_only_what_the_drive_never_had(phone, user, line, 
     take(camera, "notes.txt", b"no photo")
     user.upload("from the laptop.jpg", photos.pop("IMG_4.jpg"))
     choose(phone, camera)
-    phone.sees("{n} to send", n=4)
+    phone.sees("{n} to upload", n=4)
     phone.is_accessible()
     phone.press("Back up")
     says(phone, "1 photo déjà dans vos fichiers. 4 photos ajoutées.")
@@ -116,11 +116,11 @@ def test_a_second_backup_sends_only_what_the_drive_never_had(phone, user, line, 
     assert line.up.count - sent < 10_000
     phone.is_accessible()
 
-    phone.press("Send again")
+    phone.press("Upload again")
     phone.press("Back up")
     says(phone, "1 photo ajoutée.")
     assert stored(user)["IMG_1.jpg"] == photos["IMG_1.jpg"]
-    phone.press("Send the hidden files")
+    phone.press("Upload hidden files")
     phone.press("Back up")
     says(phone, "1 photo ajoutée.")
     assert stored(user, "/Photos/Camera/.thumbnails") == {"1.jpg": jpeg(seed=9)}
@@ -161,18 +161,18 @@ def test_a_smaller_copy_keeps_its_date_stands_upright_and_is_sent_once(phone, us
     choose(phone, camera)
     says(phone, "2 photos déjà dans vos fichiers. 0 photo ajoutée.")
     phone.press("Free up my phone", "link")
-    phone.sees("Delete nothing from this phone yet.")  # this browser cannot open the folder again
-    phone.sees("This drive cannot promise that you may delete photos from your phone.")
+    phone.sees("Don't delete anything from this phone yet.")  # this browser cannot open the folder again
+    phone.sees("We can't guarantee that it's safe to delete photos from your phone.")
     with phone.page.expect_file_chooser() as chooser:
-        phone.press("Read {folder}", folder="Camera")
+        phone.press("Scan {folder}", folder="Camera")
     chooser.value.set_files(camera)
     phone.sees(
-        "All copies are in one place, where a fire or a theft would take them."
-        " The operator can add a box at another home."
+        "All copies are stored in one location, so they could be lost to fire or theft. The admin can add a remote "
+        "node at another home."
     )
     phone.page.go_back()
     phone.page.get_by_label("Originaux").check()
-    phone.press("Send the originals")
+    phone.press("Upload originals")
     phone.press("Back up")
     says(phone, "1 photo ajoutée.")
     assert stored(user)["IMG (2).jpg"] == original
@@ -182,21 +182,21 @@ def test_a_video_waits_for_wifi_and_takes_as_many_days_as_the_limit_demands(phon
     film = take(camera, "VID.mp4", content(2 * CHUNK)).read_bytes()
     phone.page.add_init_script(MOBILE_DATA)
     phone.page.reload()
-    phone.field("Only on Wi-Fi").check()
-    phone.field("Limit a day").select_option("5")
+    phone.field("Wi-Fi only").check()
+    phone.field("Daily limit").select_option("5")
     choose(phone, camera)
-    phone.sees("{amount}, over {n} days", amount="", n=2)
+    phone.sees("{amount} over {n} days", amount="", n=2)
     phone.press("Back up")
-    phone.sees("Waits for Wi-Fi")
+    phone.sees("Waiting for Wi-Fi")
     wait_for_kept(phone, 1)
     assert line.up.count < MIB
     phone.page.evaluate(ON_WIFI)
-    phone.sees("Today\u2019s limit is reached")
+    phone.sees("Daily limit reached")
     assert CHUNK < line.up.count < 5 * MIB
 
     phone.page.clock.set_system_time(phone.page.evaluate("Date.now() / 1000") + 86_400)
     phone.page.reload()
-    phone.sees("Waits for Wi-Fi")
+    phone.sees("Waiting for Wi-Fi")
     phone.page.evaluate(ON_WIFI)
     says(phone, "1 photo ajoutée.")
     assert stored(user) == {"VID.mp4": film}
@@ -214,13 +214,13 @@ def test_the_page_starts_offline_takes_shared_photos_and_sends_them_when_the_lin
     photo = take(camera, "IMG-20240315-WA0001.jpg", jpeg())
     phone.page.set_input_files("#shared", [photo, take(camera, "bill.pdf", b"%PDF")])
     phone.page.evaluate("document.querySelector('#shared').form.submit()")
-    phone.press("Back up when connected")
-    phone.sees("{n} still to send", n=2)
+    phone.press("Back up when online")
+    phone.sees("{n} left to upload", n=2)
     phone.cluster.wait(lambda: phone.page.evaluate(KEPT_FILES.replace("count()", "getAll()"))[-1]["isConfirmed"])
 
     phone.page.goto("/")
     phone.lists("letter.txt")
-    phone.sees("No connection. What you see may have changed.")
+    phone.sees("Can't reach the server. What you see may be out of date.")
     line.is_down = False
     phone.sees("{n} added.", n=2)
     assert stored(user, "/Photos") == {photo.name: photo.read_bytes()}
@@ -237,7 +237,7 @@ def test_the_photos_that_were_seen_show_without_a_connection(phone, user, line):
     wait_until_installed(phone)
     line.drop()
     phone.page.reload()
-    phone.sees("No connection. What you see may have changed.")
+    phone.sees("Can't reach the server. What you see may be out of date.")
     phone.cluster.wait(lambda: phone.page.evaluate(is_drawn), what="the kept thumbnail")
 
 
@@ -254,7 +254,7 @@ def test_nothing_of_an_account_stays_in_the_browser(phone, user, line, camera, h
     user.upload("secret.txt", b"secret")
     phone.page.add_init_script(MOBILE_DATA)
     phone.page.reload()
-    phone.field("Only on Wi-Fi").check()
+    phone.field("Wi-Fi only").check()
     choose(phone, take(camera, "IMG.jpg", jpeg()))
     phone.press("Back up")
     wait_for_kept(phone, 1)
@@ -274,7 +274,7 @@ def test_nothing_of_an_account_stays_in_the_browser(phone, user, line, camera, h
             phone.sign_in_as(someone(user.cluster))
             phone.page.reload()
     wait_for_kept(phone, 0)
-    expect(waiting.get_by_text(phone.say("Waits for Wi-Fi"))).to_have_count(0)
+    expect(waiting.get_by_text(phone.say("Waiting for Wi-Fi"))).to_have_count(0)
     assert not [word for word in ("secret.txt", user.email) if word in phone.page.evaluate(cached)]
 
 

@@ -79,7 +79,7 @@ def test_every_photo_arrives_once_through_a_closed_tab_and_a_full_quota_and_only
     her = visit(user, "about:blank", "phone", "fr", user_agent=ANDROID)
     her.context.add_init_script(PICKER)
     her.page.goto("/")
-    her.sees("You have {size} for free.", size="1 Go")
+    her.sees("You have {size} of free storage.", size="1 Go")
     loaded = sum(her.page.evaluate("performance.getEntries().map((one) => one.transferSize ?? 0)"))
     assert loaded < 80_000
     take(her, {**photos, **OTHERS, ".nomedia": 0})
@@ -89,9 +89,9 @@ def test_every_photo_arrives_once_through_a_closed_tab_and_a_full_quota_and_only
     her.context.on("request", lambda request: request.method == "PUT" and uploads.append(request.url))
 
     her.press("Back up this phone", "link")
-    her.sees("Android may remove a photo\u2019s location before it is sent.")
+    her.sees("Android may remove a photo's location before it's uploaded.")
     her.slow_down(200, 0)
-    her.press("Choose the camera\u2019s folder")
+    her.press("Choose camera folder")
     await_comparison(her, OFFER)
     her.press("Back up")
     says(her, "Internet utilisé")
@@ -133,21 +133,23 @@ def test_every_photo_arrives_once_through_a_closed_tab_and_a_full_quota_and_only
     her.is_accessible()
     her.press("Free up my phone", "link")
     await_comparison(her, VERDICT)
-    her.sees("Delete nothing from this phone yet.")
+    her.sees("Don't delete anything from this phone yet.")
 
     back_up_later(shop)
     her.page.reload()
     await_comparison(her, VERDICT)
-    her.sees("Everything in {folder} up to {day} is safe.", folder="Camera", day="19 mai 2024")  # before the others
+    her.sees(
+        "Everything in {folder} up to {day} is safely backed up.", folder="Camera", day="19 mai 2024"
+    )  # before the others
     her.is_accessible()
     user.delete(user.resolve("/Photos/Camera/IMG_20240313_0012.jpg").file.file_id)
     her.page.reload()
     await_comparison(her, VERDICT)
-    her.sees("Everything in {folder} up to {day} is safe.", folder="Camera", day="12 mars 2024")
+    her.sees("Everything in {folder} up to {day} is safely backed up.", folder="Camera", day="12 mars 2024")
     says(her, "IMG_20240313_0012.jpg")
 
     her.press("Back up this phone", "link")
-    her.press("Send these too")
+    her.press("Upload these too")
     her.press("Back up")
     says(her, "3 photos ajoutées.")
     assert all(user.resolve(f"/Photos/Camera/{name}").file.file_id for name in OTHERS)

@@ -94,10 +94,10 @@ def test_she_imports_backs_up_frees_her_phone_and_finds_each_photo_once(visit, m
     beach = phone.take(CAMERA, date(2024, 3, 10))
     phone.pick("DCIM")
     her.press("Back up this phone", "link")
-    her.press("Choose the camera\u2019s folder")
-    her.sees("Internet data")
+    her.press("Choose camera folder")
+    her.sees("Data usage")
     phone.send_offered()
-    her.press("Or get the app that backs up automatically.", "link")
+    her.press("Or get the app to back up automatically.", "link")
     says(her, "sans les vérifications de", "que lorsque vous l\u2019ouvrez")
 
     # She gives her export like any folder. An album of hers has the name of one of Google's, and a link.
@@ -136,7 +136,7 @@ def test_she_imports_backs_up_frees_her_phone_and_finds_each_photo_once(visit, m
     page.goto("/backup")
     phone.send_offered()
     her.press("Import from Google Photos", "link")
-    her.press("Choose the Takeout folder")
+    her.press("Choose Takeout folder")
     her.press("Import")
     says(her, "0 photo ajoutée, 2 albums.")
     assert (albums(user), user.storage().used_bytes) == (imported, used_bytes)
@@ -166,8 +166,8 @@ def test_she_imports_backs_up_frees_her_phone_and_finds_each_photo_once(visit, m
     back_up_later(cluster)
     phone.copy_old(WHATSAPP, date(2019, 6, 1))
     her.press("Free up my phone", "link")
-    her.sees("Delete nothing from this phone yet.")
-    page.get_by_role("button", name=her.say("I don\u2019t want this one")).tap()
+    her.sees("Don't delete anything from this phone yet.")
+    page.get_by_role("button", name=her.say("Mark as unwanted")).tap()
     says(her, "Dans Camera et WhatsApp Images, tout est en sécurité", "Sauf 1 photo", "Effacez ces 5 fichiers")
     her.is_accessible()
     for path in list(phone.photos):

@@ -26,7 +26,7 @@ def test_a_refused_phone_is_mailed_shows_what_is_missing_and_goes_on_after_one_t
     limit_quota(user, 1000)
     phone("PUT", "/IMG_1.jpg", 201, bytes(80))
     for _ in range(2):
-        assert "everything fits" in phone("PUT", "/IMG_2.jpg", 507, bytes(90)).text
+        assert "enough for everything" in phone("PUT", "/IMG_2.jpg", 507, bytes(90)).text
     Parts(phone).begin("/VID_3.mp4").put(1, bytes(300), 507)
     phone("PUT", "/a\x01.jpg", 400, b"x")
     # A mail that a crash interrupts is repeated only after a minute, so the crash comes after it.
@@ -46,15 +46,15 @@ def test_a_refused_phone_is_mailed_shows_what_is_missing_and_goes_on_after_one_t
     tab.page.get_by_text("3 fichiers refusés manquent toujours").click()
     expect(tab.page.locator(".missing li")).to_contain_text(["a_.jpg à renommer", "VID_3.mp4", "IMG_2.jpg"])
     tab.is_accessible()
-    tab.press("Make room", "link")
-    tab.press("Make room automatically")
-    expect(tab.field("Make room automatically")).to_be_checked()
+    tab.press("Free up space", "link")
+    tab.press("Free up space automatically")
+    expect(tab.field("Free up space automatically")).to_be_checked()
     phone("PUT", "/IMG_2.jpg", 201, bytes(90))
     phone("PUT", "/IMG_2.jpg", 204, iter([b"x" * 900]))  # above half the quota, and of unknown length
     parts = Parts(phone, "again").begin("/IMG_2.jpg")
     parts.put(1, b"y" * 900)
     parts.finish("/IMG_2.jpg", 204)
     tab.page.goto("/account")
-    tab.sees("{n} files were refused and are still missing", n=2)
+    tab.sees("{n} files were rejected and still aren't backed up", n=2)
     tab.page.goto("/storage")
     expect(tab.page.locator(".note")).to_contain_text("vos prochaines photos")

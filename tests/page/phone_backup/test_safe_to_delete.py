@@ -28,7 +28,7 @@ CAMERA = "DCIM/Camera"
 WHATSAPP = "WhatsApp Images"
 # She never backs this album up.
 DOWNLOAD = "Download"
-PROMISE = re.compile(r"Everything in (?P<albums>.+) up to (?P<day>.+) is safe\.")
+PROMISE = re.compile(r"Everything in (?P<albums>.+) up to (?P<day>.+) is safely backed up\.")
 # Version 0.4.0 remembered one folder in this form.
 REMEMBER_AS_BEFORE = """async (entries) => {
     const record = {key: "folder", name: "DCIM", readAt: Date.now(), handle: await folderAt(["DCIM"]), entries};
@@ -65,7 +65,7 @@ class Owner:
             self.phone.send_offered()
         if new_folder:
             self.phone.pick(new_folder)
-            self.page.get_by_role("button", name=re.compile("camera.s folder|another folder")).tap()
+            self.page.get_by_role("button", name=re.compile("camera folder|another folder")).tap()
             offer = self.page.locator(".backup .figure")
             expect(offer.or_(self.page.locator(".folders li", has_text=new_folder))).to_be_visible()
             self.phone.send_offered()
@@ -76,9 +76,9 @@ class Owner:
         self.locked = self.locked | {folder} if is_locked else self.locked - {folder}
 
     def decline(self, path):
-        """Say "I don't want this one" on the screen that `told_to_delete` has left open."""
+        """Say "Mark as unwanted" on the screen that `told_to_delete` has left open."""
         name = path.rpartition("/")[2]
-        self.page.get_by_role("button", name=f"I don\u2019t want this one: {name}").tap()
+        self.page.get_by_role("button", name=f"Mark as unwanted: {name}").tap()
         expect(self.page.locator(".unwanted")).to_be_visible()
         self.unwanted.add(self.phone.photos[path].content)
 
@@ -110,7 +110,7 @@ class Owner:
         declined = {path for path in covered - pictured if photos[path].content in self.unwanted}
         assert not lost - declined, promise[0]
         if lost:
-            expect(self.page.locator(".verdict")).to_contain_text("that you do not want")
+            expect(self.page.locator(".verdict")).to_contain_text("you marked as unwanted")
         return covered - declined
 
 
@@ -144,13 +144,13 @@ def test_nothing_is_promised_from_an_old_list_or_over_the_quota(her):
     assert her.told_to_delete() == set()
     her.tab.is_accessible()
     her.set_locked("DCIM", is_locked=False)
-    her.tab.press("Read {folder}", folder="DCIM")
-    her.tab.sees("Everything in {folder} up to {day} is safe.", folder="Camera", day="19 March 2024")
+    her.tab.press("Scan {folder}", folder="DCIM")
+    her.tab.sees("Everything in {folder} up to {day} is safely backed up.", folder="Camera", day="19 March 2024")
 
     # She returns from her gallery to the open page.
     her.phone.edit(first)
     her.page.evaluate("document.dispatchEvent(new Event('visibilitychange'))")
-    her.tab.sees("Delete nothing from this phone yet.")
+    her.tab.sees("Don't delete anything from this phone yet.")
     her.phone.delete(first)
     her.phone.delete(second)
     third = her.phone.take(CAMERA, march(25))
@@ -159,7 +159,7 @@ def test_nothing_is_promised_from_an_old_list_or_over_the_quota(her):
     assert her.told_to_delete() == {third}
     limit_quota(her.user, 1)
     assert her.told_to_delete() == set()
-    her.tab.sees("Your files exceed your storage, and the operator may delete the excess.")
+    her.tab.sees("You're over your storage limit, and the admin may delete the files that exceed it.")
 
 
 def test_an_old_photo_holds_back_the_day_in_its_tags_until_she_does_not_want_it(her):
@@ -173,12 +173,12 @@ def test_an_old_photo_holds_back_the_day_in_its_tags_until_she_does_not_want_it(
     her.decline(old)
     assert her.told_to_delete() == {first, second}
     her.back_up()
-    expect(her.page.get_by_role("main")).to_contain_text("1 that you do not want was left out.")
-    expect(her.page.get_by_role("main")).not_to_contain_text("safe")
+    expect(her.page.get_by_role("main")).to_contain_text("Skipped 1 item that you marked as unwanted.")
+    expect(her.page.get_by_role("main")).not_to_contain_text(re.compile(r"(?<!older photos are )safe"))
     assert len(her.drive()) == 2
     her.told_to_delete()
-    her.page.get_by_role("button", name="Keep it after all").tap()
-    her.tab.sees("Everything in {folder} up to {day} is safe.", folder="Camera", day="14 March 2024")
+    her.page.get_by_role("button", name="Keep this one").tap()
+    her.tab.sees("Everything in {folder} up to {day} is safely backed up.", folder="Camera", day="14 March 2024")
 
     # Photos reminds her only of the new photos that she wants.
     her.phone.take(CAMERA, march(25))
@@ -186,7 +186,7 @@ def test_an_old_photo_holds_back_the_day_in_its_tags_until_she_does_not_want_it(
     her.told_to_delete()
     her.decline(unwanted)
     her.tab.press("Photos", "link")
-    expect(her.page.locator(".note")).to_contain_text("1 photo of this device is not backed up.")
+    expect(her.page.locator(".note")).to_contain_text("1 photo on this device isn't backed up.")
 
 
 def test_an_import_offers_the_original_of_which_the_drive_has_only_a_smaller_copy(visit, durable):
@@ -201,9 +201,9 @@ def test_an_import_offers_the_original_of_which_the_drive_has_only_a_smaller_cop
     her.phone.write({"Takeout/2019/a.jpg": original, "Takeout/Kribi/a.jpg": original})
     her.phone.pick("Takeout")
     her.page.goto("/backup/takeout")
-    her.tab.press("Choose the Takeout folder")
-    her.tab.press("Send the originals")
-    her.tab.sees("1 repeat is not sent again.")
+    her.tab.press("Choose Takeout folder")
+    her.tab.press("Upload originals")
+    her.tab.sees("1 duplicate will be skipped.")
     her.tab.press("Import")
     her.tab.sees("Import another folder")
     assert sorted(her.drive().values()) == sorted([smaller, original])
@@ -214,7 +214,7 @@ def test_a_second_folder_is_remembered_beside_the_first(her):
     her.back_up(WHATSAPP)
     her.phone.take(CAMERA, march(25))
     her.page.goto("/photos")
-    expect(her.page.locator(".note")).to_contain_text("is not backed up.")
+    expect(her.page.locator(".note")).to_contain_text("isn't backed up.")
     expect(her.page.locator(".backed-up")).to_contain_text("Today")
 
     # A week later the browser lets the page read only one of them.
@@ -232,7 +232,7 @@ def test_the_folder_that_an_earlier_version_remembered_is_still_watched(visit, d
     known, _ = (phone.take(CAMERA, march(day)) for day in (10, 20))
     phone.tab.page.evaluate(REMEMBER_AS_BEFORE, [{"path": known}])
     phone.tab.page.reload()
-    expect(phone.tab.page.locator(".note")).to_contain_text("1 photo of this device is not backed up.")
+    expect(phone.tab.page.locator(".note")).to_contain_text("1 photo on this device isn't backed up.")
 
 
 def add_photo(her, random):
@@ -324,8 +324,8 @@ def test_a_folder_with_a_takeout_inside_can_still_be_backed_up(visit, durable):
     her.phone.write({"Pictures/own.jpg": jpeg(seed=1), "Pictures/Takeout/old.jpg.json": b"{}"})
     her.phone.pick("Pictures")
     her.page.goto("/backup")
-    her.page.get_by_role("button", name=re.compile("camera.s folder")).tap()
-    her.tab.press("Upload the folder as it is")
+    her.page.get_by_role("button", name=re.compile("camera folder")).tap()
+    her.tab.press("Upload folder as is")
     her.phone.send_offered()
     expect(her.page.locator(".folders li", has_text="Pictures")).to_be_visible()
     assert list(her.drive().values()) == [jpeg(seed=1)]

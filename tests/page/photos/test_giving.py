@@ -35,7 +35,7 @@ def test_photos_reach_a_relative_as_a_gallery_and_stay_as_an_album(visit, user, 
     her.page.evaluate(f"() => {{ {OTHER_APPS} }}")
     pick(her, "1.jpg", "2.jpg", "3.jpg")
     her.press("Share")
-    expect(her.field("Hide where photos were taken")).to_be_checked()
+    expect(her.field("Hide photo locations")).to_be_checked()
     her.page.get_by_role("button", name="WhatsApp").click()
     expect(her.field("Public link").last).to_be_visible()
     (url,) = parse_qs(urlsplit(her.page.evaluate("opened")).query)["text"]
@@ -56,7 +56,7 @@ def test_photos_reach_a_relative_as_a_gallery_and_stay_as_an_album(visit, user, 
     expect(her.page.get_by_role("heading", level=1)).to_have_text("mars 2024")
     pick(her, "1.jpg")
     her.press("Remove")
-    her.sees("Removed from the album. Your files stay.")
+    her.sees("Removed from the album. Your files weren't deleted.")
     her.page.goto("/photos")
     pick(her, "5.jpg")
     her.press("Album")
@@ -72,7 +72,7 @@ def test_photos_reach_a_relative_as_a_gallery_and_stay_as_an_album(visit, user, 
     her.keys("Enter")
     expect(her.page.get_by_role("heading", level=1)).to_have_text("Kribi")
     her.press("More")
-    her.press("Delete the album", "menuitem")
-    her.press("Delete the album")
+    her.press("Delete album", "menuitem")
+    her.press("Delete album")
     her.sees("No albums yet")
     assert len(user.names()) == 5

@@ -31,7 +31,7 @@ def timeline(user):
 
 def import_takeout(tab):
     tab.page.goto("/backup/takeout")
-    tab.press("Choose the Takeout folder")
+    tab.press("Choose Takeout folder")
     expect(tab.page.locator(".note", has_text="2 locked photos")).to_contain_text("new secret.jpg")
     tab.is_accessible()
     tab.press("Import")
@@ -80,7 +80,7 @@ def test_importing_again_mends_an_earlier_import_and_doubles_no_album(visit, use
     her.page.goto("/files/Photos/Takeout")
     her.lists("bride.jpg", "cake.jpg", "receipt.jpg")
     her.is_accessible()
-    her.press("Show 1 side file (.json, .xmp)")
+    her.press("Show 1 sidecar file (.json, .xmp)")
     her.lists("bride.jpg", "cake.jpg", "cake.jpg.json", "receipt.jpg")
 
     her.page.goto("/hidden")
@@ -103,7 +103,7 @@ def test_a_backed_up_folder_with_nomedia_and_all_screenshots_leave_the_timeline(
     phone.write({"WhatsApp/Sent/.nomedia": b"", "WhatsApp/Screenshot_1.jpg": photo(9)})
     phone.pick("WhatsApp")
     her.page.goto("/backup")
-    her.press("Choose the camera\u2019s folder")
+    her.press("Choose camera folder")
     phone.send_offered()
     user.cluster.wait(lambda: user.resolve("/Photos/WhatsApp/Sent").folder.is_hidden, what="the folder's mark")
 
@@ -122,10 +122,10 @@ def test_correcting_a_cameras_clock_keeps_the_distances_between_its_photos(visit
     her = visit(user, "/", "phone")
     her.menu(names[0], "More options", "Select all")
     her.press("More")
-    her.press("Change the date", "menuitem")
-    her.field("Day").fill("2024-02-28")
+    her.press("Change date", "menuitem")
+    her.field("Date").fill("2024-02-28")
     her.field("Time").fill("10:00")
     her.is_accessible()
     her.press("Save")
-    her.sees("The date is changed.")
+    her.sees("Date changed.")
     assert [file.media.taken_at for file in user.ls().files] == ["2024-02-28T10:00:00", "2024-02-29T19:00:05"]

@@ -24,7 +24,7 @@ FORWARDED = "IMG-20250709-WA0001.jpg"
 def back_up(her, camera):
     her.page.evaluate(NO_FOLDER_HANDLES)
     with her.page.expect_file_chooser() as chooser:
-        her.press("Choose the camera\u2019s folder")
+        her.press("Choose camera folder")
     chooser.value.set_files(camera)
 
 
@@ -56,7 +56,7 @@ def test_her_photos_are_backed_up_found_and_given_and_show_without_a_connection(
         her.press("Back up")
         her.sees("{n} added.", n=5)
         back_up(her, camera)
-        her.sees("{n} were in your drive already.", n=5)
+        her.sees("{n} items were already in your drive.", n=5)
 
         her.press("Photos", "link")
         expect(page.locator(".month h2")).to_have_text(["juillet 2025", "mars 2024", "décembre 2023"])
@@ -75,20 +75,20 @@ def test_her_photos_are_backed_up_found_and_given_and_show_without_a_connection(
         her.press("Previous")
         page.locator("video").evaluate("(video) => video.play()")
         her.press("Delete")
-        her.sees("“{name}” is in the trash.", name=FILM)
+        her.sees("“{name}” moved to trash.", name=FILM)
         page.goto("/trash")
         is_drawn(page.locator(".trash img"))
         her.press("Restore all")
-        her.sees("Nothing is in the trash.")
+        her.sees("Your trash is empty")
 
         her.press("Photos", "link")
-        her.press("Select all of {date}", date="mars 2024")
+        her.press("Select all from {date}", date="mars 2024")
         tools = page.get_by_role("toolbar").get_by_role("button")
         expect(tools.first).to_be_visible()
         assert tools.evaluate_all("(all) => all.every((one) => one.scrollWidth <= one.clientWidth)")
         page.evaluate("() => void (window.open = (url) => (window.opened = url, {}))")  # WhatsApp is out of reach
         her.press("Share")
-        her.field("Hide where photos were taken").uncheck()
+        her.field("Hide photo locations").uncheck()
         page.get_by_role("button", name="WhatsApp").tap()
         expect(her.field("Public link").last).to_be_visible()
         (url,) = parse_qs(urlsplit(page.evaluate("opened")).query)["text"]
@@ -102,7 +102,7 @@ def test_her_photos_are_backed_up_found_and_given_and_show_without_a_connection(
         page.evaluate("navigator.serviceWorker.ready.then(() => true)")
         line.drop()
         page.reload()
-        her.sees("No connection. What you see may have changed.")
+        her.sees("Can't reach the server. What you see may be out of date.")
         with page.expect_event("requestfailed", lambda request: "range" in request.headers):  # the viewer's last try
             her.link(FORWARDED).tap()  # she has seen only its thumbnail
         page.evaluate("new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(done)))")

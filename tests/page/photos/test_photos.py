@@ -99,12 +99,12 @@ def test_a_whole_day_is_selected_also_beyond_what_was_listed(visit, user):
     names = add(user, "20240315", each=250) + add(user, "20240314")
     tab = visit(user, "/photos")
     tab.link(names[0]).hover()
-    tab.press("Select all of {date}", date="Fri 15 March 2024")
+    tab.press("Select all from {date}", date="Fri 15 March 2024")
     selected(tab, 250)
-    tab.press("Select all of {date}", date="March 2024")
+    tab.press("Select all from {date}", date="March 2024")
     selected(tab, 251)
     tab.is_accessible()
-    tab.press("End the selection")
+    tab.press("Clear selection")
 
     tab.page.mouse.move(*middle(tab.link(names[1])))
     tab.page.mouse.down()
@@ -138,16 +138,16 @@ def test_a_finger_selects_by_dragging_and_the_trash_gives_the_photos_back(visit,
     tab.page.get_by_role("dialog").locator("[type=submit]").tap()
     expect(tab.page.locator(".trash li")).to_have_count(1)
     tab.press("Restore all")
-    tab.sees("Nothing is in the trash.")
+    tab.sees("Your trash is empty")
     assert user.names() == sorted(names[:3] + names[5:])
 
 
 def test_select_all_takes_the_whole_trash(visit, user):
     add(user, "20240315", each=201)
     tab = visit(user, "/photos", "phone", "fr")
-    tab.press("Select all of {date}", date="mars 2024")
+    tab.press("Select all from {date}", date="mars 2024")
     tab.press("Delete")
-    tab.sees("{n} items are in the trash.", n=201)
+    tab.sees("{n} items moved to trash.", n=201)
     tab.page.goto("/trash")
     tab.press("Select all", "checkbox")
     selected(tab, 201)
@@ -188,7 +188,7 @@ def test_the_viewer_fetches_the_original_only_for_a_zoom(visit, user):
 def test_a_video_that_the_browser_cannot_play_offers_its_download(visit, user):
     tab = visit(user, f"/preview/{user.upload('film.avi', b'RIFF no film').file_id}", "phone", "fr")
     tab.page.evaluate("setInterval(() => document.querySelector('video')?.play().catch(() => {}), 100)")
-    tab.sees("This browser cannot play this video. Download it, and open it in a video app.")
+    tab.sees("Your browser can't play this video. Download it and open it in a video player.")
     assert tab.download(lambda: tab.press("Download"))[0] == "film.avi"
 
 
@@ -205,7 +205,7 @@ def test_favourites_and_recent_files_are_listed_and_new_photos_appear(visit, use
     tab.link(newest).tap()
     tab.press("Favourite")
     expect(tab.page.get_by_role("button", name="Favori", exact=True)).to_have_attribute("aria-pressed", "true")
-    tab.press("Back to the photos", "link")
+    tab.press("Back to photos", "link")
     tab.press("Favourites")
     expect(tab.page.locator(".photo")).to_have_count(1)
 
@@ -272,16 +272,16 @@ def test_a_phone_shows_photos_high_up_with_their_days_and_the_handle_covers_noth
 def test_the_date_of_a_selection_is_corrected_and_undone(visit, user):
     names = add(user, "20240315", each=2)
     tab = visit(user, "/photos", "desktop", "fr")
-    tab.press("Select all of {date}", date="mars 2024")
+    tab.press("Select all from {date}", date="mars 2024")
     selected(tab, 2)
     tab.link(names[0]).click(button="right")
     tab.press("More options", "menuitem")
-    tab.press("Change the date", "menuitem")
-    tab.field("Day").fill("2999-02-14")
+    tab.press("Change date", "menuitem")
+    tab.field("Date").fill("2999-02-14")
     tab.press("Save")
     expect(tab.page.get_by_role("alert").filter(has_text="entre 1900 et")).to_be_visible()
     tab.is_accessible()
-    tab.field("Day").fill("2019-02-14")
+    tab.field("Date").fill("2019-02-14")
     tab.press("Save")
     expect(tab.page.locator(".month h2")).to_have_text(["février 2019"])
     assert sorted(file.media.taken_at for file in user.ls().files) == ["2019-02-14T12:00:00", "2019-02-14T12:00:01"]

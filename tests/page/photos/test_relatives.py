@@ -17,7 +17,7 @@ from support.settings import CALM
 
 pytestmark = pytest.mark.slow
 
-WAITING = "A small copy for every phone and for slow lines is being prepared."
+WAITING = "We're preparing a smaller version that plays on any phone and on slow connections."
 PLAY = "(video) => void (video.muted = true, video.play().catch(() => {}))"
 HAS_PLAYED = "(video) => video.currentTime > 0 && video.videoWidth === 320 && /copy|videos/.test(video.currentSrc)"
 

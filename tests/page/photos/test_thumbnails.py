@@ -110,5 +110,5 @@ def test_no_thumbnail_can_be_read_after_signing_out(visit, home):
     assert (tab.page.evaluate(IS_KEPT, address), tab.page.evaluate(NOTED)) == (True, 1)
     tab.page.goto("/account")
     tab.page.get_by_role("button", name="Sign out: ").first.click()
-    tab.field("E-mail address").wait_for()
+    tab.field("Email address").wait_for()
     assert (tab.page.evaluate(IS_KEPT, address), tab.page.evaluate(NOTED)) == (False, 0)

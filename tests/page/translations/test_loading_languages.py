@@ -60,7 +60,7 @@ def test_a_language_that_she_chose_after_the_page_was_installed_works_offline(vi
 def test_the_sign_in_page_has_the_operators_text_in_the_visitors_language(visit, console, make_cluster):
     drive = make_cluster(nodes=0, web_port=free_port(), **CALM)
     operator = console(drive, "/settings")
-    operator.change("Text on the sign-in page")
+    operator.change("Sign-in page text")
     operator.answer("Save", {"English": "Members only", "Français": "Réservé aux membres"})
     operator.sees("Members only")
     for language, text in (("fr", "Réservé aux membres"), ("de", "Members only")):

@@ -139,7 +139,7 @@ def late(given: Settings, **asked: Any) -> None:
     """
     for _ in range(TRIES):
         with suppress(MobileMoneyDown):
-            assert unclear(given, **asked) == f"not done within {SOON_S:g} s"
+            assert unclear(given, **asked) == f"timed out after {SOON_S:g} s"
             return
     raise AssertionError("nothing was ever sent")
 
@@ -384,8 +384,8 @@ def test_a_token_that_is_refused_again_and_again_ends_the_call(odd: HTTPServer) 
 
 def test_a_wrong_password_is_told_and_surely_nothing_was_charged(server: SandboxServer) -> None:
     given = server.settings(password="another-pass-Word")
-    assert "no token: HTTP 400: Unable to log in" in refused(given, MobileMoneyDown)
-    with pytest.raises(CampayDown, match="no token"):
+    assert "get a token: HTTP 400: Unable to log in" in refused(given, MobileMoneyDown)
+    with pytest.raises(CampayDown, match="get a token"):
         transaction(given, "r-1")
     assert server.sandbox.requests["/collect/"] == 0
 
@@ -395,7 +395,7 @@ def test_a_wrong_password_is_told_and_surely_nothing_was_charged(server: Sandbox
 )
 def test_a_token_that_cannot_be_read_is_none(bare: HTTPServer, body: str) -> None:
     bare.expect_request("/api/token/").respond_with_data(body)
-    assert "no token: the answer holds none" in refused(settings(bare.port), MobileMoneyDown)
+    assert "get a token: the response has no valid token" in refused(settings(bare.port), MobileMoneyDown)
 
 
 def test_who_waited_for_a_token_in_vain_does_not_ask_again() -> None:
@@ -460,7 +460,7 @@ def test_a_code_of_campays_is_definite_whatever_the_status(
 def test_other_refusals_are_told_in_campays_words(odd: HTTPServer, status: int, kind: type[CloudError]) -> None:
     words = f"No\r\nmore of {PHONE} with {PASSWORD}"
     odd.expect_request("/api/collect/").respond_with_json({"message": words}, status=status)
-    assert "No more of 23767*****01 with …. Nothing was charged" in refused(settings(odd.port), kind)
+    assert "No more of 23767*****01 with …. You haven't been charged" in refused(settings(odd.port), kind)
 
 
 @pytest.mark.parametrize(
@@ -483,7 +483,7 @@ def test_other_refusals_are_told_in_campays_words(odd: HTTPServer, status: int, 
 )
 def test_an_answer_without_a_reference_is_unclear(odd: HTTPServer, status: int, body: str) -> None:
     odd.expect_request("/api/collect/").respond_with_data(body, status=status)
-    assert f"HTTP {status} without a reference" in unclear(settings(odd.port))
+    assert f"HTTP {status} response has no reference" in unclear(settings(odd.port))
     assert len(odd.log) == 2
 
 
@@ -497,7 +497,7 @@ def test_a_redirect_is_unclear_and_not_followed(odd: HTTPServer, status: int) ->
 
 def test_an_answer_past_the_limit_is_unclear(odd: HTTPServer) -> None:
     odd.expect_request("/api/collect/").respond_with_data("x" * (MAX_BYTES + 1))
-    assert unclear(settings(odd.port)) == "an answer without an end"
+    assert unclear(settings(odd.port)) == "the response is too large"
 
 
 @pytest.mark.parametrize("body", ["", "[]", "{}", '{"data": {}}', '{"total_balance": "much"}', '{"status": "PENDING"}'])
@@ -646,10 +646,10 @@ def test_a_server_that_keeps_us_waiting_is_left_at_the_deadline(action: Callable
 
 
 def test_nobody_there_means_surely_nothing_was_charged(deaf: int) -> None:
-    assert "Connection refused. Nothing was charged" in refused(settings(free_port()), MobileMoneyDown)
-    assert "not done within 0.4 s" in refused(settings(deaf, timeout_s=SOON_S), MobileMoneyDown)
+    assert "Connection refused. You haven't been charged" in refused(settings(free_port()), MobileMoneyDown)
+    assert "timed out after 0.4 s" in refused(settings(deaf, timeout_s=SOON_S), MobileMoneyDown)
     nowhere = settings(1, base_url="https://campay.invalid/api", timeout_s=5)
-    assert "no token: " in refused(nowhere, MobileMoneyDown)
+    assert "get a token: " in refused(nowhere, MobileMoneyDown)
 
 
 def test_who_is_gone_between_token_and_collect_was_asked_nothing() -> None:
@@ -703,7 +703,7 @@ def test_a_wrong_certificate_is_told_before_anything_is_sent(
 ) -> None:
     given = over_tls(secure, certificates[authority] if authority else None)
     before = len(secure.log)
-    assert "its certificate is not trusted: " in refused(given, MobileMoneyDown)
+    assert "its certificate isn't trusted: " in refused(given, MobileMoneyDown)
     assert len(secure.log) == before
 
 
@@ -758,9 +758,9 @@ def test_closing_the_client_ends_its_running_requests() -> None:
         asking = asyncio.create_task(campay.collect("p-1", 10, PHONE, "Starter"))
         await asyncio.to_thread(begun.wait, 10)
         campay.close()
-        with pytest.raises(Unclear, match="the gateway is stopping"):
+        with pytest.raises(Unclear, match="the gateway is shutting down"):
             await asking
-        with pytest.raises(MobileMoneyDown, match="the gateway is stopping"):
+        with pytest.raises(MobileMoneyDown, match="the gateway is shutting down"):
             await campay.collect("p-2", 10, PHONE, "Starter")
 
     with Line(stay) as server:
@@ -772,7 +772,7 @@ def test_whose_turn_does_not_come_in_time_is_not_sent(server: SandboxServer) -> 
         with busy(campay._collecting):
             asking = asyncio.create_task(campay.collect("p-1", 10, PHONE, "Starter"))
             await asyncio.sleep(SOON_S)
-        with pytest.raises(MobileMoneyDown, match=r"its turn did not come within 0\.1 s"):
+        with pytest.raises(MobileMoneyDown, match=r"after 0\.1 s in the queue"):
             await asking
 
     ask(server.settings(timeout_s=0.1), queue)
@@ -795,7 +795,7 @@ def test_a_request_beyond_the_limit_fails_while_the_others_still_run() -> None:
     async def flood(campay: Campay) -> None:
         calls = [asyncio.create_task(campay.collect("p-0", 10, PHONE, "Starter")) for _ in range(module.AT_ONCE)]
         await asyncio.sleep(0)
-        with pytest.raises(MobileMoneyDown, match="under way already"):
+        with pytest.raises(MobileMoneyDown, match="already in progress"):
             await campay.collect("p-1", 10, PHONE, "Starter")
         assert not any(call.done() for call in calls)
         campay.close()

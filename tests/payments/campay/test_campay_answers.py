@@ -106,7 +106,7 @@ def test_a_saying_is_one_short_line_without_a_phone_or_a_secret() -> None:
 
 def test_a_page_is_told_without_its_tags_and_silence_is_told_as_such() -> None:
     assert saying(None, "<html><h1>Bad Gateway</h1></html>") == "Bad Gateway"
-    assert saying({}, "{}") == saying(None, "") == "it gives no reason"
+    assert saying({}, "{}") == saying(None, "") == "no reason given"
 
 
 @given(JSON)

@@ -61,13 +61,13 @@ def test_what_the_screen_says_is_enough_to_collect_and_a_restart_keeps_it(role: 
         reference = asyncio.run(collect(campay))
     role.says(f"transaction {reference}: SUCCESSFUL")
     assert all(line in role.out.read_text() for line in table())
-    assert "collect 10 XAF from 23767*****01: succeeds at once" in role.out.read_text()
+    assert "collect 10 XAF from 23767*****01: succeeds immediately" in role.out.read_text()
     second = Role(tmp_path, int(role.words[3]), "second")
     second.start()
     assert second.wait() == 15
-    assert second.err.read_text().splitlines()[-1] == "Choose another port with --port."
+    assert second.err.read_text().splitlines()[-1] == "Use --port to choose a different port."
     assert role.stop() == 0
     assert role.err.read_text() == ""
     role.start()
-    role.says("transactions  2 from earlier runs")
+    role.says("transactions  2 from previous runs")
     assert role.stop() == 0

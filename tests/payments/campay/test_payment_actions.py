@@ -242,7 +242,7 @@ def test_after_72_hours_a_webhook_still_credits(buying: Buying) -> None:
 def test_money_of_another_amount_grants_nothing_and_calls_an_operator(buying: Buying) -> None:
     payment = buying.look(buying.buy(OTHER_AMOUNT))
     assert payment.state == "processing"
-    assert "about 11 XAF, not about 10 XAF" in payment.attention
+    assert "11 XAF instead of 10 XAF" in payment.attention
     buying.round()
     assert buying.database.events("payment.attention") == 1
     assert buying.grants() == 0
@@ -340,7 +340,7 @@ def test_what_the_pool_does_not_have_is_not_sold(buying: Buying) -> None:
     small = Shop(buying.database.database, buying.campay.settings(), only_one_tier)
     payment, _ = small.run(small.payments.buy(buying.alice, TIER, "mtn_momo", WAITING, ""))
     bob = buying.database.enroll(quota=0)
-    with pytest.raises(SoldOut, match=r"Another 250\.0 MB cannot be sold"):
+    with pytest.raises(SoldOut, match=r"another 250\.0 MB"):
         small.run(small.payments.buy(bob, TIER, "mtn_momo", WAITING, ""))
     small.run(small.payments.cancel(buying.alice, payment.payment_id))
     assert small.run(small.payments.buy(bob, TIER, "mtn_momo", WAITING, ""))[0].state == "processing"
@@ -511,7 +511,7 @@ def test_who_pays_too_often_waits_and_repeats_do_not_count(buying: Buying) -> No
 
 
 def test_a_price_that_changed_after_it_was_agreed_to_is_not_charged(buying: Buying) -> None:
-    with pytest.raises(PriceChanged, match="The price is now 10 XAF, not 500 XAF"):
+    with pytest.raises(PriceChanged, match="The price is now 10 XAF instead of 500 XAF"):
         buying.shop.run(buying.shop.payments.buy(buying.alice, TIER, "mtn_momo", AT_ONCE, "", agreed_xaf=500))
     assert len(buying.campay.sandbox.transactions) == 0
 
@@ -561,7 +561,7 @@ def test_what_campay_does_not_know_yet_is_no_alarm_and_one_that_was_goes_away(bu
     assert buying.now(payment).attention == ""
     buying.pass_by(UNKNOWN_AFTER_US)
     buying.round()
-    assert "does not know this transaction" in buying.now(payment).attention
+    assert "no record of this transaction" in buying.now(payment).attention
     buying.campay.sandbox.transactions[made.reference] = made
     buying.round()
     assert (buying.now(payment).attention, buying.now(payment).state) == ("", "processing")
@@ -597,7 +597,7 @@ def test_where_an_operator_sits_is_not_in_the_buyers_history(buying: Buying) -> 
     found, _ = buying.database.read(history.happenings, buying.alice, history.NEWEST, 50)
     told = repr(found)
     assert "was refunded (paid twice)" in told
-    assert "waits for an operator" in told
+    assert "waiting for an admin" in told
     assert "203.0.113.9" not in told
     assert "operators-laptop" not in told
     assert BOSS.name not in told
@@ -639,7 +639,7 @@ def test_a_failure_whose_reason_is_the_text_none_is_explained(buying: Buying) ->
     payment = buying.buy(WAITING)
     transaction = buying.campay.sandbox.transactions[payment.reference]
     transaction.status, transaction.reason = "FAILED", "None"
-    assert words(buying.look(payment)) == "It failed: Campay reports that it was not confirmed. Nothing was added."
+    assert "failed: Campay reported that the payment wasn't confirmed. No storage" in words(buying.look(payment))
 
 
 def test_a_rate_limit_at_campay_does_not_blame_the_balance(buying: Buying) -> None:

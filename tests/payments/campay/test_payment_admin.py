@@ -118,7 +118,7 @@ def test_operators_see_everybodys_payments_what_they_add_up_to_and_what_waits(al
     told = admin(alice.cluster, "--payments", "--user", hers.email)
     assert told.index(waiting[:12]) < told.index(paid[:12]), "the newest first"
     assert "Sandbox" in told
-    assert "11 XAF, not about 10 XAF" in told, "why it waits"
+    assert "11 XAF instead of 10 XAF" in told, "why it waits"
     assert "3: 1 processing, 2 completed" in told
     assert "100.0% of finished payments" in told
     assert "20 XAF (2)" in told.splitlines()[-1], "today's bar comes last"
@@ -158,10 +158,10 @@ def test_a_refund_takes_the_storage_back_deletes_nothing_and_makes_a_full_accoun
     subcommand = ("payment", "refund", paid[:8], "--reason", "bought twice")
     assert "--yes" in admin(alice.cluster, *subcommand, exit_code=Exit.USAGE)
     told = admin(alice.cluster, *subcommand, "--yes")
-    assert "250.0 MB of storage was taken back" in told
-    assert "The buyer's quota is now 1.0 MB, of which 2.0 MB is used." in told
+    assert "removed 250.0 MB of storage" in told
+    assert "quota is now 1.0 MB, with 2.0 MB used." in told
     assert "read-only" in told
-    assert "mobile operator" in told
+    assert "mobile network" in told
     assert "a.bin" in alice.here("ls")
     assert "bought twice" in alice.here("pay", "status")
     admin(alice.cluster, *subcommand, "--yes", exit_code=Exit.NOT_NOW)
@@ -183,7 +183,7 @@ def test_an_action_is_asked_about_once_at_a_terminal(alice: Person) -> None:
     paid = bought(alice, AT_ONCE)
     words = ["admin", "--data-dir", str(alice.cluster.data), "payment", "refund", paid, "--reason", "why not"]
     terminal = Terminal([sys.executable, "-m", "cloudgrpc", *words], alice.folder, alice.environment)
-    terminal.expect_exact("take the storage back? [y/N]")
+    terminal.expect_exact("remove the purchased storage? [y/N]")
     terminal.sendline("n")
     terminal.expect_exact("Nothing was changed.")
     assert terminal.left() == Exit.OK
@@ -214,7 +214,7 @@ def test_what_never_comes_is_ended_and_what_has_no_reference_gets_it(alice: Pers
     shop = alice.cluster
     never = bought(alice, NOTHING_MADE, status="processing")
     told = admin(shop, "payment", "close", never[:8], "--reason", "unknown to Campay", "--yes")
-    assert "is now failed. It failed: unknown to Campay. Nothing was added." in told
+    assert "is now failed. The payment failed: unknown to Campay. No storage was added." in told
     lost = bought(alice, NOTHING_MADE, "basic", status="processing")
     made = Transaction(
         lost, NOTHING_MADE, "MTN", 10, "", status="SUCCESSFUL", made_at=0
@@ -222,4 +222,4 @@ def test_what_never_comes_is_ended_and_what_has_no_reference_gets_it(alice: Pers
     campay.sandbox.transactions[made.reference] = made
     told = admin(shop, "payment", "reference", lost[:12], made.reference, "--yes")
     assert f"now has the Campay reference {made.reference}." in told
-    assert "is now completed. 512.0 MB were added." in told
+    assert "is now completed. 512.0 MB has been added" in told

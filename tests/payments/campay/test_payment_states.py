@@ -39,12 +39,12 @@ def test_a_record_that_fits_means_what_its_status_says(status: str, verdict: Ver
 @pytest.mark.parametrize(
     ("changed", "words"),
     [
-        ({"reference": "another"}, "another reference"),
-        ({"external_reference": "b" * 32}, "another payment"),
-        ({"external_reference": ""}, "another payment"),
-        ({"amount_xaf": 499}, "about 499 XAF, not about 500 XAF"),
-        ({"amount_xaf": 501}, "about 501 XAF"),
-        ({"amount_xaf": None}, "no whole amount"),
+        ({"reference": "another"}, "reference is different"),
+        ({"external_reference": "b" * 32}, "different payment"),
+        ({"external_reference": ""}, "different payment"),
+        ({"amount_xaf": 499}, "499 XAF instead of 500 XAF"),
+        ({"amount_xaf": 501}, "is 501 XAF"),
+        ({"amount_xaf": None}, "isn't a whole number"),
         ({"currency": "EUR"}, "'EUR'"),
         ({"currency": "xaf"}, "'xaf'"),
     ],

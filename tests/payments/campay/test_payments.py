@@ -199,7 +199,7 @@ def test_a_gateway_for_real_customers_refuses_a_sandbox(
     for cluster, words in ((on_postgres, ()), (beyond, ("--host", "0.0.0.0"))):
         ran = cluster.run("gateway", *words)
         assert ran.returncode == 2
-        assert "is a sandbox on this machine" in ran.stderr
+        assert "points to a local sandbox" in ran.stderr
 
 
 def test_a_tier_has_its_short_name_and_a_name_for_people(calm: Cluster) -> None:

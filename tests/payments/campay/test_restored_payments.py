@@ -104,7 +104,7 @@ def test_money_of_an_unknown_account_waits_for_the_operator_and_counts_once_the_
         restore(meta, data)
         catch_up(meta, campay.settings())
         (told,) = looked(meta).payments_unknown
-        assert f"10 XAF from {paid.phone} with the reference {paid.reference}" in told
+        assert f"10 XAF from {paid.phone} with reference {paid.reference}" in told
         waiting = meta.run(Payment.get_by_id, paid.payment_id)
         assert (looked(meta).payments_attention, waiting.tier_name) == (1, "CloudGrpc Starter")
         assert waiting.operator_reference == campay.sandbox.transactions[paid.reference].operator_reference

@@ -246,4 +246,4 @@ def test_a_port_in_use_is_told_with_the_setting_to_change(receiver: Receiver) ->
         listener = HttpListener(build_app(receiver, WEBHOOK_KEY, OFTEN), HOST, port, "[http] port")
         with pytest.raises(PortInUse, match=f"Port {port} ") as refused:
             asyncio.run(listener.start())
-    assert refused.value.advice == "Choose another port with [http] port."
+    assert refused.value.advice == "Use [http] port to choose a different port."

@@ -53,7 +53,7 @@ def test_every_proposal_is_accepted():
 
 @pytest.mark.parametrize("values", [{"country": "ZZ"}, {"country": ""}, {"currency": "KSH"}, {"currency": "FRF"}])
 def test_an_unknown_country_or_currency_is_refused(values):
-    with pytest.raises(InvalidField, match="must be the code of a"):
+    with pytest.raises(InvalidField, match=r"must be a (country|currency) code"):
         check_region(values)
 
 
@@ -78,7 +78,7 @@ def test_a_mobile_number_is_read_as_its_country_writes_it(country, typed, expect
 def test_a_wrong_number_in_kenya_is_refused_with_a_kenyan_example(typed):
     with pytest.raises(PhoneWrong) as caught:
         phone.normalised(typed, "KE")
-    assert caught.value.advice == "Write it like 0712 123456."
+    assert caught.value.advice == "Use a format like 0712 123456."
     assert "237" not in str(caught.value)
 
 
@@ -130,7 +130,7 @@ def test_a_receipt_has_its_currency_in_the_readers_language(language, currency, 
 def test_a_client_buys_only_in_the_currency_that_it_showed():
     check_client_currency("", "XAF")
     check_client_currency("KES", "KES")
-    with pytest.raises(CurrencyUnsupported, match="KES, and this program is too old"):
+    with pytest.raises(CurrencyUnsupported, match="KES, and your client is too old"):
         check_client_currency("", "KES")
     with pytest.raises(CurrencyChanged):
         check_client_currency("KES", "XAF")

@@ -46,7 +46,7 @@ def test_a_change_of_country_needs_new_prices_and_relabels_nothing(drive, tmp_pa
     in_francs = voucher("starter")
     admin(drive, "site", "set", "--country", "XX", "--yes", exit_code=Exit.BAD_INPUT)
     admin(drive, "site", "set", "--time-zone", "Africa/Nowhere", "--yes", exit_code=Exit.BAD_INPUT)
-    assert "Nothing is for sale" in admin(
+    assert "No plans are for sale" in admin(
         drive, "site", "set", "--country", "ke", "--contact-whatsapp", "0712 345678", "--yes"
     )
     site = admin_json(drive, "site")
@@ -69,7 +69,7 @@ def test_a_change_of_country_needs_new_prices_and_relabels_nothing(drive, tmp_pa
     wanjiru = Person(drive, tmp_path)
     wanjiru.is_signed_in_as(user)
     in_shillings = voucher("month")
-    too_old = "amounts are in KES, and this program is too old"
+    too_old = "uses KES, and your client is too old"
     assert too_old in refusal_of_older_shell(drive.payments.GetStorageTiers, pb.GetStorageTiersRequest())
     redeem = pb.RedeemVoucherRequest(session_token=user.token, code=in_shillings)
     assert too_old in refusal_of_older_shell(drive.payments.RedeemVoucher, redeem)
@@ -140,4 +140,4 @@ def test_a_change_of_country_needs_new_prices_and_relabels_nothing(drive, tmp_pa
     drive.payments.InitiatePayment(order)
     assert "Send exactly" in wanjiru.here("pay", "status")
     admin(drive, "places", "remove", "M-Pesa till", "--yes")
-    assert "Send no money there" in wanjiru.here("pay", "status")
+    assert "Don't send money to it" in wanjiru.here("pay", "status")

@@ -84,8 +84,8 @@ def test_a_session_that_ends_meanwhile_begins_no_second_purchase(clock: Clock) -
     [
         ("failed", False, Exit.NOT_NOW, "No money."),
         ("cancelled", False, Exit.NOT_NOW, "No money."),
-        ("processing", False, Exit.TOO_SLOW, "not confirmed yet"),
-        ("processing", True, Exit.TOO_SLOW, "Do not pay again"),
+        ("processing", False, Exit.TOO_SLOW, "been confirmed yet"),
+        ("processing", True, Exit.TOO_SLOW, "Don't pay again"),
     ],
 )
 def test_what_is_not_paid_has_an_exit_code_that_says_so(

@@ -38,13 +38,13 @@ def test_no_error_speaks_of_buying():
     texts = [as_the_shell_prints(kind) for kind in kinds]
     texts.append(as_the_shell_prints(errors.QuotaExceeded, owner="ada@example.org"))
     # Certificates are renewed, too.
-    assert [text for text in texts if shop_words(text.replace("renews its certificate", ""))] == []
+    assert [text for text in texts if shop_words(text.replace("renew its certificate", ""))] == []
 
 
 def test_an_earlier_buyer_learns_of_the_end_and_is_not_asked_to_renew():
     text = as_the_shell_prints(errors.QuotaExceeded, ended="2026-01-02")
     assert shop_words(text) == ["paid"]
-    assert "ran out on 2026-01-02" in text
+    assert "expired on 2026-01-02" in text
     assert "Renew it" in str(errors.QuotaExceeded(ended="2026-01-02"))
 
 

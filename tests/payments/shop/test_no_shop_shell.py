@@ -1,5 +1,7 @@
 """A drive sells nothing, begins to sell, and stops again."""
 
+import re
+
 import pytest
 
 from cloudgrpc.core.clock import DAY_US
@@ -15,7 +17,7 @@ from support.shop_words import shop_words
 
 pytestmark = pytest.mark.slow
 
-ADVICE = "The operator can raise the quota. Contact: Marie, marie@example.org."
+ADVICE = re.compile(r"The admin can [\w ]*storage[\w ]*\. Contact: Marie, marie@example\.org")
 
 
 @pytest.fixture(scope="module")
@@ -46,11 +48,11 @@ def test_a_full_drive_refers_to_the_operator_in_every_protocol(drive, tmp_path):
         ada.here("upload", str(photo), exit_code=Exit.LIMIT),
         ada.here("storage"),
     ]
-    assert [screen for screen in screens if ADVICE.rstrip(".") not in screen] == []
+    assert [screen for screen in screens if not ADVICE.search(screen)] == []
     screens.append(ada.here("help"))
     screens += [admin(drive, "--status"), admin(drive, "--user", user.email), drive.gateway.out.read_text()]
     assert shop_words("\n".join(screens)) == []
-    assert "sells no storage" in ada.here("pay", "buy", "--tier", "starter", "--yes", exit_code=Exit.NOT_NOW)
+    assert "doesn't sell storage" in ada.here("pay", "buy", "--tier", "starter", "--yes", exit_code=Exit.NOT_NOW)
 
 
 def test_a_drive_whose_accounts_may_fill_it_refuses_to_sell_and_warns_if_its_settings_do(make_cluster):
@@ -115,7 +117,7 @@ def test_a_drive_that_stops_selling_serves_its_buyers_and_deletes_nothing(drive,
     drive.change("UPDATE plan SET check_at = 1")
     drive.run_round("shop")
     reminder = notices_of(user)[0]
-    assert (reminder.subject, reminder.path) == ("Your storage ends soon", "/storage")
+    assert (reminder.subject, reminder.path) == ("Your storage plan expires soon", "/storage")
     assert shop_words(reminder.advice) == []
 
     drive.payments.RedeemVoucher(pb.RedeemVoucherRequest(session_token=debtor.token, code=code))

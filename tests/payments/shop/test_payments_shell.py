@@ -83,17 +83,17 @@ def answer(terminal: Terminal, question: str, typed: str) -> None:
 
 def test_prices_are_for_everybody_and_what_is_mine_for_me(person: Person, hers: User) -> None:
     told = person.here("pay", "tiers")
-    assert re.search(r"standard +Standard +1\.0 GB +for ever +1,500 XAF", told)
+    assert re.search(r"standard +Standard +1\.0 GB +forever +1,500 XAF", told)
     assert "Sandbox: Campay is simulated" in told
-    assert "Your quota" not in told
+    assert "You're using" not in told
     assert json.loads(person.here("pay", "tiers", "--json"))["quota_bytes"] is None
     person.is_signed_in_as(hers)
-    assert "Your quota is 1.0 GB, of which 0 B is used." in person.here("pay", "tiers")
+    assert "You're using 0 B of your 1.0 GB" in person.here("pay", "tiers")
 
 
 def test_a_gateway_without_campay_says_that_nothing_can_be_bought(calm: Cluster, tmp_path: Path) -> None:
     person = Person(calm, tmp_path)
-    assert "Storage cannot be bought here now" in person.here("pay", "tiers")
+    assert "You can't buy storage here" in person.here("pay", "tiers")
     person.is_signed_in_as(calm.enroll("would-buy@example.org"))
     buy(person, "basic", AT_ONCE, exit_code=Exit.UNAVAILABLE)
 
@@ -103,7 +103,7 @@ def test_a_gateway_without_campay_says_that_nothing_can_be_bought(calm: Cluster,
 
 def test_what_is_paid_for_is_there(alice: Person, campay: SandboxServer) -> None:
     told = buy(alice, "standard", "6 70 00 00 01")
-    assert "Standard: 1.0 GB more storage for 1,500 XAF." in told
+    assert "Standard: 1.0 GB of extra storage for 1,500 XAF." in told
     assert "10 XAF will be charged to 237670000001 (MTN MoMo)." in told
     assert "*126#" in told
     assert "Paid. 1.0 GB of storage was added." in told
@@ -137,10 +137,10 @@ def test_a_script_says_all_of_it_and_is_never_asked(alice: Person) -> None:
 
 
 def test_what_is_refused_or_declined_adds_nothing_and_fails(alice: Person) -> None:
-    assert "Nothing was charged" in buy(alice, "basic", POOR, exit_code=Exit.NOT_NOW)
+    assert "You haven't been charged" in buy(alice, "basic", POOR, exit_code=Exit.NOT_NOW)
     told = buy(alice, "basic", DECLINED, exit_code=Exit.NOT_NOW)
     assert "declined" in told
-    assert "Nothing was added" in told
+    assert "No storage was added" in told
     assert [payment["status"] for payment in history(alice)] == ["failed", "failed"]
 
 
@@ -149,7 +149,7 @@ def test_another_phone_replaces_an_open_payment_only_after_a_question(alice: Per
     assert "pay cancel --payment-id" in buy(alice, "basic", AT_ONCE, "--no-wait")
     assert len(history(alice)) == 1
     terminal = alice.terminal("pay", "buy", "--tier", "basic", "--phone", AT_ONCE)
-    answer(terminal, "Cancel it and pay with another number?", "y")
+    answer(terminal, "Cancel it and pay with a different number?", "y")
     answer(terminal, "Continue?", "y")
     assert terminal.left() == Exit.OK
     assert [payment["status"] for payment in history(alice)] == ["completed", "cancelled"]
@@ -174,8 +174,8 @@ def test_a_voucher_shows_its_result_at_a_terminal_and_is_redeemed_only_after_a_y
     for reply, payments in (("n", 0), ("y", 1)):
         terminal = alice.terminal("pay", "redeem", voucher["code"])
         terminal.expect_exact("3.0 GB for 30 days.")
-        terminal.expect_exact("will then be:")
-        answer(terminal, "Redeem it?", reply)
+        terminal.expect_exact("storage will be:")
+        answer(terminal, "Redeem this voucher?", reply)
         assert (terminal.left(), len(history(alice))) == (Exit.OK, payments)
 
 
@@ -188,14 +188,14 @@ def test_what_nobody_confirms_stays_open_is_never_charged_twice_and_can_be_given
     assert f"pay status --payment-id {short}" in told
     asked = len(campay.sandbox.transactions)
     told = buy(alice, "basic", NEVER, "--no-wait")
-    assert f"Payment {short} for Basic was already started. You are not charged again." in told
+    assert f"Payment {short} for Basic was already started. You won't be charged again." in told
     assert len(campay.sandbox.transactions) == asked
     assert f"--payment-id {short}" in alice.here("pay", "tiers")
     assert "*126#" in alice.here("pay", "status")
     assert "--yes" in alice.here("pay", "cancel", exit_code=Exit.USAGE)
-    assert "Do not confirm it on your phone" in alice.here("pay", "cancel", "--yes")
+    assert "Don't confirm it on your phone" in alice.here("pay", "cancel", "--yes")
     assert history(alice)[0]["status"] == "cancelled"
-    assert "no open payment" in alice.here("pay", "cancel", "--yes", exit_code=Exit.NOT_FOUND)
+    assert "any pending payments" in alice.here("pay", "cancel", "--yes", exit_code=Exit.NOT_FOUND)
 
 
 def test_of_several_open_payments_a_script_names_one_and_a_person_chooses(alice: Person) -> None:
@@ -207,15 +207,15 @@ def test_of_several_open_payments_a_script_names_one_and_a_person_chooses(alice:
     assert oldest[:12] in told
     terminal = alice.terminal("pay", "cancel")
     answer(terminal, "Your choice", "2")
-    answer(terminal, "Cancel it? [y/N]", "y")
-    terminal.expect_exact(f"Payment {oldest[:12]} is cancelled.")
+    answer(terminal, "Cancel this payment? [y/N]", "y")
+    terminal.expect_exact(f"Payment {oldest[:12]} was cancelled.")
     assert terminal.left() == Exit.OK
     assert [payment["status"] for payment in history(alice)] == ["processing", "cancelled"]
 
 
 def test_while_it_is_unclear_whether_money_moved_nobody_is_told_to_pay_again(alice: Person) -> None:
     told = buy(alice, "basic", CUT, "--no-wait")
-    assert "It is not yet clear whether you were charged. Do not pay again." in told
+    assert "We don't know yet whether you were charged. Don't pay again." in told
     alice.cluster.wait(lambda: history(alice)[0]["status"] == "completed", what="what became of it")
     assert len(history(alice)) == 1
 
@@ -256,7 +256,7 @@ def test_a_lost_answer_is_asked_for_once_more_by_the_same_request_id(monkeypatch
     assert not begun_at(flaky).is_repeat, "it is a repeat of ours, which is not told to the buyer"
     first, second = flaky.request_ids
     assert first == second != ""
-    with pytest.raises(CloudError, match="may have started anyway") as told:
+    with pytest.raises(CloudError, match="may still have started") as told:
         begun_at(Flaky(lost_answers=2))
     assert told.value.exit_code == Exit.UNAVAILABLE
     assert "pay history" in told.value.advice
@@ -278,8 +278,8 @@ def test_payments_are_named_by_how_their_ids_begin_and_only_mine_exist(alice: Pe
     for name in (whole, whole[:8]):
         alice.here("pay", "status", "--payment-id", name, exit_code=Exit.NOT_FOUND)
         alice.here("pay", "cancel", "--payment-id", name, "--yes", exit_code=Exit.NOT_FOUND)
-    assert "no payments yet" in alice.here("pay", "status", exit_code=Exit.NOT_FOUND)
-    assert "bought nothing yet" in alice.here("pay", "history")
+    assert "any payments yet" in alice.here("pay", "status", exit_code=Exit.NOT_FOUND)
+    assert "haven't bought anything yet" in alice.here("pay", "history")
 
 
 def test_tab_completes_actions_tiers_and_payments(alice: Person) -> None:
@@ -308,13 +308,13 @@ def test_the_role_is_the_shells_command(alice: Person) -> None:
 
 def test_a_person_is_asked_for_what_is_missing_and_once_whether_to_go_on(alice: Person) -> None:
     terminal = alice.terminal("pay", "buy")
-    answer(terminal, "Enter its number or ID", "9")
-    terminal.expect_exact("does not exist. Available tiers:")
-    answer(terminal, "Enter its number or ID", "1")
+    answer(terminal, "by number or ID", "9")
+    terminal.expect_exact("doesn't exist. Available plans:")
+    answer(terminal, "by number or ID", "1")
     answer(terminal, "Mobile number", "12")
-    terminal.expect_exact("That is not a mobile number")
+    terminal.expect_exact("That isn't a Cameroonian mobile number")
     answer(terminal, "Mobile number", "690 00 00 01")
-    terminal.expect_exact("Starter: 250.0 MB more storage for 500 XAF.")
+    terminal.expect_exact("Starter: 250.0 MB of extra storage for 500 XAF.")
     answer(terminal, "237690000001 (Orange Money). Continue? [y/N]", "y")
     terminal.expect_exact("Paid. 250.0 MB")
     assert terminal.left() == Exit.OK
@@ -324,16 +324,16 @@ def test_a_person_is_asked_for_what_is_missing_and_once_whether_to_go_on(alice: 
 def test_whoever_does_not_say_yes_buys_nothing(alice: Person, typed: str) -> None:
     terminal = alice.terminal("pay", "buy", "--tier", "basic", "--phone", AT_ONCE)
     answer(terminal, "Continue? [y/N]", typed)
-    terminal.expect_exact("Nothing was bought.")
+    terminal.expect_exact("No purchase was made.")
     assert terminal.left() == Exit.OK
     assert history(alice) == []
 
 
 def test_ctrl_c_leaves_the_payment_under_way_and_tells_how_to_look_later(alice: Person) -> None:
     terminal = alice.terminal("pay", "buy", "--tier", "basic", "--phone", NEVER, "--yes")
-    terminal.expect(r"Waiting for your confirmation.* [12]:\d\d")
+    terminal.expect(r"Waiting for you to confirm.* [12]:\d\d")
     terminal._process.send_signal(signal.SIGINT)
-    terminal.expect(r"Interrupted; payment [0-9a-f]{12} continues")
+    terminal.expect(r"Interrupted; payment [0-9a-f]{12} is still in progress")
     terminal.expect_exact("pay status --payment-id")
     assert terminal.left() == Exit.INTERRUPTED
     assert [payment["status"] for payment in history(alice)] == ["processing"]
@@ -345,7 +345,7 @@ def test_status_history_and_cancel_take_the_address_of_the_account(alice: Person
     (listed,) = json.loads(alice.here("pay", "history", *email, "--json"))
     status = json.loads(alice.here("pay", "status", "--payment-id", listed["payment_id"], *email, "--json"))
     assert status["payment_id"] == listed["payment_id"]
-    assert "is cancelled" in alice.here("pay", "cancel", *email, "--yes")
+    assert "was cancelled" in alice.here("pay", "cancel", *email, "--yes")
 
 
 @pytest.mark.parametrize("words", ["tiers", "renew --yes", "redeem CODE", "status", "history", "cancel --yes"])
@@ -360,7 +360,7 @@ def test_history_signs_in_first_if_the_address_is_another(alice: Person) -> None
     terminal = alice.terminal("pay", "history", "--email", bob.email)
     terminal.expect_exact("Code: ")
     terminal.sendline(alice.codes(bob.email)[-1])
-    terminal.expect_exact("You have bought nothing yet.")
+    terminal.expect_exact("You haven't bought anything yet.")
     assert terminal.left() == Exit.OK
 
 
@@ -388,8 +388,8 @@ def test_a_gift_is_paid_through_campay_redeemed_by_its_code_and_taken_back(alice
     shop.payments.RedeemVoucher(request, timeout=CALL_S)
     assert (hers.quota(), father.quota()) == (free_bytes, free_bytes + (250 << 20))
     assert [(one["is_gift_used"], one["storage_added_bytes"]) for one in history(alice)] == [(True, 0)]
-    assert "no gift that is paid and not used" in alice.here("pay", "gift", exit_code=Exit.NOT_FOUND)
+    assert "any paid gifts" in alice.here("pay", "gift", exit_code=Exit.NOT_FOUND)
 
     refunded = admin(shop, "payment", "refund", voucher["payment_id"], "--reason", "asked for", "--yes")
-    assert "taken back from the recipient" in refunded
+    assert "removed from the recipient's account" in refunded
     assert (hers.quota(), father.quota()) == (free_bytes, free_bytes)

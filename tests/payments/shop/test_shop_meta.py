@@ -82,7 +82,7 @@ def test_a_plan_reminds_runs_out_keeps_the_files_and_comes_back(database):
         pass_days(database, days)
         assert mails(database, alice) == wanted
     assert (quota(database, alice), database.used(alice.account_id)[0]) == (100, 900)
-    with pytest.raises(QuotaExceeded, match="paid storage ran out on"):
+    with pytest.raises(QuotaExceeded, match="paid storage expired on"):
         database.put(alice, "more", 1)
 
     buy(database, alice, policy=OvercommitPolicy(100, 1, 1e6))
@@ -383,7 +383,7 @@ def test_storage_that_ran_out_by_a_wrong_clock_comes_back_with_the_right_one(dat
 def test_an_open_payment_is_not_taken_for_another_quantity(database):
     alice = database.enroll(100)
     first = begin(database, alice)
-    with pytest.raises(InvalidField, match="still open"):
+    with pytest.raises(InvalidField, match="still pending"):
         begin(database, alice, replace(MONTH, storage_bytes=4000, quantity=4))
     assert begin(database, alice) == first
 

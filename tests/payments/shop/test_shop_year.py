@@ -52,20 +52,21 @@ def test_a_year_passes_with_a_reminder_a_renewal_a_lapse_and_a_late_payment(shop
     aicha = Person(shop, tmp_path)
     aicha.is_signed_in_as(shop.enroll(EMAIL))
     admin(shop, "quota", EMAIL, "0", "--yes")
-    says("You have no storage", "storage")
+    says("You don't have any storage", "storage")
     admin(shop, "price", "set", "month", "--size", "2MB", "--xaf", 100, "--days", 30, "--yes")
     assert "10.0 GB for 365 days, for 5,000 XAF" in admin(shop, "price", "example", "--yes")
     admin(shop, "site", "set", "--seller-name", "Ndi SARL", "--seller-tax-id", "M0123", "--yes")
     admin(shop, "site", "set", "--blocked-domains", "trash.example,junk.example", "--yes")
     assert admin_json(shop, "site")["blocked_domains"] == ["junk.example", "trash.example"]
 
-    says("30 days suffice, for 200 XAF: pay buy --tier month --quantity 2", "pay", "tiers", "--need", "3MB")
+    suggestion = "30 days would be enough. To buy it for 200 XAF, run: pay buy --tier month --quantity 2"
+    says(suggestion, "pay", "tiers", "--need", "3MB")
     says("Seller Ndi SARL", "pay", "buy", "--tier", "month", "--quantity", "2", "--phone", PHONE, "--yes")
     first, photo = facts("pay", "status"), aicha.write("wedding", content(3 * MIB))
     aicha.here("upload", str(photo))
 
     turn_to(24, "reminders > 0")
-    says("Renew them with: pay renew", "storage")
+    says("To renew it, run: pay renew", "storage")
     assert [one["email"] for one in admin_json(shop, "sales")["ending"]] == [EMAIL]
     second = facts("pay", "renew", "--yes")
     assert (second["valid_from"], second["quota_bytes"]) == (first["valid_until"], 4 * MIB)
@@ -73,26 +74,26 @@ def test_a_year_passes_with_a_reminder_a_renewal_a_lapse_and_a_late_payment(shop
     assert until - began == timedelta(days=60)
 
     dav, note = Dav(turn_to(365, "ended_at IS NOT NULL")), aicha.write("note", b"more")
-    says("over your quota, so you can read and delete files, but add none", "storage")
-    says("Your paid storage ran out on", "upload", str(note), exit_code=Exit.LIMIT)
-    assert "Your paid storage ran out on" in dav("PUT", "/note", 507, b"more").text
+    says("over your storage limit. You can view and delete files, but you can't add new ones", "storage")
+    says("Your paid storage expired on", "upload", str(note), exit_code=Exit.LIMIT)
+    assert "Your paid storage expired on" in dav("PUT", "/note", 507, b"more").text
     assert dav.read("/wedding") == photo.read_bytes()
-    says("are yours from", "pay", "renew", "--yes")
+    says("of storage from", "pay", "renew", "--yes")
     aicha.here("upload", str(note))
 
     sold, spare = admin_json(shop, "voucher", "add", "photos10-year", "--count", 2, "--note", "Kiosk", "--yes")
     admin(shop, "voucher", "revoke", spare["voucher_id"], "--yes")
-    says("no such voucher", "pay", "redeem", spare["code"], exit_code=VoucherUnknown.exit_code)
+    says("voucher doesn't exist", "pay", "redeem", spare["code"], exit_code=VoucherUnknown.exit_code)
     says("Receipt No. 1 Seller Ndi SARL Tax number M0123", "pay", "redeem", *sold["code"].lower().split("-"))
     assert facts("storage")["plan"]["storage_bytes"] == 10 << 30
     (listed,) = admin_json(shop, "voucher", "list")
     (line,) = csv.DictReader(admin(shop, "sales", "--csv").splitlines())
     assert (line["receipt_number"], line["amount_xaf"], line["payment_id"]) == ("1", "5000", listed["payment_id"])
     assert line["valid_until"] == facts("storage")["plan"]["until"]
-    assert "Renewed: 1 of 2 periods" in admin(shop, "sales")
+    assert "Renewed: 1 of 2 plan periods" in admin(shop, "sales")
 
     aicha.here("pay", "buy", "--tier", "month", "--phone", NEVER, "--yes", "--no-wait")
     more = ("pay", "buy", "--tier", "month", "--quantity", "3", "--phone", NEVER, "--yes", "--no-wait")
-    says("1 of this tier is still open", *more, exit_code=InvalidField.exit_code)
+    says("1 \N{MULTIPLICATION SIGN} this plan is still pending", *more, exit_code=InvalidField.exit_code)
     aicha.environment["CLOUDGRPC_KEY"] = dav.key
     assert facts("storage")["sources"] is None

@@ -131,7 +131,7 @@ def test_a_refused_claim_is_explained_and_can_be_corrected(database):
     alice = database.enroll(100)
     payment_id = claimed(database, alice, "MISTYPED99")
     refuse(database, payment_id)
-    assert mails(database, alice)["claim_refused"] == "Transaction MISTYPED99: not in the operator's statement"
+    assert mails(database, alice)["claim_refused"] == "Transaction MISTYPED99: not found on the admin's statement"
     claim(database, alice, payment_id)
     assert [one.was_refused for one in database.read(claim_lists.open_claims, "XAF")] == [True]
     confirm(database, payment_id)

@@ -14,7 +14,7 @@ def test_a_customer_is_served_without_the_seller_until_she_disconnects_her_phone
     cluster = make_production(nodes=1, site_country="KE", site_currency="KES", payments_tiers=json.dumps([MONTH]))
     admin(cluster, "places", "add", "M-Pesa", "0711000900", "--holder", "Shop", "--yes")
     url = admin_json(cluster, "forwarder", "connect", "--sender", "MPESA")["url"]
-    assert "1,500 KES each and 30,000 KES" in admin(cluster, "forwarder", "set", "--confirm", "yes", "--yes")
+    assert "1,500 KES per payment and 30,000 KES" in admin(cluster, "forwarder", "set", "--confirm", "yes", "--yes")
     buyer = Person(cluster, tmp_path)
     buyer.is_signed_in_as(cluster.enroll("jane@example.org"))
 
@@ -29,8 +29,8 @@ def test_a_customer_is_served_without_the_seller_until_she_disconnects_her_phone
     (waiting,) = claim("X4HEY21MH7L", "--payer", "0712 345 111")
     assert waiting["proposed_ids"] == ["ULTABCQZXA"]
     attach = ("payment", "attach", waiting["payment_id"], "ULTABCQZXA", "--yes", "--amount")
-    assert "no clear amount" in admin(cluster, *attach, "1.500", exit_code=Exit.USAGE)
-    assert "is confirmed" in admin(cluster, *attach, "1,500.00")
+    assert "isn't a valid amount" in admin(cluster, *attach, "1.500", exit_code=Exit.USAGE)
+    assert "has been confirmed" in admin(cluster, *attach, "1,500.00")
 
     forward(url, mpesa.receive("ULTABCQZXB", 1500))
     assert claim("ULTABCQZXB") == []

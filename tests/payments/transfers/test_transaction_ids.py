@@ -35,7 +35,7 @@ def test_the_id_is_found(text, transaction_id):
     [
         "",
         "12345",
-        "I have paid",
+        "I've paid",
         "I paid it now",
         "Transaction successful",
         "Sent Ksh100.00 to JANE NAKIMBUGWE. Transaction cost, Ksh0.00.Amount you can transact is 499,900.00",

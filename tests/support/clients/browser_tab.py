@@ -118,9 +118,9 @@ class Tab:
     def enrol(self, email: str, lands_on: str = "Welcome") -> None:
         def ask() -> None:
             self.press("Send me a code")
-            self.page.get_by_text(re.compile("sends no mail|envoie pas d.e-mail")).wait_for()
+            self.page.get_by_text(re.compile("doesn.t send email|envoie pas d.e-mail")).wait_for()
 
-        self.field("E-mail address").fill(email)
+        self.field("Email address").fill(email)
         self.enter_code(email, ask)
         self.field("Your name").fill("Aïcha Ndi")
         self.press("Open my files")
@@ -181,7 +181,7 @@ class Tab:
 
     def menu(self, name: str, *items: str) -> None:
         """Open the menu of a file, and press these items one after the other."""
-        self.press("More for {name}", name=name)
+        self.press("More options for {name}", name=name)
         for item in items:
             self.press(item, "menuitem")
 
@@ -201,7 +201,7 @@ class Tab:
         self.page.locator("[role=grid], .empty").wait_for()
         self.press("Add")
         with self.page.expect_file_chooser() as chooser:
-            self.press("A whole folder" if paths[0].is_dir() else "Photos and files", "menuitem")
+            self.press("Upload folder" if paths[0].is_dir() else "Photos and files", "menuitem")
         chooser.value.set_files(paths)
 
     def download(self, begin: Callable[[], object]) -> tuple[str, Path]:

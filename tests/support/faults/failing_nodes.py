@@ -33,7 +33,7 @@ def copies_made_at(cluster: Cluster) -> list[int]:
 
 def failures_of(cluster: Cluster, node: str) -> int:
     """Return how many calls for chunks to this node failed, by the gateway's log."""
-    return cluster.gateway.err.read_text().count(f"{node} failed at chunk")
+    return cluster.gateway.err.read_text().count(f"{node} failed on chunk")
 
 
 def told(call: Callable[[], object]) -> object:

@@ -38,7 +38,7 @@ PATIENCE_S = 600
 BUILD_S = 1800
 MAX_QUESTIONS = 12
 # The parent accepts what `setup` proposes, except for these questions.
-ANSWERS = {"Your e-mail address": OPERATOR, "Go on": "y"}
+ANSWERS = {"Your email address": OPERATOR, "Email address for your account": OPERATOR, "Continue?": "y"}
 # A question is a last line that waits behind a colon, a question mark or a bracket.
 QUESTION = r"(?m)^[A-Z][^\r\n]*[:?\]] \Z"
 SIGN_IN_LINK = r"http://\S+#\S+"
@@ -214,6 +214,6 @@ def store_by_page(tab: Tab, link: str, photo: Path) -> str:
     tab.page.goto("/account")
     tab.unfold("Access keys")
     tab.press("New key")
-    tab.field("What is it for?").fill("app")
-    tab.press("Create the key")
-    return tab.field("Key").input_value()
+    tab.field("What's this key for?").fill("app")
+    tab.press("Create key")
+    return tab.field("Access key").input_value()

@@ -94,7 +94,7 @@ class CampayProvider:
         try:
             await self._reconciler.refresh(payment)
         except CloudError as error:
-            log.info("payment %s is reported with its last known status: %s", payment.payment_id, error)
+            log.info("returning the last known status of payment %s: %s", payment.payment_id, error)
 
     async def close(self) -> None:
         """Wait briefly for Campay's answers. Payments without one are unclear, and are checked after the next start."""
@@ -124,7 +124,7 @@ class CampayProvider:
         try:
             answer = await campay.collect(payment_id, payment.amount_xaf, phone, description)
         except Unclear as error:
-            log.warning("payment %s is unclear: %s", payment_id, error)
+            log.warning("outcome of payment %s is unknown: %s", payment_id, error)
             await self._db.run(payments.unclear, payment_id, str(error))
         except CloudError as error:
             await self._db.run(payments.refused, payment_id, reasons.of_refusal(error))

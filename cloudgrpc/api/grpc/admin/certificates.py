@@ -28,7 +28,9 @@ class AdminCertificates:
         invitation = await self.joining.invite(operator.name, request.node_id, request.address, request.limit_bytes)
         return pb.InviteNodeResponse(
             success=True,
-            message=f"One machine may join as {request.node_id} until {minute(invitation.expires_at)}.",
+            message=(
+                f"One machine can join as {request.node_id}. The invitation expires at {minute(invitation.expires_at)}."
+            ),
             code=invitation.code,
             line=(await self.upgrades.offer()).line(invitation.code),
             address=rpc.address(invitation.host, invitation.port),
@@ -39,7 +41,7 @@ class AdminCertificates:
         serials, invites = await self.joining.revoke(operator.name, request.node_id)
         return pb.RevokeNodeResponse(
             success=True,
-            message=f"{request.node_id} is refused until it is invited again.",
+            message=f"{request.node_id} can't connect until you invite it again.",
             serials=serials,
             invites=invites,
         )

@@ -31,9 +31,9 @@ if TYPE_CHECKING:
     Context = grpc.aio.ServicerContext[Any, Any]
 
 SECRETS_APART = (
-    "Secrets are not in a backup: restore the secrets folder or its settings separately."
-    " All users must sign in again, and named admin keys must be created again."
-    " What was revoked after the backup is revoked again if a node has the change log: see ReviewRestoredAccess."
+    "Backups don't include secrets, so restore the secrets folder or its settings separately. All users must sign in "
+    "again, and named admin keys must be recreated. Anything revoked after the backup will be revoked again if a node "
+    "has the change log (see ReviewRestoredAccess)."
 )
 
 
@@ -108,7 +108,10 @@ class AdminCare:
             header, ended = await self.backups.apply_later(operator, _data(first, messages))
             return pb.RestoreMetadataResponse(
                 success=True,
-                message=f"Links, shares and accounts that had ended by {minute(header.made_at)} are ended.",
+                message=(
+                    f"Links, shares and accounts that were no longer active at {minute(header.made_at)} have been "
+                    "deactivated."
+                ),
                 made_at=rfc3339(header.made_at),
                 cluster_id=header.cluster_id,
                 ended=pb.AccessCounts(**asdict(ended)),
@@ -134,13 +137,16 @@ class AdminCare:
         name = ""
         if request.action == "stop":
             name = await self.moving.stop(operator)
-            message = f"The drive is read-only. On the new server: cloudgrpc admin move --from {name}"
+            message = f"This server is now read-only. On the new server, run: cloudgrpc admin move --from {name}"
         elif request.action == "cancel":
             await self.moving.cancel(operator, force=request.force)
-            message = "No move is under way."
+            message = "No move is in progress."
         elif request.action == "take_over":
             await self.recovery.restore(operator, request.backup, is_move=True)
-            message = "The drive is here, and read-only until: cloudgrpc admin reconcile --open"
+            message = (
+                "The cluster has moved to this server. It will stay read-only until you run: cloudgrpc admin reconcile "
+                "--open"
+            )
         else:
             raise InvalidField(field="action", reason="must be stop, cancel or take_over")
         return pb.MoveDriveResponse(success=True, message=message, backup=name)
@@ -208,7 +214,7 @@ async def _data(
 def _restored(restored: Restored) -> pb.RestoreMetadataResponse:
     return pb.RestoreMetadataResponse(
         success=True,
-        message=f"The drive was restored to {minute(restored.made_at)} and is read-only. {SECRETS_APART}",
+        message=f"The server was restored to {minute(restored.made_at)} and is now read-only. {SECRETS_APART}",
         made_at=rfc3339(restored.made_at),
         cluster_id=restored.cluster_id,
         rows=restored.rows,
@@ -223,12 +229,14 @@ def _finding(finding: Finding) -> pb.CheckClusterResponse:
 
 
 def _state_message(found: Reconciliation, *, is_open: bool) -> str:
-    unknown_files = f" {found.files_unknown} files on nodes are newer than the backup:" if found.files_unknown else ""
+    unknown_files = (
+        f" {found.files_unknown} files on the nodes are newer than the backup:" if found.files_unknown else ""
+    )
     if is_open:
-        return "The drive accepts writes again." + (
+        return "The server is accepting writes again." + (
             f"{unknown_files} they will be deleted after the grace period." if unknown_files else ""
         )
-    progress = found.waiting() or "everything was checked"
-    return f"The drive is read-only; {progress}." + (
-        f"{unknown_files} opening the drive will delete them." if unknown_files else ""
+    progress = found.waiting() or "all checks are complete"
+    return f"The server is read-only; {progress}." + (
+        f"{unknown_files} they will be deleted if you reopen the server for writes." if unknown_files else ""
     )

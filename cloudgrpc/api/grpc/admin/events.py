@@ -50,7 +50,7 @@ class AdminEvents:
         key = await self.admins.add(operator, request.name, request.role)
         return pb.AddAdminKeyResponse(
             success=True,
-            message=f"Admin key {request.name} has the role {request.role}. It is shown only once.",
+            message=f"Admin key {request.name} was created with the {request.role} role. It won't be shown again.",
             key=key,
         )
 

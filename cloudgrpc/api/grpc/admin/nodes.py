@@ -37,7 +37,7 @@ class AdminNodes:
         await self.node_care.change(operator, request.node_id, limit_bytes, trusts=request.trust, upgrade=upgrade)
         node = await self.overviews.node(request.node_id)
         return pb.ChangeNodeResponse(
-            success=True, message=f"{request.node_id} was changed.", node=views.node_info(node) if node else None
+            success=True, message=f"{request.node_id} was updated.", node=views.node_info(node) if node else None
         )
 
     async def RemoveNode(self, request: pb.RemoveNodeRequest, operator: Operator) -> pb.RemoveNodeResponse:
@@ -59,7 +59,7 @@ class AdminNodes:
         missing, lost = await self.node_care.repair(operator, is_now=request.now)
         return pb.StartRepairResponse(
             success=True,
-            message=f"Chunks with too few copies: {missing}. Chunks without any good copy: {lost}.",
+            message=f"Chunks with too few copies: {missing}. Chunks with no intact copy: {lost}.",
             chunks_missing=missing,
             chunks_lost=lost,
         )
@@ -67,24 +67,26 @@ class AdminNodes:
     async def StartScrub(self, request: pb.StartScrubRequest, operator: Operator) -> pb.StartScrubResponse:
         node_ids = await self.node_care.scrub(operator, request.node_id)
         return pb.StartScrubResponse(
-            success=True, message=f"Scrubs were requested for {', '.join(node_ids) or 'no node'}.", node_ids=node_ids
+            success=True, message=f"Scrub requested for {', '.join(node_ids) or 'no nodes'}.", node_ids=node_ids
         )
 
 
 def _drain_message(node_id: str, draining: Draining, *, is_back: bool) -> str:
     if is_back:
-        return f"{node_id} gets new chunks again." if draining.is_new else f"{node_id} was not being drained."
-    message = f"{node_id} gets no new chunks. {draining.copies_left} copies must still be moved to other nodes."
+        return f"{node_id} will receive new chunks again." if draining.is_new else f"{node_id} wasn't being drained."
+    message = (
+        f"{node_id} won't receive new chunks. {draining.copies_left} copies still need to be moved to other nodes."
+    )
     if draining.copies_wanted < draining.copies_before:
         fewer = f"{draining.copies_wanted} instead of {draining.copies_before}"
-        message += f" Too few nodes remain, so each chunk has {fewer} copies until another node joins."
+        message += f" There aren't enough nodes left, so each chunk will have {fewer} copies until another node joins."
     return message
 
 
 def _loss_message(node_id: str, loss: Loss, *, is_dry: bool) -> str:
     went = f"{node_id} would be removed" if is_dry else f"{node_id} was removed"
     if not loss.copies:
-        return f"{went}. It is empty."
+        return f"{went}. It contains no data."
     if not loss.chunks:
-        return f"{went} with {loss.copies} copies. Other nodes have a good copy of each."
-    return f"{went} with the last copies of {loss.chunks} chunks. This loses {loss.files} files."
+        return f"{went}, along with {loss.copies} chunk copies. Each chunk has an intact copy on another node."
+    return f"{went}, along with the last copies of {loss.chunks} chunks. This means losing {loss.files} files."

@@ -103,7 +103,7 @@ class AdminPayments:
         payment, quota, used = await self.payment_admin.refund(
             operator, views.payment_id(request.payment_id), request.reason
         )
-        removed = f"Marked as refunded. {format_size(payment.storage_bytes)} were removed from the quota."
+        removed = f"Payment marked as refunded. The quota was reduced by {format_size(payment.storage_bytes)}."
         return pb.RefundPaymentResponse(
             success=True,
             message=views.words(payment) if payment.is_gift else removed,

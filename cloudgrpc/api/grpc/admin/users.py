@@ -43,7 +43,7 @@ class AdminUsers:
         user = views.user_info(changed.user)
         return pb.SetQuotaResponse(
             success=True,
-            message=f"The quota of {user.email} is now {format_size(user.storage_allocated)}.",
+            message=f"The quota for {user.email} is now {format_size(user.storage_allocated)}.",
             user=user,
             promised_bytes=changed.promised_bytes,
             promisable_bytes=changed.promisable_bytes,
@@ -55,10 +55,10 @@ class AdminUsers:
     ) -> pb.SetUserDisabledResponse:
         if request.disabled:
             user = views.user_info(await self.people.disable(request.user, request.reason, operator))
-            message = f"{user.email} is signed out everywhere and cannot sign in."
+            message = f"{user.email} has been signed out everywhere and can no longer sign in."
         else:
             user = views.user_info(await self.people.enable(request.user, operator))
-            message = f"{user.email} can sign in."
+            message = f"{user.email} can now sign in."
         return pb.SetUserDisabledResponse(success=True, message=message, user=user)
 
     async def CreateUser(self, request: pb.CreateUserRequest, operator: Operator) -> pb.CreateUserResponse:

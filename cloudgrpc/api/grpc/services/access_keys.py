@@ -62,9 +62,9 @@ def key_terms(options: pb.AccessKeyOptions) -> KeyTerms:
     for name in folder:
         paths.check_name(name, "folder")
     if options.read_only and options.for_backups:
-        raise InvalidField(field="for_backups", reason="needs a key that can write")
+        raise InvalidField(field="for_backups", reason="requires a key with write access")
     if options.for_device and (folder or options.read_only or options.for_backups or options.until):
-        raise InvalidField(field="for_device", reason="excludes the other options")
+        raise InvalidField(field="for_device", reason="can't be combined with other options")
     until_at = micros_of(options.until, "until") if options.until else None
     return KeyTerms(
         check_key_name(options.name), folder, options.read_only, until_at, options.for_backups, options.for_device

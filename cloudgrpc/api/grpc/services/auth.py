@@ -58,17 +58,20 @@ class AuthService(AccessKeyCalls):
         self._accounts.recognize(request.device_token)
         wait_s = await self._accounts.wait_with_valid_code(request.email) if request.accept_recent else 0
         if wait_s:
-            message = "The code from a moment ago is still valid."
+            message = "The code you just requested is still valid."
             is_printed = not self._accounts.mails_codes
             return pb.SendOTPResponse(success=True, message=message, is_printed=is_printed, wait_s=wait_s)
         email, accounts_only = await self._accounts.send_code(request.email, request.link_path, request.language)
         if accounts_only:
-            message = f"A code was sent to {email} if it has an account. New accounts get none for some hours."
+            message = (
+                f"If {email} has an account, a code has been sent to it. Codes for new accounts are paused for a few "
+                "hours."
+            )
             return pb.SendOTPResponse(success=True, message=message, accounts_only=True)
         if not self._accounts.mails_codes:
-            message = f"The code for {email} is printed in the gateway's output; it is valid for 5 minutes."
+            message = f"The code for {email} was printed in the gateway's output. It expires in 5 minutes."
             return pb.SendOTPResponse(success=True, message=message, is_printed=True)
-        return pb.SendOTPResponse(success=True, message=f"A code was sent to {email}; it is valid for 5 minutes.")
+        return pb.SendOTPResponse(success=True, message=f"A code was sent to {email}. It expires in 5 minutes.")
 
     async def VerifyOTP(self, request: pb.VerifyOTPRequest, _caller: None) -> pb.VerifyOTPResponse:
         """Check a mailed code or the token of a mailed link. Return the token that Login and Enroll take as proof.
@@ -82,7 +85,7 @@ class AuthService(AccessKeyCalls):
         else:
             token, device = await self._accounts.verify_code(request.email, request.otp)
         return pb.VerifyOTPResponse(
-            success=True, message="The code is correct.", verification_token=token, device_token=device
+            success=True, message="Code verified.", verification_token=token, device_token=device
         )
 
     async def Enroll(self, request: pb.EnrollRequest, _caller: None) -> pb.EnrollResponse:
@@ -131,7 +134,7 @@ class AuthService(AccessKeyCalls):
 
     async def Logout(self, request: pb.LogoutRequest, _caller: None) -> pb.LogoutResponse:
         await self._accounts.log_out(request.session_token)
-        return pb.LogoutResponse(success=True, message="You are signed out.")
+        return pb.LogoutResponse(success=True, message="You've been signed out.")
 
     async def WhoAmI(self, _request: pb.WhoAmIRequest, caller: Caller) -> pb.WhoAmIResponse:
         return pb.WhoAmIResponse(
@@ -175,7 +178,7 @@ class AuthService(AccessKeyCalls):
 
     async def EndSession(self, request: pb.EndSessionRequest, caller: Caller) -> pb.EndSessionResponse:
         ended = await self._own_account.end_session(caller, request.session_id, others=request.others)
-        message = "1 session was ended." if ended == 1 else f"{ended} sessions were ended."
+        message = "Signed out of 1 session." if ended == 1 else f"Signed out of {ended} sessions."
         return pb.EndSessionResponse(success=True, message=message, ended=ended)
 
     async def MakePairingCode(self, _request: pb.MakePairingCodeRequest, caller: Caller) -> pb.MakePairingCodeResponse:
@@ -193,13 +196,13 @@ class AuthService(AccessKeyCalls):
 
     async def ChangeName(self, request: pb.ChangeNameRequest, caller: Caller) -> pb.ChangeNameResponse:
         name = await self._own_account.change_name(caller, request.full_name)
-        return pb.ChangeNameResponse(success=True, message=f"Your name is now {name}.", full_name=name)
+        return pb.ChangeNameResponse(success=True, message=f"Your name was changed to {name}.", full_name=name)
 
     async def ChangeEmail(self, request: pb.ChangeEmailRequest, caller: Caller) -> pb.ChangeEmailResponse:
         email = await self._accounts.change_email(
             caller, request.new_email, request.verification_token, request.new_verification_token
         )
-        return pb.ChangeEmailResponse(success=True, message=f"Your address is now {email}.", email=email)
+        return pb.ChangeEmailResponse(success=True, message=f"Your email address was changed to {email}.", email=email)
 
     async def ExportAccount(
         self, _request: pb.ExportAccountRequest, caller: Caller, _context: Context
@@ -211,10 +214,10 @@ class AuthService(AccessKeyCalls):
 
     async def CloseAccount(self, request: pb.CloseAccountRequest, caller: Caller) -> pb.CloseAccountResponse:
         closes_at = await self._own_account.close(caller, self._accounts.proof_digest(request.verification_token))
-        message = f"The account is closed. You can reopen it until its files are deleted on {day(closes_at)}."
+        message = f"Your account has been closed. You can reopen it until your files are deleted on {day(closes_at)}."
         return pb.CloseAccountResponse(success=True, message=message, closes_at=rfc3339(closes_at))
 
     async def ReopenAccount(self, _request: pb.ReopenAccountRequest, caller: Caller) -> pb.ReopenAccountResponse:
         was_closed = await self._own_account.reopen(caller)
-        message = "The account is open again." if was_closed else "The account was not closed."
+        message = "Your account has been reopened." if was_closed else "Your account is already open."
         return pb.ReopenAccountResponse(success=True, message=message)

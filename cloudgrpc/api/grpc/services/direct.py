@@ -85,7 +85,7 @@ class DirectService:
     async def RecordReceipts(self, request: pb.RecordReceiptsRequest, caller: Caller) -> pb.RecordReceiptsResponse:
         """Record the chunks that a client has sent to nodes, and return the IDs of those that miss their quorum."""
         if len(request.chunks) > PAGE_CHUNKS:
-            raise InvalidField(field="chunks", reason=f"must be at most {PAGE_CHUNKS} per call")
+            raise InvalidField(field="chunks", reason=f"must contain at most {PAGE_CHUNKS} items per request")
         upload_id = valid_upload_id(request.upload_id)
         deliveries = [_delivery(one) for one in request.chunks]
         failed = await self._writing.record(caller, upload_id, deliveries, request.avoided_node_ids[:MAX_NODES])

@@ -73,7 +73,7 @@ class FileService(HidingCalls, OnThisDayCalls):
         answer = await self._uploads.upload(upload_stream.request_of(caller, metadata), messages.data)
         return pb.UploadFileResponse(
             success=True,
-            message=f"{metadata.filename} is stored.",
+            message=f"{metadata.filename} was uploaded.",
             file_id=answer.file_id,
             chunks_stored=answer.chunks_stored,
             checksum=answer.digest,
@@ -191,7 +191,7 @@ class FileService(HidingCalls, OnThisDayCalls):
         entry_id = serializers.file_id(request.file_id)
         attributes = serializers.attributes(request)
         await self._files.set_attributes(caller, entry_id, attributes, serializers.expected_version(request))
-        return pb.SetAttributesResponse(success=True, message="The attributes are stored.")
+        return pb.SetAttributesResponse(success=True, message="Attributes saved.")
 
     async def CopyFile(self, request: pb.CopyFileRequest, caller: Caller) -> pb.CopyFileResponse:
         to = CopyTo(
@@ -203,7 +203,7 @@ class FileService(HidingCalls, OnThisDayCalls):
         copied = await self._files.copy(caller, serializers.file_id(request.file_id), to)
         return pb.CopyFileResponse(
             success=True,
-            message=f"{copied.files} files and {copied.folders} folders were copied.",
+            message=f"Copied {copied.files} files and {copied.folders} folders.",
             file_id=copied.entry_id,
             files=copied.files,
             folders=copied.folders,

@@ -18,7 +18,7 @@ class JoinService:
         issued, (host, port), secrets = await self._joining.join(request.secret, request.node_id, request.csr)
         return pb.JoinResponse(
             success=True,
-            message=f"{request.node_id} may join the cluster.",
+            message=f"{request.node_id} can now join the cluster.",
             certificate=issued.certificate,
             authorities=issued.authorities,
             cluster_host=host,
@@ -29,5 +29,5 @@ class JoinService:
     async def Rejoin(self, request: pb.RejoinRequest, _caller: None) -> pb.RejoinResponse:
         issued = await self._joining.rejoin(request.certificate, request.csr, request.signature)
         return pb.RejoinResponse(
-            success=True, message="The node has a new certificate.", certificate=issued.certificate
+            success=True, message="A new certificate was issued to the node.", certificate=issued.certificate
         )

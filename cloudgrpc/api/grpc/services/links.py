@@ -23,7 +23,7 @@ class LinkCalls:
         album_id = request.album_id
         entry_ids = list(map(serializers.file_id, request.file_ids))
         if sum(map(bool, (request.file_id, album_id, entry_ids))) > 1:
-            raise InvalidField(field="file_id", reason="only one of file_id, file_ids and album_id can be given")
+            raise InvalidField(field="file_id", reason="specify only one of file_id, file_ids or album_id")
         entry_id = "" if album_id or entry_ids else serializers.file_id(request.file_id)
         options = _options(request.options)
         link = await self._links.create(caller, entry_id, options, album_id=album_id, entry_ids=entry_ids)

@@ -91,7 +91,7 @@ class NodeService(NodeServiceServicer):
         await self._upgrades.hear(request.node_id, _report(request.program))
         return pb.RegisterNodeResponse(
             success=True,
-            message=f"{request.node_id} is registered.",
+            message=f"{request.node_id} was registered.",
             cluster_id=self._nodes.cluster_id,
             pool_capacity_bytes=pool,
             heartbeat_s=self._nodes.settings.heartbeat_s,
@@ -168,7 +168,7 @@ class NodeService(NodeServiceServicer):
         issued = await self._joining.renew(request.node_id, caller.serial, request.csr)
         return pb.RenewCertificateResponse(
             success=True,
-            message=f"{request.node_id} has a new certificate.",
+            message=f"A new certificate was issued to {request.node_id}.",
             certificate=issued.certificate,
             authorities=issued.authorities,
         )

@@ -148,7 +148,7 @@ class NodeReadyInterceptor(grpc.aio.ServerInterceptor):
 
     async def look(self) -> Ready:
         is_open = self._opened.is_set()
-        return Ready(is_open, is_open, [] if is_open else ["It has not joined its cluster yet."])
+        return Ready(is_open, is_open, [] if is_open else ["This node hasn't joined its cluster yet."])
 
     async def intercept_service(
         self, continuation: Callable[[grpc.HandlerCallDetails], Awaitable[Handler]], details: grpc.HandlerCallDetails
@@ -157,12 +157,12 @@ class NodeReadyInterceptor(grpc.aio.ServerInterceptor):
         target_node = next((value for key, value in details.invocation_metadata or () if key == NODE_KEY), "")
         if handler is not None and target_node not in {"", self._node_id}:
             return _refusing(
-                NodeUnavailable(node_id=str(target_node), reason=f"node {self._node_id} is at its address")
+                NodeUnavailable(node_id=str(target_node), reason=f"its address is in use by node {self._node_id}")
             )
         if handler is None or not str(details.method).startswith(f"/{SERVICE}/"):
             return handler
         if not await self._is_open():
-            return _refusing(NodeUnavailable(node_id=self._node_id, reason="it has not joined its cluster yet"))
+            return _refusing(NodeUnavailable(node_id=self._node_id, reason="it hasn't joined its cluster yet"))
         return handler
 
     async def _is_open(self) -> bool:

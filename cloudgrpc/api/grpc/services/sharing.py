@@ -55,7 +55,7 @@ class SharingService(LinkCalls, AlbumCalls):
         token = serializers.share_token(request.share_token) if request.share_token else ""
         entry_id = "" if token and not request.file_id else serializers.file_id(request.file_id)
         await self._sharing.unshare(caller, token, entry_id, request.shared_with_email)
-        return pb.UnshareFileResponse(success=True, message="The share was ended.")
+        return pb.UnshareFileResponse(success=True, message="Sharing stopped.")
 
     async def AnswerShares(self, request: pb.AnswerSharesRequest, caller: Caller) -> pb.AnswerSharesResponse:
         await self._sharing.answer(caller, request.owner_email, request.answer)

@@ -19,12 +19,12 @@ if TYPE_CHECKING:
 def check(request: pb.UploadFilesRequest) -> None:
     """Check the limits of the whole message. Raises: InvalidField; then none of its files is stored."""
     if not 1 <= len(request.files) <= rpc.BATCH_FILES:
-        raise InvalidField(field="files", reason=f"must be 1 to {rpc.BATCH_FILES}")
+        raise InvalidField(field="files", reason=f"must contain between 1 and {rpc.BATCH_FILES} items")
     if sum(len(file.content) for file in request.files) > rpc.BATCH_BYTES:
-        raise InvalidField(field="files", reason=f"must have at most {rpc.BATCH_BYTES} bytes of content in total")
+        raise InvalidField(field="files", reason=f"must contain at most {rpc.BATCH_BYTES} bytes of content in total")
     request_ids = [file.metadata.request_id for file in request.files if file.metadata.request_id]
     if len(set(request_ids)) < len(request_ids):
-        raise InvalidField(field="files", reason="must not have the same request_id twice")
+        raise InvalidField(field="files", reason="must not contain duplicate request_id values")
 
 
 def small_file(caller: Caller, file: pb.SmallFile) -> SmallFile | CloudError:
@@ -32,7 +32,7 @@ def small_file(caller: Caller, file: pb.SmallFile) -> SmallFile | CloudError:
     try:
         request = upload_stream.request_of(caller, file.metadata)
         if len(file.content) > rpc.SMALL_FILE_BYTES:
-            reason = f"must be at most {rpc.SMALL_FILE_BYTES} bytes; use UploadFile for more"
+            reason = f"must be at most {rpc.SMALL_FILE_BYTES} bytes; use UploadFile for larger files"
             raise InvalidField(field="content", reason=reason)
         if request.size_bytes != len(file.content):
             raise UploadSizeWrong(announced=request.size_bytes, received=len(file.content))
@@ -44,7 +44,7 @@ def small_file(caller: Caller, file: pb.SmallFile) -> SmallFile | CloudError:
 def file_ids(request: pb.DownloadFilesRequest) -> list[str]:
     """Return the IDs of the files to download. Raises: InvalidField, Missing."""
     if not 1 <= len(request.file_ids) <= rpc.BATCH_FILES:
-        raise InvalidField(field="file_ids", reason=f"must be 1 to {rpc.BATCH_FILES}")
+        raise InvalidField(field="file_ids", reason=f"must contain between 1 and {rpc.BATCH_FILES} items")
     return [serializers.file_id(text) for text in request.file_ids]
 
 

@@ -72,7 +72,7 @@ class UploadService:
         )
         return pb.FinishUploadResponse(
             success=True,
-            message="The file is stored.",
+            message="Upload complete.",
             file_id=answer.file_id,
             chunks_stored=answer.chunks_stored,
             checksum=answer.digest,
@@ -81,7 +81,7 @@ class UploadService:
 
     async def CancelUpload(self, request: pb.CancelUploadRequest, caller: Caller) -> pb.CancelUploadResponse:
         await self._sessions.cancel(caller, valid_upload_id(request.upload_id))
-        return pb.CancelUploadResponse(success=True, message="The upload was cancelled.")
+        return pb.CancelUploadResponse(success=True, message="Upload cancelled.")
 
     async def FindContents(self, request: pb.FindContentsRequest, caller: Caller) -> pb.FindContentsResponse:
         _check_count(request.contents, "contents")
@@ -153,19 +153,19 @@ def valid_upload_id(text: str) -> str:
 def valid_fingerprint(text: str) -> str:
     """Return what a client calls a file, to recognize its upload later. Raises: InvalidField."""
     if len(text.encode()) > FINGERPRINT_BYTES or not text.isprintable():
-        raise InvalidField(field="fingerprint", reason=f"must be at most {FINGERPRINT_BYTES} printable bytes")
+        raise InvalidField(field="fingerprint", reason=f"must be printable text of at most {FINGERPRINT_BYTES} bytes")
     return text
 
 
 def _device_file(file: pb.DeviceFile) -> DeviceFile:
     if not 0 < len(file.mark.encode()) <= FINGERPRINT_BYTES or not file.mark.isprintable():
-        raise InvalidField(field="mark", reason=f"must be 1 to {FINGERPRINT_BYTES} printable bytes")
+        raise InvalidField(field="mark", reason=f"must be printable text of 1 to {FINGERPRINT_BYTES} bytes")
     return DeviceFile(file.mark, _size(file.size), _checksum(file.checksum))
 
 
 def _check_count(files: Sized, field: str) -> None:
     if len(files) > MAX_FILES:
-        raise InvalidField(field=field, reason=f"must be at most {MAX_FILES}")
+        raise InvalidField(field=field, reason=f"must contain at most {MAX_FILES} items")
 
 
 def _size(size_bytes: int) -> int:

@@ -53,7 +53,7 @@ class MessageStream:
             raise PeerSilent(seconds=self._silence_s) from error
         first = self._parse(packed)
         if first.WhichOneof("data") != self._head:
-            raise InvalidField(field=self._head, reason="must come first")
+            raise InvalidField(field=self._head, reason="must be sent first")
         return getattr(first, self._head)
 
     async def data(self) -> memoryview:
@@ -67,7 +67,7 @@ class MessageStream:
             if rest:
                 message = self._parse(packed)
                 if message.WhichOneof("data") == self._head:
-                    raise InvalidField(field=self._head, reason="must come only once")
+                    raise InvalidField(field=self._head, reason="must be sent only once")
                 data = memoryview(message.chunk_data)
             if data:
                 return data
@@ -84,7 +84,7 @@ class MessageStream:
         try:
             return self._kind.FromString(packed)
         except DecodeError as error:
-            raise InvalidField(field="message", reason=f"is not a valid {self._kind.DESCRIPTOR.name}") from error
+            raise InvalidField(field="message", reason=f"isn't a valid {self._kind.DESCRIPTOR.name}") from error
 
 
 def request_of(caller: Caller, metadata: pb.FileMetadata) -> UploadRequest:
@@ -93,9 +93,11 @@ def request_of(caller: Caller, metadata: pb.FileMetadata) -> UploadRequest:
     if metadata.file_size < 0:
         raise InvalidField(field="file_size", reason="must not be negative")
     if len(metadata.request_id.encode()) > REQUEST_ID_BYTES or "\0" in metadata.request_id:
-        raise InvalidField(field="request_id", reason=f"must be at most {REQUEST_ID_BYTES} bytes, without NUL")
+        raise InvalidField(
+            field="request_id", reason=f"must be at most {REQUEST_ID_BYTES} bytes and contain no NUL characters"
+        )
     if len(metadata.mime_type.encode()) > MIME_BYTES or not metadata.mime_type.isprintable():
-        raise InvalidField(field="mime_type", reason=f"must be at most {MIME_BYTES} printable bytes")
+        raise InvalidField(field="mime_type", reason=f"must be printable text of at most {MIME_BYTES} bytes")
     attributes = serializers.attributes(metadata)
     attributes.check_content(metadata.file_size)
     return UploadRequest(

@@ -81,7 +81,7 @@ def closed_routes() -> list[Route]:
     """Return the routes of a gateway whose console is turned off."""
 
     async def refuse(_request: Request) -> Response:
-        return PlainTextResponse("The console is turned off by [web] admin.\n", 404)
+        return PlainTextResponse("The admin console is disabled by the [web] admin setting.\n", 404)
 
     return [Route(path, refuse, methods=["GET", "POST"]) for path in PAGES]
 
@@ -168,7 +168,7 @@ class ConsoleApp:
         method = rpc.method
         message: Any = await json_calls.message_in(request, GetMessageClass(method.input_type), json_calls.MAX_BYTES)
         if message.admin_key:
-            raise InvalidField(field="adminKey", reason="is not allowed here, because the key is in a cookie")
+            raise InvalidField(field="adminKey", reason="isn't allowed here because the key is sent in a cookie")
         message.admin_key = key
         if method.server_streaming:
             return AnswerStream(rpc.answer, message)

@@ -98,7 +98,7 @@ class LinkContents:
         """Return a video's small copy, or a photo as JPEG. Raises: Missing."""
         file = visit.entry
         if not (isinstance(file, File) and has_tile(visit, file)):
-            raise Missing(what="The copy")
+            raise Missing(what="The converted copy")
         answer = self.conversions.video if file.media and file.media.kind == "video" else self.conversions.jpeg
         return await answer(request, await self._whole.open(visit.link.guest, file.file_id, file.version))
 

@@ -103,7 +103,7 @@ class Receiver:
         except TimeoutError as error:
             raise PeerSilent(seconds=self._silence_s) from error
         except MultipartError as error:
-            raise InvalidField(field="form", reason="is not complete") from error
+            raise InvalidField(field="form", reason="is incomplete") from error
 
 
 async def _content(events: AsyncIterator[Event]) -> AsyncIterator[bytes | bytearray]:

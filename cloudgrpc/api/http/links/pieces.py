@@ -58,7 +58,9 @@ class PieceReceiver:
         await self._visits.check_may_upload(visit)
         size_bytes = tus.bytes_in(request, "Upload-Length")
         if size_bytes <= CHUNK_BYTES:
-            raise InvalidField(field="Upload-Length", reason=f"must be more than {CHUNK_BYTES}; use PUT instead")
+            raise InvalidField(
+                field="Upload-Length", reason=f"must be greater than {CHUNK_BYTES}; use PUT for smaller files"
+            )
         about = tus.metadata_in(request.headers.get("upload-metadata", ""))
         name = about.get("filename", "")
         sender = request.query_params.get("from", "")
@@ -75,7 +77,7 @@ class PieceReceiver:
         guest = await self._visits.sender(visit)
         upload_id = valid_upload_id(request.query_params.get("upload", ""))
         if "expected_version" in request.query_params:
-            raise InvalidField(field="expected_version", reason="is not for visitors")
+            raise InvalidField(field="expected_version", reason="isn't available to visitors")
         _, step = self._steps[request.method]
         try:
             if request.method == "PATCH":
@@ -89,4 +91,7 @@ class PieceReceiver:
         end = tus.bytes_in(request, "Upload-Offset") + tus.bytes_in(request, "Content-Length")
         session = await self._uploads.sessions.find(guest, upload_id)
         if end % CHUNK_BYTES and end != session.size_bytes:
-            raise InvalidField(field="Content-Length", reason=f"must be a multiple of {CHUNK_BYTES}, or end the file")
+            raise InvalidField(
+                field="Content-Length",
+                reason=f"must be a multiple of {CHUNK_BYTES}, except for the last part of the file",
+            )

@@ -6,19 +6,19 @@ from cloudgrpc import errors
 from cloudgrpc.core.accounts.locales import Locale
 from cloudgrpc.languages import Message
 
-ENDED = Message("It has ended, or the file was deleted. Ask the person who sent it for a new one.")
-GONE = Message("This file or folder is not there.")
-WRONG = Message("Wrong password. Ask the person who sent you the link.")
+ENDED = Message("This link is no longer active, or the file was deleted. Ask the person who sent it for a new link.")
+GONE = Message("This file or folder couldn't be found.")
+WRONG = Message("Incorrect password. Check with the person who sent you the link.")
 WAIT = Message("Too many attempts. Try again in {n} min.")
-USED_UP = Message("The downloads of this link are used up.")
-FULL = Message("There is not enough storage left for this file. Tell the person who sent you the link.")
-TOO_MANY_FILES = Message("This folder has too many files for one download. Download the folders in it.")
-REFUSED = Message("The server refuses this. Check the name of the file and try again.")
-FAILED = Message("This did not work. Try again in a moment.")
-POSITION = Message("This file cannot be downloaded, because the position where it was taken cannot be removed from it.")
-PAUSED = Message("This link was used a lot today. Please come back in {hours} h.")
-TAKEN_DOWN = Message("The operator of this drive has taken this file down.")
-LOCKED = Message("This link has a password")
+USED_UP = Message("This link has reached its download limit.")
+FULL = Message("There isn't enough storage left for this file. Contact the person who sent you the link.")
+TOO_MANY_FILES = Message("This folder has too many files to download at once. Download its subfolders separately.")
+REFUSED = Message("The server rejected this request. Check the file name and try again.")
+FAILED = Message("Something went wrong. Try again in a moment.")
+POSITION = Message("This file can't be downloaded because its location data can't be removed.")
+PAUSED = Message("This link has had too much traffic today. Try again in {hours} h.")
+TAKEN_DOWN = Message("This file was taken down by the site's admin.")
+LOCKED = Message("This link is password protected")
 # Visitors get only these sentences, because the message of an error may name the owner's files or quota.
 ERRORS: dict[type[errors.CloudError], str] = {
     errors.LinkEnded: ENDED,

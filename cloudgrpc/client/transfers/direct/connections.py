@@ -144,7 +144,7 @@ class NodeConnections:
                 if reused is None or isinstance(error, TimeoutError):
                     self._reach.leave_out(node)
                     raise
-        raise ConnectionError("the node is left out")
+        raise ConnectionError("the node is being skipped")
 
     def _take_idle(self, node_id: str) -> ChunkConnection | None:
         """Take an idle connection to the node out of the pool, or return None. Close expired ones on the way."""
@@ -183,7 +183,7 @@ def _ask(
 ) -> None:
     host = ticket.node.certificate_name
     if not f"{host}{ticket.ticket}{ticket.onward}".isprintable() or not chunk_id.isalnum():
-        raise ConnectionError("the ticket is not valid")
+        raise ConnectionError("the ticket is invalid")
     connection.send_head(f"{method} {PATH}{chunk_id} HTTP/1.1", length, host=host, ticket=ticket.ticket, **headers)
 
 
@@ -192,5 +192,5 @@ def _answer(connection: ChunkConnection, length: int) -> dict[str, str]:
     if status != "200":
         raise CopyAbsent if status == "404" else Refused(status)
     if headers.get("content-length") != str(length):
-        raise ConnectionError("the answer has the wrong length")
+        raise ConnectionError("the response has an unexpected length")
     return headers

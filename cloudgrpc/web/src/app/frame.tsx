@@ -40,7 +40,7 @@ export function Frame({ children }: { children: ComponentChildren }): JSX.Elemen
     <>
       {frame === "none" ? children : frame === "purchase" ? <Purchase>{content}</Purchase> : (
         <>
-          <a class="skip" href="#main">{t("Skip to the content")}</a>
+          <a class="skip" href="#main">{t("Skip to content")}</a>
           <TopBar />
           <Places />
           <main class="page" id="main" tabIndex={-1}>
@@ -116,7 +116,7 @@ function TopBar(): JSX.Element {
 function Places(): JSX.Element {
   return (
     // Translators: This names the main menu for screen readers.
-    <nav class="places" aria-label={t("Places")}>
+    <nav class="places" aria-label={t("Main menu")}>
       <ul>
         <li class="add">
           <AddButton />
@@ -188,11 +188,13 @@ function Notes(): JSX.Element {
       {!isOnline.value && (
         <Note icon="offline">
           {at
-            ? t("No connection. You see this folder as it was at {time}.", { time: time(at) })
-            : t("No connection. What you see may have changed.")}
+            ? t("Can't reach the server. Showing this folder as it was at {time}.", { time: time(at) })
+            : t("Can't reach the server. What you see may be out of date.")}
         </Note>
       )}
-      {isReadOnly.value && <Note icon="info">{t("The server is read-only for now. You can look and download.")}</Note>}
+      {isReadOnly.value && (
+        <Note icon="info">{t("The server is currently read-only. You can still view and download files.")}</Note>
+      )}
       {!!storage.value?.massDeletions.length && <MassChanges />}
       {(announcement.value || account.value?.termsDue) && <Asking />}
       <CutOffNote />

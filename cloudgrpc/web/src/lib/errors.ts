@@ -9,29 +9,31 @@ import type { Coded, FieldFaults } from "./rpc_types.ts";
 /** Errors that the page says in simpler words than the server, which also speaks to programs. */
 const SIMPLER: Record<string, (facts: ErrorFacts) => string> = {
   code_wrong: ({ left }) =>
-    t(plural("That is not the code. {n} try left.", "That is not the code. {n} tries left."), { n: Number(left) }),
-  code_spent: () => t("The code is no longer valid. We can send a new one."),
+    t(plural("Incorrect code. You have {n} attempt left.", "Incorrect code. You have {n} attempts left."), {
+      n: Number(left),
+    }),
+  code_spent: () => t("This code is no longer valid. Request a new one."),
   too_many_codes: (facts) => SIMPLER.too_many_tries(facts),
-  too_many_tries: ({ seconds }) => t("Too many tries. Try again in {time}.", { time: duration(Number(seconds)) }),
+  too_many_tries: ({ seconds }) => t("Too many attempts. Try again in {time}.", { time: duration(Number(seconds)) }),
   not_invited: ({ email }) =>
-    t("{mail} is not admitted here. Check the address, or ask the operator for an invitation.", {
+    t("{mail} doesn't have access to this site. Check the email address, or ask the admin for an invitation.", {
       mail: String(email),
     }),
-  name_taken: ({ name }) => t("“{name}” exists here already.", { name: String(name) }),
+  name_taken: ({ name }) => t("“{name}” already exists here.", { name: String(name) }),
   not_found: () => t("This file or folder no longer exists."),
-  folder_cycle: () => t("You cannot move a folder into itself."),
-  drive_moving: () => t("The server is read-only for now. You can look and download."),
-  drive_restored: () => t("The server is read-only for now. You can look and download."),
+  folder_cycle: () => t("You can't move a folder into itself."),
+  drive_moving: () => t("The server is currently read-only. You can still view and download files."),
+  drive_restored: () => t("The server is currently read-only. You can still view and download files."),
 };
 const PLAIN_FAULTS: Partial<Record<keyof FieldFaults, Message>> = {
-  code_mistyped: msg("The code is incomplete or mistyped."),
-  not_six_digits: msg("The code has six digits."),
-  not_email: msg("This is not an e-mail address."),
-  own_address: msg("This is your own address."),
-  list_too_long: msg("This list is too long. Paste up to 200 addresses."),
+  code_mistyped: msg("This code is incomplete or has a typo."),
+  not_six_digits: msg("Enter the 6-digit code."),
+  not_email: msg("Enter a valid email address."),
+  own_address: msg("That's your own email address."),
+  list_too_long: msg("This list is too long. You can paste up to 200 email addresses."),
   name_too_long: msg("This name is too long."),
-  name_with_slash: msg("A name cannot contain “/”."),
-  name_unusable: msg("This name cannot be used."),
+  name_with_slash: msg("Names can't contain “/”."),
+  name_unusable: msg("This name isn't allowed."),
 };
 
 /** Return whether the gateway itself has sent this error. */
@@ -41,8 +43,8 @@ export function isGatewayError(error: unknown): error is ApiError {
 
 /** Return a clear sentence in the person's language about any error. */
 export function errorText(error: unknown): string {
-  if (!isGatewayError(error)) return t("The server did not answer. Your files are unharmed.");
-  return knownErrorText(error) ?? t("The server refused this ({code}).", { code: error.code });
+  if (!isGatewayError(error)) return t("The server didn't respond. Your files are safe.");
+  return knownErrorText(error) ?? t("The server rejected the request ({code}).", { code: error.code });
 }
 
 /** Return undefined if the page has no words for the error. */

@@ -40,7 +40,7 @@ export function currencyName(currency = "XAF"): string {
 
 /** How long a tier lasts: for ever, 1 month, 1 year, 90 days. */
 export function lasting(days = 0): string {
-  if (!days) return t("for ever");
+  if (!days) return t("forever");
   const unit = days === 30 ? "month" : days === 365 ? "year" : "day";
   return (unit === "day" ? days : 1).toLocaleString(language.value, { style: "unit", unit, unitDisplay: "long" });
 }

@@ -5,7 +5,7 @@ import type { Loss } from "./rpc_types.ts";
 
 /** Return the text of a confirmation, with the total of these losses. */
 export function lossText(losses: Loss[]): string {
-  return `${amountText(losses)} ${t("This cannot be undone.")}`;
+  return `${amountText(losses)} ${t("This can't be undone.")}`;
 }
 
 function amountText(losses: Loss[]): string {

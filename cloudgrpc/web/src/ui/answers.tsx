@@ -18,7 +18,7 @@ export function Failed({ error, retry }: { error: unknown; retry: () => void }):
   return (
     <div class="empty" role="alert">
       <Icon name="offline" />
-      <h2>{t("This did not load")}</h2>
+      <h2>{t("Couldn't load this content")}</h2>
       <p>{errorText(error)}</p>
       <button type="button" class="button main" onClick={retry}>{t("Try again")}</button>
     </div>

@@ -28,7 +28,7 @@ export function End(
   const suggested = () => localInput(Date.now() + Math.min(7, maxDays || 7) * DAY_MS);
   return (
     <>
-      <Option label={t("Ends")}>
+      <Option label={t("Expires")}>
         {(id) => (
           <select
             class="input"
@@ -42,7 +42,7 @@ export function End(
         )}
       </Option>
       {chosen && (
-        <Option label={t("Date and hour")}>
+        <Option label={t("Date and time")}>
           {(id) => (
             <input
               class="input"

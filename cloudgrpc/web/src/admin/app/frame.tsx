@@ -35,11 +35,11 @@ export function Frame(): JSX.Element {
   const main = useRef<HTMLElement>(null);
   useEffect(() => void watchCluster(), []);
   useEffect(() => main.current?.focus({ preventScroll: true }), [place, id]);
-  useEffect(() => void (document.title = `${translate(title)} – ${t("Operators’ console")}`));
+  useEffect(() => void (document.title = `${translate(title)} – ${t("Admin console")}`));
   const search = t("Search people");
   return (
     <div class="app">
-      <a class="skip" href="#main">{t("Skip to the content")}</a>
+      <a class="skip" href="#main">{t("Skip to content")}</a>
       <TopBar class="top">
         <form
           class="find"
@@ -53,13 +53,13 @@ export function Frame(): JSX.Element {
             type="search"
             name="q"
             aria-label={search}
-            placeholder={t("Name or e-mail")}
+            placeholder={t("Name or email")}
             defaultValue={query.get("q") ?? ""}
           />
         </form>
       </TopBar>
-      <nav class="places" aria-label={t("Operators’ console")}>
-        <p class="rail-only rail-title">{t("Operators’ console")}</p>
+      <nav class="places" aria-label={t("Admin console")}>
+        <p class="rail-only rail-title">{t("Admin console")}</p>
         <ul>
           {[...places].map(([key, { title, icon }], at) => (
             <li key={key} class={key === "more" ? "tab-only" : at < TABS ? "" : "rail-only"}>
@@ -81,7 +81,7 @@ export function Frame(): JSX.Element {
         {!!fault.value && (
           <div class="note warn" role="alert">
             <Icon name="offline" />
-            <p>{errorText(fault.value)} {t("Last answer: {time}", { time: dated(cluster.value.askedAt) })}</p>
+            <p>{errorText(fault.value)} {t("Last response: {time}", { time: dated(cluster.value.askedAt) })}</p>
           </div>
         )}
         {!cluster.value.askedAt ? <Waiting /> : id && Detail ? <Detail key={path} id={id} /> : <Page key={path} />}
@@ -109,7 +109,7 @@ function Session(): JSX.Element {
   const { name, role } = operator.value!;
   return (
     <>
-      <span class="quiet">{role === "own" ? t("The gateway’s own key") : `${name} ${roleName(role!)}`}</span>
+      <span class="quiet">{role === "own" ? t("Gateway's own key") : `${name} ${roleName(role!)}`}</span>
       <ActionButton needs="view" name={t("Sign out")} run={() => call("SignOut", {}).then(() => location.reload())} />
     </>
   );

@@ -22,12 +22,14 @@ function SignInPage(): JSX.Element {
       <main class="single">
         <TopBar class="spread" />
         <form method="post" onSubmit={signIn}>
-          <h1>{t("Operators’ console")}</h1>
+          <h1>{t("Admin console")}</h1>
           <Field label={t("Admin key")} name="key" type="password" autocomplete="current-password" required autofocus />
           <Fault error={work.error} />
           <button type="submit" class="button main" aria-disabled={work.isBusy}>{t("Sign in")}</button>
           <p class="hint">
-            {t("When the gateway starts, it prints where its own key is. You stay signed in for up to 12 hours.")}
+            {t(
+              "The gateway prints the location of its own key when it starts. You'll stay signed in for up to 12 hours.",
+            )}
           </p>
         </form>
       </main>

@@ -31,7 +31,7 @@ export const ROUTES: Record<string, Route> = {
   events: { title: msg("Events"), icon: "clock", view: EventsPage },
   links: { title: msg("Public links"), icon: "link", view: LinksPage },
   reports: { title: msg("Reports"), icon: "warning", view: ReportsPage },
-  upkeep: { title: msg("Upkeep"), icon: "retry", view: UpkeepPage },
+  upkeep: { title: msg("Maintenance"), icon: "retry", view: UpkeepPage },
   keys: { title: msg("Keys"), icon: "key", view: KeysPage },
   settings: { title: msg("Settings"), icon: "rename", view: SettingsPage },
 };

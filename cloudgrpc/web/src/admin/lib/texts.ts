@@ -8,7 +8,7 @@ import { num } from "./api.ts";
 
 /** Without a translation, an operator is better served by the server's English than by a code. */
 export function errorText(error: unknown): string {
-  if (!(error instanceof ApiError) || error.isOffline) return t("The gateway did not answer.");
+  if (!(error instanceof ApiError) || error.isOffline) return t("The gateway didn't respond.");
   // A translation leaves out a reason that has no code, unless this fact is set.
   const facts = error.facts.reason ? { reason_coded: "none", ...error.facts } : error.facts;
   return knownErrorText(new ApiError(error.code, error.message, facts)) || error.message || driveErrorText(error);

@@ -27,7 +27,7 @@ export function Chart(
   },
 ): JSX.Element {
   const highest = Math.max(0, ...points.map(([, value]) => value));
-  const ceiling = t("at most {max}", { max: written(highest) });
+  const ceiling = t("max {max}", { max: written(highest) });
   return (
     <figure class="chart">
       <figcaption>

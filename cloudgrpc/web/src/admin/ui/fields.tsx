@@ -103,5 +103,5 @@ export function listed(text: string): string[] {
 }
 
 export function ReasonField({ required }: { required?: boolean }): JSX.Element {
-  return <Field label={t("Reason, which the person sees")} name="reason" maxLength={200} required={required} />;
+  return <Field label={t("Reason (shown to the user)")} name="reason" maxLength={200} required={required} />;
 }

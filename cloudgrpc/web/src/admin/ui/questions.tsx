@@ -57,7 +57,7 @@ function Asking(
           />
         )}
         <Fault error={work.error} />
-        {isError(work.error, "gateway_unreachable") && <p>{t("The change may have been made anyway.")}</p>}
+        {isError(work.error, "gateway_unreachable") && <p>{t("The change may still have been applied.")}</p>}
       </div>
       <footer>
         <button type="button" class="button" onClick={close}>{t(work.isBusy ? "Close" : "Cancel")}</button>

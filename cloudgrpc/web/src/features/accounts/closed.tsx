@@ -17,7 +17,7 @@ export function ClosedPage(): JSX.Element {
   return (
     <Empty icon="info">
       <h1 class="title">{t("This account is closed")}</h1>
-      <p>{t("Its files will be deleted on {day}. Until then you can open it again.", { day: day(at) })}</p>
+      <p>{t("Your files will be deleted on {day}. You can reopen your account until then.", { day: day(at) })}</p>
       <ReopenButton />
       <Contact />
     </Empty>
@@ -30,12 +30,12 @@ export function ReopenButton(): JSX.Element {
     await call("AuthService/ReopenAccount", {});
     await refreshAccount();
     await Promise.all([refreshStorage(), refreshSelling(), refresh()]);
-    toast(t("Your account is open again."));
+    toast(t("Your account has been reopened."));
   };
   return (
     <>
       <button type="button" class="button main" aria-disabled={work.isBusy} onClick={() => work.run(reopen)}>
-        {t("Open it again")}
+        {t("Reopen account")}
       </button>
       {!!work.error && <p class="error" role="alert">{errorText(work.error)}</p>}
     </>

@@ -8,10 +8,12 @@ import { FieldError } from "../../ui/parts.tsx";
 import { sendCode, type Step } from "./code_step.ts";
 
 export const CAVEATS = {
-  printed: msg("This server sends no mail. The code for {mail} is in its terminal or log."),
-  forAccounts: msg("Code sent to {mail} if it has an account. New accounts get none for some hours."),
-  noMail: msg("Ask the operator for a sign-in link for {mail}. Paste it here, or type its code."),
-  pairing: msg("Type the code from your other device, or paste the operator’s link for {mail}."),
+  printed: msg("This server doesn't send email. You'll find the code for {mail} in the server's terminal or log."),
+  forAccounts: msg(
+    "If {mail} has an account, we've sent it a code. Codes for new accounts are paused for a few hours.",
+  ),
+  noMail: msg("Ask the admin for a sign-in link for {mail}, then paste the link or enter its code here."),
+  pairing: msg("Enter the code from your other device, or paste the admin's sign-in link for {mail}."),
 } as const;
 
 function isWithoutMail(step: Step | undefined): boolean {
@@ -44,7 +46,7 @@ export function CodeField(
     autocomplete: "one-time-code",
     maxLength: 6,
     pattern: "[0-9]{6}",
-    title: t("The code has six digits."),
+    title: t("Enter the 6-digit code."),
   };
   const input = useRef<HTMLInputElement>(null);
   useEffect(() => {
@@ -86,17 +88,19 @@ export function NewCode({ step }: { step: Step }): JSX.Element | null {
   }, []);
   if (isWithoutMail(step)) return null;
   const again = () =>
-    sendCode(step).then(() => setSaid(t("A new mail is on its way.")), (error) => setSaid(errorText(error)));
+    sendCode(step).then(() => setSaid(t("A new email is on its way.")), (error) => setSaid(errorText(error)));
   const left = ((step.nextAt ?? 0) - now) / 1000;
   return (
     <div class="hint">
       <p>
-        {left > 0 ? t("No mail? Look in the spam folder. You can ask again in {time}.", { time: countdown(left) }) : (
-          <>
-            {t("No mail? Look in the spam folder.")}{" "}
-            <button type="button" class="text-button" onClick={again}>{t("Send the mail again")}</button>
-          </>
-        )}
+        {left > 0
+          ? t("Didn't get the email? Check your spam folder. You can resend it in {time}.", { time: countdown(left) })
+          : (
+            <>
+              {t("Didn't get the email? Check your spam folder.")}{" "}
+              <button type="button" class="text-button" onClick={again}>{t("Resend email")}</button>
+            </>
+          )}
       </p>
       <p role="status">{said}</p>
     </div>

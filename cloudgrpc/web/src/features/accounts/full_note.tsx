@@ -20,23 +20,30 @@ export function warning(): Warning | undefined {
   if (!storage.value) return;
   const { keptBytes, quotaBytes } = storage.value;
   const { endedAt, until, isEnding, storageBytes } = offer.value?.plan ?? {};
-  const ended = endedAt && t("Your paid storage ran out on {day}.", { day: day(endedAt) });
+  const ended = endedAt && t("Your paid storage expired on {day}.", { day: day(endedAt) });
   if (ended && keptBytes >= quotaBytes) {
-    return { text: `${ended} ${t("You can still download and delete files, but not add any.")}`, isRenewable: true };
+    return {
+      text: `${ended} ${t("You can still download and delete files, but you can't add new ones.")}`,
+      isRenewable: true,
+    };
   }
   if (isEnding && until) {
-    const text = t("Your {size} end on {day}.", { size: size(storageBytes), day: day(until) });
+    const text = t("Your {size} of storage expires on {day}.", { size: size(storageBytes), day: day(until) });
     return { text, reason: `${until} ${daysLeft(until, serverNow()) > 1}`, isRenewable: true };
   }
   if (!quotaBytes && !keptBytes) {
-    const why = t("Free storage is given once for each mailbox, and only while the drive has enough.");
+    const why = t(
+      "Free storage is limited to one account per email inbox, and is only offered while the server has enough space.",
+    );
     const isExplained = Number(start.newAccountBytes) && !hasNoShop.value;
-    return { text: `${t("This account has no storage yet.")} ${isExplained ? why : ""}` };
+    return { text: `${t("This account doesn't have any storage yet.")} ${isExplained ? why : ""}` };
   }
   if (isNearlyFull()) {
     const text = keptBytes < quotaBytes
-      ? t("Only {size} left. Uploads stop when it is full.", { size: size(quotaBytes - keptBytes) })
-      : t("No storage is left. You can still download and delete.");
+      ? t("You only have {size} left. Uploads will stop when your storage is full.", {
+        size: size(quotaBytes - keptBytes),
+      })
+      : t("Your storage is full. You can still download and delete files.");
     return { text, reason: String(quotaBytes) };
   }
   if (ended && !until) return { text: ended, reason: endedAt, isRenewable: true };
@@ -77,8 +84,8 @@ export function FullNote(): JSX.Element | null {
       <span class="buttons">
         {isSelling.value
           ? <BuyLink of={found} class="button" onClick={seen} />
-          : <Link class="button" href="/storage" onClick={seen}>{t("See what uses your storage")}</Link>}
-        {found.reason && <IconButton icon="close" name={t("Hide this note")} onClick={dismiss} />}
+          : <Link class="button" href="/storage" onClick={seen}>{t("View storage usage")}</Link>}
+        {found.reason && <IconButton icon="close" name={t("Dismiss")} onClick={dismiss} />}
       </span>
     </div>
   );

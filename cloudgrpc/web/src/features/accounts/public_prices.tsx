@@ -10,7 +10,7 @@ export function PublicPrices(): JSX.Element | null {
   if (!data?.mode || !data.tiers?.length) return null;
   return (
     <details>
-      <summary>{t("Prices of more storage")}</summary>
+      <summary>{t("Prices for extra storage")}</summary>
       <dl class="facts">
         {data.tiers.map((tier) => (
           <Fragment key={tier.tierId}>

@@ -23,11 +23,11 @@ import { addressOf, hasNoMail, here, linkIn, type OperatorLink, operatorLinkIn }
 import { askAndSignOut } from "./signing_out.ts";
 
 const WHO_JOINS: Record<string, Message> = {
-  open: msg("No password. New here? The same code opens your account, with {free} free."),
-  openWithoutShop: msg("No password. New here? The same code opens your account, with {free} of storage."),
-  invitation: msg("No password. New accounts need an invitation."),
-  domain: msg("No password. New here? Use the address of your organization, or the one that was invited."),
-  closed: msg("No password. This drive takes no new accounts."),
+  open: msg("No password needed. New here? The same code creates your account, with {free} of free storage."),
+  openWithoutShop: msg("No password needed. New here? The same code creates your account, with {free} of storage."),
+  invitation: msg("No password needed. To create an account, you need an invitation."),
+  domain: msg("No password needed. New here? Use your organisation's email address or the one you were invited with."),
+  closed: msg("No password needed. This site isn't accepting new accounts."),
 };
 
 function whoJoins(): Message {
@@ -107,17 +107,17 @@ function MailStep({ email }: { email: string }): JSX.Element {
         {start.hasNoCodes && (
           <p class="note">
             {t(
-              "Signed in on another device? Get a code there, under Account. Otherwise ask the operator for a sign-in link.",
+              "Already signed in on another device? Go to Account on that device to get a code. Otherwise, ask the admin for a sign-in link.",
             )}
           </p>
         )}
         <AddressField
-          label={t(start.hasNoCodes ? "E-mail address or user name" : "E-mail address")}
+          label={t(start.hasNoCodes ? "Email address or username" : "Email address")}
           email={email}
           error={work.error}
         />
         <button type="submit" class={`button wide ${hasPasskey() ? "" : "main"}`} aria-disabled={work.isBusy}>
-          {t(start.hasNoCodes ? "Enter a link or its code" : "Send me a code")}
+          {t(start.hasNoCodes ? "Enter a link or code" : "Send me a code")}
         </button>
         <p class="hint" hidden={start.hasNoCodes}>
           {translate(whoJoins(), { free: size(start.newAccountBytes) })}
@@ -146,7 +146,7 @@ function PasskeyButton({ email, done }: { email?: string; done: () => void }): J
         onClick={signIn}
       >
         <Icon name="key" />
-        {t("Use fingerprint or screen lock")}
+        {t("Use a passkey")}
       </button>
       <PasskeyError error={work.error} />
     </>
@@ -205,10 +205,10 @@ function ProofStep({ step, link }: { step: Step | undefined; link: string | unde
   const { error } = work;
   return (
     <form onSubmit={submit}>
-      <h1>{t(link || isProved ? "Sign in" : "Enter the code")}</h1>
+      <h1>{t(link || isProved ? "Sign in" : "Enter your code")}</h1>
       {link && account.value && (
         <div class="note">
-          <p>{t("You are signed in as {mail}.", { mail: account.value.email ?? "" })}</p>
+          <p>{t("You're signed in as {mail}.", { mail: account.value.email ?? "" })}</p>
           <a class="button" href={path}>{t("Continue")}</a>
         </div>
       )}
@@ -216,7 +216,7 @@ function ProofStep({ step, link }: { step: Step | undefined; link: string | unde
         <p>
           {isProved
             ? <b>{step.email}</b>
-            : rich(step.caveat ? CAVEATS[step.caveat] : msg("We sent six digits to {mail}."), {
+            : rich(step.caveat ? CAVEATS[step.caveat] : msg("We sent a 6-digit code to {mail}."), {
               mail: <b>{step.email}</b>,
             })} <button type="button" class="text-button" onClick={endStep}>{t("Change")}</button>
         </p>
@@ -224,8 +224,8 @@ function ProofStep({ step, link }: { step: Step | undefined; link: string | unde
       {!isProved && !link && <CodeField label={t("Code")} error={error} step={step} />}
       {!isProved && link && (
         <>
-          <p>{t("The link works only with the address that it was sent to. Never enter somebody else’s.")}</p>
-          <AddressField label={t("Your e-mail address")} email={step?.email ?? ""} error={error} />
+          <p>{t("This link only works with the email address it was sent to. Never enter someone else's address.")}</p>
+          <AddressField label={t("Your email address")} email={step?.email ?? ""} error={error} />
         </>
       )}
       {step?.isNew && <NameField error={error} />}
@@ -233,7 +233,7 @@ function ProofStep({ step, link }: { step: Step | undefined; link: string | unde
         <label class="check">
           <input type="checkbox" name="version" value={start.termsVersion} required />
           <span>
-            {/* Translators: The link “Terms” follows. */}
+            {/* Translators: The link “Terms and privacy” follows. */}
             {t("I accept:")} <Terms />
           </span>
         </label>
@@ -267,12 +267,14 @@ function OperatorLinkStep({ link: { email, code } }: { link: OperatorLink }): JS
       <h1>{t("Sign in")}</h1>
       {account.value && (
         <div class="note">
-          <p>{t("You are signed in as {mail}.", { mail: account.value.email ?? "" })}</p>
+          <p>{t("You're signed in as {mail}.", { mail: account.value.email ?? "" })}</p>
           <a class="button" href="/">{t("Continue")}</a>
         </div>
       )}
       <p>
-        {rich(msg("This link opens the account {mail}, once. Continue only if it is yours."), { mail: <b>{email}</b> })}
+        {rich(msg("This one-time link signs you in as {mail}. Only continue if this is your account."), {
+          mail: <b>{email}</b>,
+        })}
       </p>
       <StaysField email={email} />
       <FieldError id="signin-error" error={work.error} />
@@ -320,7 +322,7 @@ function NameField({ error }: { error: unknown }): JSX.Element {
         aria-invalid={!!error}
         aria-describedby="name-hint name-error"
       />
-      <p class="hint" id="name-hint">{t("Asked once, as this address is new here.")}</p>
+      <p class="hint" id="name-hint">{t("This email address is new here. We'll only ask for your name once.")}</p>
       <FieldError id="name-error" error={error} />
     </div>
   );
@@ -373,7 +375,7 @@ function AgainDialog({ email, close }: { email: string; close: (isDone: boolean)
         <h2>{t("Sign in again to continue")}</h2>
       </header>
       <div class="body">
-        <p>{t("Your session has ended. Nothing is lost: your uploads resume afterwards.")}</p>
+        <p>{t("You've been signed out. Nothing has been lost, and your uploads will resume after you sign in.")}</p>
         {isByPasskey
           ? <FieldError id="code-error" error={work.error} />
           : <CodeQuestion email={email} step={step} error={work.error} />}

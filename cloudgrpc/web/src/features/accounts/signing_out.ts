@@ -9,6 +9,6 @@ import { ask } from "../../ui/dialogs.tsx";
 export async function askAndSignOut(): Promise<void> {
   const drafts = await inDrafts<{ name: string }[]>("readonly", (store) => store.getAll()) ?? [];
   const names = listed(drafts.map(({ name }) => withoutMarks(name)));
-  const text = t("Signing out deletes your unsaved changes to: {names}", { names });
+  const text = t("If you sign out, you'll lose your unsaved changes to: {names}", { names });
   if (!names || await ask({ title: t("Sign out without saving?"), text, button: t("Sign out") })) await signOut();
 }

@@ -14,23 +14,25 @@ export function ChoicesForm(): JSX.Element {
   return (
     <section>
       {/* Translators: This means to use less mobile data. */}
-      <h2>{t("Save data")}</h2>
+      <h2>{t("Data saver")}</h2>
       <fieldset class="choices">
         <legend class="sr">{t("Quality")}</legend>
         <Quality
           isSmaller={false}
           name={t("Originals")}
-          hint={`${t("As they are on this device.")} ${positionHint()}`}
+          hint={`${t("Exactly as they are on this device.")} ${positionHint()}`}
         />
         <Quality
           isSmaller
           name={t("Smaller copies")}
-          hint={t("3 megapixels, with their date: enough for screens and small prints. Videos stay as they are.")}
+          hint={t(
+            "Photos are resized to 3 megapixels, enough for screens and small prints, and keep their dates. Videos aren't changed.",
+          )}
         />
       </fieldset>
       <div class="options">
         {/* Translators: This is the most data to send in one day. */}
-        <Option label={t("Limit a day")}>
+        <Option label={t("Daily limit")}>
           {(id) => (
             <select
               class="input"
@@ -38,12 +40,12 @@ export function ChoicesForm(): JSX.Element {
               value={dailyMegabytes}
               onChange={({ currentTarget }) => choose({ dailyMegabytes: Number(currentTarget.value) })}
             >
-              <option value={0}>{t("no limit")}</option>
+              <option value={0}>{t("No limit")}</option>
               {DAILY_MEGABYTES.map((each) => <option key={each} value={each}>{size(each * MEGABYTE)}</option>)}
             </select>
           )}
         </Option>
-        {sentToday.value > 0 && <p class="hint">{t("{size} sent today.", { size: size(sentToday.value) })}</p>}
+        {sentToday.value > 0 && <p class="hint">{t("{size} uploaded today.", { size: size(sentToday.value) })}</p>}
         {connection?.type
           ? (
             <label class="check">
@@ -52,10 +54,10 @@ export function ChoicesForm(): JSX.Element {
                 checked={isWifiOnly}
                 onChange={({ currentTarget }) => choose({ isWifiOnly: currentTarget.checked })}
               />
-              {t("Only on Wi-Fi")}
+              {t("Wi-Fi only")}
             </label>
           )
-          : <p class="hint">{t("This browser cannot tell Wi-Fi from mobile data.")}</p>}
+          : <p class="hint">{t("This browser can't tell whether you're on Wi-Fi or mobile data.")}</p>}
       </div>
     </section>
   );

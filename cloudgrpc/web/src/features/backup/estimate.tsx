@@ -32,17 +32,17 @@ export function Estimate({ files, photoCount, presentCount, isSmaller }: Sending
   return (
     <div class="stack" role="status">
       <p class="figure">
-        <b>{t(plural("{n} to send", "{n} to send"), { n: photoCount })}</b>
+        <b>{t(plural("{n} to upload", "{n} to upload"), { n: photoCount })}</b>
         {presentCount > 0 &&
-          t(plural("{n} is in your drive already", "{n} are in your drive already"), { n: presentCount })}
+          t(plural("{n} is already in your drive", "{n} are already in your drive"), { n: presentCount })}
       </p>
       <dl>
-        <dt>{t("Internet data")}</dt>
+        <dt>{t("Data usage")}</dt>
         <dd>
-          {days > 1 ? t(plural("{amount}, over {n} day", "{amount}, over {n} days"), { amount, n: days }) : amount}
+          {days > 1 ? t(plural("{amount} over {n} day", "{amount} over {n} days"), { amount, n: days }) : amount}
         </dd>
         <dt>{t("Storage")}</dt>
-        <dd>{!free ? amount : t("{size} of {free} free", { size: amount, free: size(free) })}</dd>
+        <dd>{!free ? amount : t("{size} needed, {free} available", { size: amount, free: size(free) })}</dd>
       </dl>
       {free !== undefined && bytes > free && amount !== "…" && (
         <Note
@@ -52,8 +52,10 @@ export function Estimate({ files, photoCount, presentCount, isSmaller }: Sending
             <Link class="button" href={`/buy?need=${Math.ceil(bytes)}`}>{t("Buy storage")}</Link>
           )}
         >
-          {t("Not all will fit. You need {size} more.", { size: neededBytes ? size(neededBytes) : "…" })}
-          {hasNoShop.value && ` ${t("The operator can give you more storage.")}`}
+          {t("There isn't enough storage for everything. You need {size} more.", {
+            size: neededBytes ? size(neededBytes) : "…",
+          })}
+          {hasNoShop.value && ` ${t("The admin can give you more storage.")}`}
         </Note>
       )}
     </div>

@@ -21,15 +21,17 @@ import { type Verdict, verdictOf } from "./verdict.ts";
 
 const OBSTACLES: Record<string, Message> = {
   no_remote_node: msg(
-    "All copies are in one place, where a fire or a theft would take them. The operator can add a box at another home.",
+    "All copies are stored in one location, so they could be lost to fire or theft. The admin can add a remote node at another home.",
   ),
-  one_copy: msg("The drive keeps only one copy of each file. The operator can make it keep two."),
+  one_copy: msg("The server only keeps one copy of each file. The admin can set it to keep two."),
   nodes_offline: msg(
-    "A disk or a box that keeps the copies is off or broken. The operator can start it or replace it.",
+    "A disk or remote node that stores the copies is turned off or has failed. The admin can start or replace it.",
   ),
-  nodes_full: msg("A disk or a box that keeps the copies is full. The operator can add a disk."),
-  no_backups: msg("The drive does not back up its list of files. The operator can switch that on."),
-  key_unsaved: msg("The key to your files exists only on the server. The operator must write down a recovery code."),
+  nodes_full: msg("A disk or remote node that stores the copies is full. The admin can add a disk."),
+  no_backups: msg("The server isn't backing up its list of files. The admin can turn this backup on."),
+  key_unsaved: msg(
+    "The encryption key for your files is only stored on the server. The admin needs to write down a recovery code.",
+  ),
 };
 
 interface FreshCheck {
@@ -62,7 +64,7 @@ function NoPromise(): JSX.Element | null {
   if (!data?.obstacles?.includes("no_remote_node")) return null;
   return (
     <Note kind="warn" icon="warning">
-      <b>{t("This drive cannot promise that you may delete photos from your phone.")}</b>{" "}
+      <b>{t("We can't guarantee that it's safe to delete photos from your phone.")}</b>{" "}
       {translate(OBSTACLES.no_remote_node)}
     </Note>
   );
@@ -107,7 +109,7 @@ function useFreshCheck(): FreshCheck {
       const read = await chooseFolder().catch(() => undefined);
       isChoosing.current = false;
       if (read?.folder.key === folder.key) chosenReads.set(folder.key, read);
-      else if (read) toast(t("That is another folder. Choose {folder}.", { folder: folder.name }));
+      else if (read) toast(t("That's a different folder. Choose {folder}.", { folder: folder.name }));
     }
     restart();
   }
@@ -120,17 +122,17 @@ function Result({ check, error, doneShare, restart, open }: FreshCheck): JSX.Ele
   if (!check) {
     return (
       <>
-        <p>{t("Comparing with your drive")}</p>
-        <Progress name={t("Comparing with your drive")} share={doneShare} />
+        <p>{t("Comparing with your drive…")}</p>
+        <Progress name={t("Comparing with your drive…")} share={doneShare} />
       </>
     );
   }
-  if (!check.folders.length) return <p>{t("Back up the camera’s folder first.")}</p>;
+  if (!check.folders.length) return <p>{t("Back up your camera folder first.")}</p>;
   if (!check.unread.length) return <Statement {...check} />;
   return (
     <div class="outcome" role="status">
       <div class="verdict">
-        <h2>{t("Delete nothing from this phone yet.")}</h2>
+        <h2>{t("Don't delete anything from this phone yet.")}</h2>
       </div>
       {check.unread.map((folder) => (
         <Note
@@ -139,12 +141,12 @@ function Result({ check, error, doneShare, restart, open }: FreshCheck): JSX.Ele
           icon="folder"
           action={
             <span class="buttons">
-              <Button isMain onClick={() => open(folder)}>{t("Read {folder}", { folder: folder.name })}</Button>
+              <Button isMain onClick={() => open(folder)}>{t("Scan {folder}", { folder: folder.name })}</Button>
               <Button onClick={() => forget(folder).then(restart)}>{t("Stop backing it up")}</Button>
             </span>
           }
         >
-          {t("The page must read {folder} again, because its photos may have changed.", { folder: folder.name })}
+          {t("{folder} needs to be scanned again because its photos may have changed.", { folder: folder.name })}
         </Note>
       ))}
     </div>
@@ -161,15 +163,15 @@ function Statement({ files, readAt, obstacles }: Check): JSX.Element {
         <div class={`verdict ${lastDay ? "ok" : ""}`}>
           {lastDay
             ? <Permission verdict={verdict} lastDay={lastDay} />
-            : <h2>{t("Delete nothing from this phone yet.")}</h2>}
+            : <h2>{t("Don't delete anything from this phone yet.")}</h2>}
         </div>
         {isOverQuota && (
           <Note
             kind="warn"
             icon="warning"
-            action={<Link class="button" href="/storage">{t("See what uses your storage")}</Link>}
+            action={<Link class="button" href="/storage">{t("View storage usage")}</Link>}
           >
-            {t("Your files exceed your storage, and the operator may delete the excess.")}
+            {t("You're over your storage limit, and the admin may delete the files that exceed it.")}
           </Note>
         )}
       </div>
@@ -189,15 +191,21 @@ function Permission({ verdict, lastDay }: { verdict: Verdict<CheckedFile>; lastD
     <>
       <h2>
         {having(deletable, "smaller").length
-          ? t("Everything in {folder} up to {day} is safe, partly as smaller copies.", facts)
-          : t("Everything in {folder} up to {day} is safe.", facts)}
+          ? t("Everything in {folder} up to {day} is safely backed up, some of it as smaller copies.", facts)
+          : t("Everything in {folder} up to {day} is safely backed up.", facts)}
       </h2>
       {lostCount > 0 && (
         <p>
           <b>
-            {t(plural("The exception is {n} that you do not want.", "The exceptions are {n} that you do not want."), {
-              n: lostCount,
-            })}
+            {t(
+              plural(
+                "This doesn't include {n} item you marked as unwanted.",
+                "This doesn't include {n} items you marked as unwanted.",
+              ),
+              {
+                n: lostCount,
+              },
+            )}
           </b>
         </p>
       )}
@@ -216,19 +224,25 @@ function ToKeep({ files, obstacles }: { files: CheckedFile[]; obstacles: string[
       <h2>{t("Keep these on your phone")}</h2>
       {missing.length > 0 && (
         <Note kind="warn" icon="warning" action={<Thumbnails files={missing} action={decline} />}>
-          {t(plural("{n} is not backed up yet.", "{n} are not backed up yet."), { n: missing.length })}
+          {t(plural("{n} item isn't backed up yet.", "{n} items aren't backed up yet."), { n: missing.length })}
         </Note>
       )}
       {deleted.length > 0 && (
         <Note kind="warn" icon="trash" action={<Thumbnails files={deleted} action={decline} />}>
-          {t(plural("{n} was deleted or replaced in your drive.", "{n} were deleted or replaced in your drive."), {
-            n: deleted.length,
-          })}
+          {t(
+            plural(
+              "{n} item was deleted or replaced in your drive.",
+              "{n} items were deleted or replaced in your drive.",
+            ),
+            {
+              n: deleted.length,
+            },
+          )}
         </Note>
       )}
       {unreadable.length > 0 && (
         <Note kind="warn" icon="warning" paths={unreadable.map(({ path }) => path)}>
-          {t(plural("{n} could not be read on this device.", "{n} could not be read on this device."), {
+          {t(plural("{n} couldn't be read on this device.", "{n} couldn't be read on this device."), {
             n: unreadable.length,
           })}
         </Note>
@@ -237,8 +251,8 @@ function ToKeep({ files, obstacles }: { files: CheckedFile[]; obstacles: string[
         <Note icon="clock" action={<Thumbnails files={waiting} />}>
           {t(
             plural(
-              "{n} is in your drive, but would not yet survive the loss of the server.",
-              "{n} are in your drive, but would not yet survive the loss of the server.",
+              "{n} item is in your drive, but it isn't yet protected against the loss of the server.",
+              "{n} items are in your drive, but they aren't yet protected against the loss of the server.",
             ),
             { n: waiting.length },
           )} {reasonsToWait(obstacles)}
@@ -249,8 +263,8 @@ function ToKeep({ files, obstacles }: { files: CheckedFile[]; obstacles: string[
 }
 
 function reasonsToWait(obstacles: string[]): string {
-  if (!obstacles.length) return t("That usually takes a few minutes.");
-  return obstacles.map((code) => translate(OBSTACLES[code] ?? msg("Only the operator can change that."))).join(" ");
+  if (!obstacles.length) return t("This usually takes a few minutes.");
+  return obstacles.map((code) => translate(OBSTACLES[code] ?? msg("Only the admin can fix this."))).join(" ");
 }
 
 function Deletable({ verdict, readAt }: { verdict: Verdict<CheckedFile>; readAt: number }): JSX.Element {
@@ -262,26 +276,30 @@ function Deletable({ verdict, readAt }: { verdict: Verdict<CheckedFile>; readAt:
       <h2>
         {t(
           plural(
-            "Delete this file in your gallery to free {size}.",
-            "Delete these {n} files in your gallery to free {size}.",
+            "Delete this file from your gallery to free up {size}.",
+            "Delete these {n} files from your gallery to free up {size}.",
           ),
           { n: files.length, size: size(bytes) },
         )}
       </h2>
       <p class="hint">
-        {t("Delete only within {folder}, not in the gallery’s main view.", { folder: listed(albums) })}
+        {t("Only delete from inside {folder}, not from your gallery's main view.", { folder: listed(albums) })}
       </p>
       {smaller.length > 0 && (
         <Note kind="warn" icon="warning" paths={smaller}>
-          {t(plural("{n} is safe only as a smaller copy.", "{n} are safe only as smaller copies."), {
-            n: smaller.length,
-          })} {t("The full quality exists only on this phone.")}
+          {t(
+            plural("{n} item is only backed up as a smaller copy.", "{n} items are only backed up as smaller copies."),
+            {
+              n: smaller.length,
+            },
+          )} {t("The full-quality version is only on this phone.")}
         </Note>
       )}
       <Thumbnails files={files} />
       <Disclosure icon="info" title={t("Before you delete")}>
         <p>
-          {t("A memory card may have an album of the same name. Then delete only the photos that are shown here.")}{" "}
+          {t("Your memory card may have an album with the same name. If it does, only delete the photos shown here.")}
+          {" "}
           {positionHint()}
         </p>
         <p>{t("Checked on {day} at {time}.", { day: day(new Date(readAt)), time: time(new Date(readAt)) })}</p>
@@ -293,8 +311,8 @@ function Deletable({ verdict, readAt }: { verdict: Verdict<CheckedFile>; readAt:
 function Unwanted({ files }: { files: CheckedFile[] }): JSX.Element {
   return (
     <div class="outcome unwanted">
-      <h2>{t("You do not want these")}</h2>
-      <p>{t("They are not backed up. If you delete them from this phone, they are lost.")}</p>
+      <h2>{t("Marked as unwanted")}</h2>
+      <p>{t("These aren't backed up. If you delete them from this phone, you'll lose them.")}</p>
       <Thumbnails files={files} action={(file) => <WantButton file={file} isUnwanted={false} />} />
     </div>
   );
@@ -302,7 +320,7 @@ function Unwanted({ files }: { files: CheckedFile[] }): JSX.Element {
 
 /** `isUnwanted` is what a press makes of the file. */
 function WantButton({ file, isUnwanted }: { file: CheckedFile; isUnwanted: boolean }): JSX.Element {
-  const text = t(isUnwanted ? "I don’t want this one" : "Keep it after all");
+  const text = t(isUnwanted ? "Mark as unwanted" : "Keep this one");
   return (
     <button
       type="button"

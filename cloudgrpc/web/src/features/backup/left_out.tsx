@@ -6,48 +6,51 @@ import { having, type Photo, type State } from "./survey.ts";
 
 /** Why files were left out, and how they are sent after all. */
 const LEFT_OUT = [
-  ["absent", "warning", plural("{n} was not sent.", "{n} were not sent."), msg("Try again")],
+  ["absent", "warning", plural("{n} item wasn't uploaded.", "{n} items weren't uploaded."), msg("Try again")],
   [
     "other",
     "k-other",
-    plural("{n} file of another kind was left out.", "{n} files of other kinds were left out."),
-    msg("Send these too"),
+    plural("{n} file of another type was skipped.", "{n} files of other types were skipped."),
+    msg("Upload these too"),
   ],
   [
     "deleted",
     "trash",
     plural(
-      "{n} that you deleted or replaced in your drive was left out.",
-      "{n} that you deleted or replaced in your drive were left out.",
+      "Skipped {n} item that you deleted or replaced in your drive.",
+      "Skipped {n} items that you deleted or replaced in your drive.",
     ),
-    msg("Send again"),
+    msg("Upload again"),
   ],
   [
     "unwanted",
     "info",
-    plural("{n} that you do not want was left out.", "{n} that you do not want were left out."),
-    msg("Send them after all"),
+    plural("Skipped {n} item that you marked as unwanted.", "Skipped {n} items that you marked as unwanted."),
+    msg("Upload anyway"),
   ],
   [
     "smaller",
     "info",
-    plural("{n} is in your drive only as a smaller copy.", "{n} are in your drive only as smaller copies."),
-    msg("Send the originals"),
+    plural(
+      "{n} item is only stored in your drive as a smaller copy.",
+      "{n} items are only stored in your drive as smaller copies.",
+    ),
+    msg("Upload originals"),
   ],
   [
     "unreachable",
     "warning",
     plural(
-      "{n} cannot be checked, because a part of the server is offline. Try again later.",
-      "{n} cannot be checked, because a part of the server is offline. Try again later.",
+      "{n} couldn't be checked because part of the server is offline. Try again later.",
+      "{n} couldn't be checked because part of the server is offline. Try again later.",
     ),
   ],
-  ["unreadable", "warning", plural("{n} could not be read on this device.", "{n} could not be read on this device.")],
+  ["unreadable", "warning", plural("{n} couldn't be read on this device.", "{n} couldn't be read on this device.")],
   [
     "hidden",
     "info",
-    plural("{n} hidden file was left out.", "{n} hidden files, such as thumbnails, were left out."),
-    msg("Send the hidden files"),
+    plural("Skipped {n} hidden file.", "Skipped {n} hidden files, such as thumbnails."),
+    msg("Upload hidden files"),
   ],
 ] as const;
 

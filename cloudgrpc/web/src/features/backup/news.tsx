@@ -16,7 +16,7 @@ export function UnsentNote(): JSX.Element | null {
     <div class="note">
       <Icon name="photos" />
       <p>
-        {t(plural("{n} photo of this device is not backed up.", "{n} photos of this device are not backed up."), {
+        {t(plural("{n} photo on this device isn't backed up.", "{n} photos on this device aren't backed up."), {
           n: unsent.value,
         })}
       </p>

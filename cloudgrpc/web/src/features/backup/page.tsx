@@ -59,22 +59,22 @@ function Backup(): JSX.Element {
       <section>
         <h1 class="title">{running ? t("Your backup") : backupTitle()}</h1>
         {found.value !== undefined
-          ? <p>{t("Reading the folder")}{found.value > 0 && ` · ${found.value}`}</p>
+          ? <p>{t("Scanning folder…")}{found.value > 0 && ` · ${found.value}`}</p>
           : selection.value
           ? <Chosen chosen={selection.value} />
           : running
           ? <Running tally={running} />
           : <Start />}
         <p class="hint">
-          {t("This page backs up only while it is open. Come back here for your new photos.")}{" "}
-          {!isSecureContext && `${t("Keep the screen on until the backup is done.")} `}
-          {start.appColor && <Link href="/connect">{t("Or get the app that backs up automatically.")}</Link>}
+          {t("Backups only run while this page is open. Come back here to back up new photos.")}{" "}
+          {!isSecureContext && `${t("Keep your screen on until the backup finishes.")} `}
+          {start.appColor && <Link href="/connect">{t("Or get the app to back up automatically.")}</Link>}
         </p>
       </section>
       {remembered.value.length > 0 && !running && !selection.value && (
         <section>
           <h2>{t("Is your phone full?")}</h2>
-          <p>{t("See up to which day you can delete your photos from it.")}</p>
+          <p>{t("See which of your older photos are safe to delete from it.")}</p>
           <div class="buttons">
             <Link class="button" href="/backup/free">{t("Free up my phone")}</Link>
           </div>
@@ -98,12 +98,16 @@ function Start(): JSX.Element {
     <>
       <div class="outcome" role="status">
         {address.value.query.has("missed") && !tally.value && (
-          <Note kind="warn" icon="warning">{t("The shared files did not arrive. Share them again.")}</Note>
+          <Note kind="warn" icon="warning">{t("The files you shared weren't received. Try sharing them again.")}</Note>
         )}
         {tally.value && <Outcome tally={tally.value} />}
         <LeftOut photos={unexpected} send={selectLeftOut} />
       </div>
-      <p>{t("Only what your drive lacks is sent, to the folder “{folder}”.", { folder: FOLDER })}</p>
+      <p>
+        {t("Only items that aren't already in your drive will be uploaded. They'll go in the “{folder}” folder.", {
+          folder: FOLDER,
+        })}
+      </p>
       <Folders />
       <div class="buttons">
         {canReadAgain && (
@@ -113,13 +117,13 @@ function Start(): JSX.Element {
         )}
         {canChooseFolder() && (
           <Button icon="folder" isMain={!canReadAgain} onClick={chooseCameraFolder}>
-            {t(canReadAgain ? "Add another folder" : "Choose the camera’s folder")}
+            {t(canReadAgain ? "Add another folder" : "Choose camera folder")}
           </Button>
         )}
         <Button icon="k-picture" isMain={!canChooseFolder()} onClick={choosePhotos}>{t("Choose photos")}</Button>
       </div>
       {canChooseFolder() && !canReadAgain && !HAS_MOUSE && (
-        <p class="hint">{t("On Android, the camera’s folder is DCIM.")}</p>
+        <p class="hint">{t("On Android, the camera folder is called DCIM.")}</p>
       )}
     </>
   );
@@ -140,7 +144,7 @@ function Folders(): JSX.Element | null {
             <small>
               {folder.backedUpAt
                 ? t("Last backup: {when}", { when: when(new Date(folder.backedUpAt)) })
-                : t("Its backup is not complete.")}
+                : t("Backup incomplete")}
             </small>
           </div>
           <IconButton
@@ -162,7 +166,7 @@ function Outcome({ tally }: { tally: Tally }): JSX.Element {
       <Note kind={missed ? "" : "ok"} icon="check">{closingSentence(tally)}</Note>
       {missed > 0 && !isNamed && (
         <Note kind="warn" icon="warning" action={<IconButton icon="close" name={t("Close")} onClick={dismissMissed} />}>
-          {t(plural("{n} is not backed up yet.", "{n} are not backed up yet."), { n: missed })}{" "}
+          {t(plural("{n} item isn't backed up yet.", "{n} items aren't backed up yet."), { n: missed })}{" "}
           {!tally.isInFolder && t("Choose the same photos again.")}{" "}
           {remembered.value.length > 0 && <Link href="/backup/free">{t("Which ones?")}</Link>}
         </Note>
@@ -192,7 +196,10 @@ function Chosen({ chosen }: { chosen: Selection }): JSX.Element {
         ? (
           <p>
             {t(
-              plural("{n} file, at most {size} of data and storage.", "{n} files, at most {size} of data and storage."),
+              plural(
+                "{n} file will use up to {size} of data and storage.",
+                "{n} files will use up to {size} of data and storage.",
+              ),
               { n: files.length, size: size(bytesOf(files)) },
             )}
           </p>
@@ -200,7 +207,7 @@ function Chosen({ chosen }: { chosen: Selection }): JSX.Element {
         : <Comparing all={items.length} />}
       <div class="buttons">
         {photos && <Button isMain onClick={send}>{t("Back up")}</Button>}
-        {isBlind && <Button isMain onClick={sendWhenOnline}>{t("Back up when connected")}</Button>}
+        {isBlind && <Button isMain onClick={sendWhenOnline}>{t("Back up when online")}</Button>}
         <Button onClick={cancel}>{t("Cancel")}</Button>
       </div>
     </>
@@ -208,7 +215,7 @@ function Chosen({ chosen }: { chosen: Selection }): JSX.Element {
 }
 
 function Comparing({ all }: { all: number }): JSX.Element {
-  const text = t("Comparing with your drive");
+  const text = t("Comparing with your drive…");
   return (
     <>
       <p>{text} · {t("{done} of {all}", { done: compared.value, all })}</p>

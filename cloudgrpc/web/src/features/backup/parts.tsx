@@ -81,5 +81,5 @@ export function Progress({ name, share }: { name: string; share: number }): JSX.
 
 /** Android gives a page some photos without their position, and the page cannot tell which. */
 export function positionHint(): string {
-  return /Android/.test(navigator.userAgent) ? t("Android may remove a photo’s location before it is sent.") : "";
+  return /Android/.test(navigator.userAgent) ? t("Android may remove a photo's location before it's uploaded.") : "";
 }

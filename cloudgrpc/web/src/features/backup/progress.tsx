@@ -26,7 +26,7 @@ export function Running({ tally }: { tally: Tally }): JSX.Element {
   const isMoving = isOnline.value && (sum.active > 0 || !open.length);
   const [why, more] = open.length
     ? headline(sum, open.find(({ state }) => state === "held"), neededBytes)
-    : [t("Waits for the connection")];
+    : [t("Waiting for connection")];
   const perSecond = isMoving && pace.perSecond();
   const isPaused = isOnline.value && !sum.active && sum.paused > 0 && !sum.full;
   const onlyFailed = failed.length > 0 && failed.length === open.length;
@@ -34,9 +34,9 @@ export function Running({ tally }: { tally: Tally }): JSX.Element {
     <div class="stack running">
       {current && <Going file={current.file} />}
       <p class="figure">
-        <b>{t(plural("{n} still to send", "{n} still to send"), { n: left })}</b>
+        <b>{t(plural("{n} left to upload", "{n} left to upload"), { n: left })}</b>
         {isMoving && !all.length
-          ? t("Comparing with your drive")
+          ? t("Comparing with your drive…")
           : isPaused
           ? why
           : t("{n} in your drive", { n: done })}
@@ -56,7 +56,7 @@ export function Running({ tally }: { tally: Tally }): JSX.Element {
             paths={failed.map(({ path }) => path)}
             action={<Button onClick={() => failed.forEach(retry)}>{t("Try again")}</Button>}
           >
-            <b>{t(plural("{n} was not sent.", "{n} were not sent."), { n: failed.length })}</b>
+            <b>{t(plural("{n} item wasn't uploaded.", "{n} items weren't uploaded."), { n: failed.length })}</b>
             {failureText(failed[0].error)}
           </Note>
         )}
@@ -66,7 +66,7 @@ export function Running({ tally }: { tally: Tally }): JSX.Element {
         <>
           <dl>
             {/* Translators: This is what remains to be sent. */}
-            <dt>{t("Left")}</dt>
+            <dt>{t("Remaining")}</dt>
             <dd>
               {size(open.reduce((bytes, { file, kept }) => bytes + file.size - kept, 0))}
               {!!perSecond && ` · ${duration(sum.left / perSecond)}`}

@@ -24,11 +24,11 @@ let smallerBytes = 0;
 
 export const rules: Omit<Rules, "end"> = {
   holdUp(upload) {
-    if (lacksWifi()) return t("Waits for Wi-Fi");
+    if (lacksWifi()) return t("Waiting for Wi-Fi");
     const willShrink = !upload.isReady && choices.value.isSmaller && canShrink(upload.file);
     // A video goes chunk by chunk, over several days if need be.
     const bytes = Math.min(willShrink ? smallerBytes : CHUNK_BYTES, upload.file.size - upload.kept);
-    return upload.mayBeKnown || fitsToday(bytes) ? "" : t("Today’s limit is reached");
+    return upload.mayBeKnown || fitsToday(bytes) ? "" : t("Daily limit reached");
   },
 
   async ready(upload, folderId) {

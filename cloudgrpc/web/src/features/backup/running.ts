@@ -47,7 +47,7 @@ let takenOver: Promise<void> | undefined;
 
 export function closingSentence({ safe, added }: Tally): string {
   const sentences = [
-    safe && t(plural("{n} was in your drive already.", "{n} were in your drive already."), { n: safe }),
+    safe && t(plural("{n} item was already in your drive.", "{n} items were already in your drive."), { n: safe }),
     t(plural("{n} added.", "{n} added."), { n: added }),
   ];
   return sentences.filter(Boolean).join(" ");

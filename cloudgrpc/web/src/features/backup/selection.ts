@@ -42,7 +42,7 @@ export async function choosePhotos(): Promise<void> {
 
 export async function chooseCameraFolder(): Promise<void> {
   const read = await chooseFolder((count) => found.value = count)
-    .catch(() => void toast(t("This folder could not be read. Choose it again.")));
+    .catch(() => void toast(t("Couldn't read this folder. Choose it again.")));
   found.value = undefined;
   if (!read) return;
   // The Takeout may be only a small part of the folder, so she can still back up the whole as it is.
@@ -68,7 +68,7 @@ export async function selectRemembered({ mayAsk }: { mayAsk: boolean }): Promise
   }
   found.value = undefined;
   if (mayAsk && unreadNames.length) {
-    toast(t("{folder} could not be read. Try again, or choose it again.", { folder: listed(unreadNames) }));
+    toast(t("Couldn't read {folder}. Try again, or select the folder again.", { folder: listed(unreadNames) }));
   }
   if (reads.length) await select(newestFirst(reads.flatMap(({ items }) => items)), reads);
 }

@@ -21,9 +21,9 @@ import { type Deletable, type Groups, type ListName, UNREAD, withNextPage } from
 import { DuplicateRows, FileRows } from "./rows.tsx";
 
 const LISTS: Record<ListName, { tab: Message; empty: Message }> = {
-  largest: { tab: msg("Large files"), empty: msg("No file takes any storage.") },
-  videos: { tab: msg("Videos"), empty: msg("You have no videos.") },
-  copies: { tab: msg("Equal copies"), empty: msg("No file is there twice.") },
+  largest: { tab: msg("Large files"), empty: msg("No files are using your storage.") },
+  videos: { tab: msg("Videos"), empty: msg("You don't have any videos.") },
+  copies: { tab: msg("Duplicates"), empty: msg("No duplicates found.") },
 };
 
 /** The selected files of each list. They outlive the page only while the person looks at one of its files. */
@@ -35,7 +35,7 @@ export function CleanupLink(): JSX.Element {
     <div class="buttons">
       <Link class="button" href="/storage/largest">
         <Icon name="search" />
-        {t("What fills my drive")}
+        {t("Clean up storage")}
       </Link>
     </div>
   );
@@ -53,7 +53,7 @@ export function CleanupPage(): JSX.Element {
         <Link class="button plain" href="/storage" aria-label={t("Back to Storage")}>
           <Icon name="back" class="turns" />
         </Link>
-        <h1 class="title">{t("What fills my drive")}</h1>
+        <h1 class="title">{t("Clean up storage")}</h1>
       </div>
       <div class="buttons">
         {names.map((name) => (
@@ -79,7 +79,7 @@ function TrashHint(): JSX.Element {
   useAfterChanges(usage.reload);
   return (
     <p class="hint">
-      {rich(msg("What you delete is freed when you empty <link>the trash ({size})</link>."), {
+      {rich(msg("Deleted files use storage until you empty <link>the trash ({size})</link>."), {
         size: usage.data ? size(usage.data.trashBytes) : "…",
         link: (text) => <Link href="/trash">{text}</Link>,
       })}
@@ -135,14 +135,16 @@ function FileList({ list }: { list: ListName }): JSX.Element {
           {extras.length > 0 && (
             <div class="buttons">
               <button type="button" class="button" onClick={() => pick(extras.map(({ id }) => id))}>
-                {t("Select the extra copies")}
+                {t("Select extra copies")}
               </button>
             </div>
           )}
           <Rows groups={groups} picked={picked} toggle={toggle} />
           {!groups.length && (
             <Empty icon="storage">
-              <h2>{translate(nextPageToken ? msg("None of the larger files is there twice.") : LISTS[list].empty)}</h2>
+              <h2>
+                {translate(nextPageToken ? msg("No duplicates found among your larger files.") : LISTS[list].empty)}
+              </h2>
             </Empty>
           )}
           {nextPageToken && (
@@ -166,7 +168,7 @@ async function mayEmptyFolders(deleted: Deletable[]): Promise<boolean> {
   return await ask({
     title: t(plural("This folder will be empty", "These {n} folders will be empty"), { n: folders.length }),
     text: listed(folders),
-    button: t("Move the copies to the trash"),
+    button: t("Move copies to trash"),
   });
 }
 
@@ -174,14 +176,14 @@ function ChosenBar({ chosen, end, trash }: { chosen: Deletable[]; end: () => voi
   const freedBytes = chosen.reduce((sum, file) => sum + file.freedBytes, 0);
   return (
     <div class="picked" role="toolbar" aria-label={t("Selection")}>
-      <button type="button" class="button plain end" aria-label={t("End the selection")} onClick={end}>
+      <button type="button" class="button plain end" aria-label={t("Clear selection")} onClick={end}>
         <Icon name="close" />
         <span class="only-small" aria-hidden="true">{chosen.length}</span>
       </button>
       <span class="count" role="status">{t(plural("{n} selected", "{n} selected"), { n: chosen.length })}</span>
       <button type="button" class="button plain" onClick={trash}>
         <Icon name="trash" />
-        <span>{t("Move {size} to the trash", { size: size(freedBytes) })}</span>
+        <span>{t("Move {size} to trash", { size: size(freedBytes) })}</span>
       </button>
     </div>
   );

@@ -34,7 +34,7 @@ export function DuplicateRows({ groups, picked, toggle }: RowsProps): JSX.Elemen
         return (
           <section key={group[0].id} class="copies">
             <h2>
-              {t(plural("{n} copy of {size}", "{n} equal copies of {size}"), {
+              {t(plural("{n} copy, {size}", "{n} identical copies, {size} each"), {
                 n: group.length,
                 size: size(group[0].size),
               })}
@@ -83,7 +83,7 @@ function Row({ file, isPicked, mustStay = false, toggle }: RowProps): JSX.Elemen
           <span id={`effects-${file.id}`}>
             <small class="place">
               {/* Translators: This copy of a file will not be deleted. */}
-              <b>{mustStay ? t("Stays") : size(file.freedBytes)}</b>
+              <b>{mustStay ? t("Will be kept") : size(file.freedBytes)}</b>
               <bdi title={folder}>{folder}</bdi>
             </small>
             <Uses file={file} />
@@ -109,16 +109,16 @@ function Uses({ file }: { file: Deletable }): JSX.Element | null {
     {
       applies: file.hasShare,
       icon: "people",
-      text: t(file.isDeletableByOthers ? "others may delete it" : "is shared"),
+      text: t(file.isDeletableByOthers ? "others can delete it" : "shared"),
     },
     { applies: file.isHidden, icon: "hidden", text: t("hidden from Photos") },
-    { applies: !!file.motions?.length, icon: "play", text: t("with its video") },
+    { applies: !!file.motions?.length, icon: "play", text: t("includes its video") },
     { applies: file.isInAlbum, icon: "album", text: t("in an album") },
     { applies: file.isFavourite, icon: "star", text: t("favourite") },
     {
       applies: file.olderVersionCount > 0,
       icon: "clock",
-      text: t(plural("with {n} older version", "with {n} older versions"), { n: file.olderVersionCount }),
+      text: t(plural("includes {n} previous version", "includes {n} previous versions"), { n: file.olderVersionCount }),
     },
   ].filter(({ applies }) => applies);
   if (!uses.length) return null;

@@ -16,7 +16,7 @@ export interface Destination {
 export function currentDestination(): Destination {
   const { id, path, permission, error } = listing.value;
   if (!isFolderList(path)) return { folderId: "", path: "/", name: t("Files"), refusal: "" };
-  const unknown = id === undefined && t(error ? "This folder did not open" : "The folder is opening");
-  const refusal = unknown || (permission === "read" ? t("You can read this folder, but not change it.") : "");
+  const unknown = id === undefined && t(error ? "Couldn't open this folder" : "Opening folder…");
+  const refusal = unknown || (permission === "read" ? t("You can view this folder, but you can't edit it.") : "");
   return { folderId: id ?? "", path, name: nameOf(listing.value), refusal };
 }

@@ -21,32 +21,38 @@ export const GUIDE: Topic[] = [
   {
     name: "sign-in",
     title: inContext("topic of the guide", "Sign in"),
-    picture: msg("The form for the code"),
+    picture: msg("The sign-in code form"),
     steps: [
-      msg("Enter your e-mail address, and press <b>Send me a code</b>. There is no password."),
-      msg("Open your mail. Nothing there? Look in the spam folder."),
-      msg("Come back and type the six digits, or press the link in the mail. Both work for 5 minutes."),
-      msg("On somebody else’s device, untick <b>Stay signed in on this device for 30 days</b>."),
-      msg("Give your code to nobody, not even to us."),
+      msg("Enter your email address and select <b>Send me a code</b>. You don't need a password."),
+      msg("Check your inbox. If you don't see the email, check your spam folder."),
+      msg("Come back and enter the 6-digit code, or open the link in the email. Both expire after 5 minutes."),
+      msg("If you're using someone else's device, untick <b>Stay signed in on this device for 30 days</b>."),
+      msg("Don't share your code with anyone, not even us."),
     ],
     stepsWithoutMail: [
-      msg("Ask the operator for a sign-in link or its QR code. It works once, within an hour. There is no password."),
-      msg("Open it on your device, and press <b>Open my files</b>."),
-      msg("For a further device, open <b>Account</b> and press <b>Sign in on another device</b>."),
-      msg("Give your link to nobody."),
+      msg(
+        "Ask the admin for a sign-in link or QR code. It works once and expires after an hour. You don't need a password.",
+      ),
+      msg("Open the link on your device and select <b>Open my files</b>."),
+      msg("To add another device, go to <b>Account</b> and select <b>Sign in on another device</b>."),
+      msg("Don't share your sign-in link with anyone."),
     ],
   },
   {
     name: "photos",
     title: msg("Back up your photos"),
-    picture: msg("The page that backs up a phone"),
+    picture: msg("The phone backup page"),
     steps: [
-      msg("Press <b>Add</b>, then <b>Back up this phone</b>."),
-      msg("Press <b>Choose the camera’s folder</b>, or <b>Choose photos</b>. Only the new ones are sent."),
-      msg("The page says how much data it needs. <b>Smaller copies</b> and <b>Only on Wi-Fi</b> cost less."),
-      msg("Press <b>Back up</b>, and keep the page open until it has finished. You find them under <b>Photos</b>."),
+      msg("Select <b>Add</b>, then <b>Back up this phone</b>."),
+      msg("Select <b>Choose camera folder</b> or <b>Choose photos</b>. Only new photos will be uploaded."),
       msg(
-        "Before you delete photos from your phone, press <b>Free up my phone</b>. It says up to which day they are safe.",
+        "You'll see how much data the backup will use. To save on data costs, choose <b>Smaller copies</b> or <b>Wi-Fi only</b>.",
+      ),
+      msg(
+        "Select <b>Back up</b> and keep the page open until the backup finishes. Your photos will appear in <b>Photos</b>.",
+      ),
+      msg(
+        "Before you delete photos from your phone, select <b>Free up my phone</b>. It shows the date up to which your photos are safely backed up.",
       ),
     ],
   },
@@ -55,28 +61,32 @@ export const GUIDE: Topic[] = [
     title: msg("Connect a computer"),
     picture: msg("The steps for connecting a device"),
     steps: [
-      msg("On the computer, open <b>Account</b>, then <b>Connect a device</b>."),
-      msg("Install the free app that the page names, and give it the address shown there."),
-      msg("Your browser opens. Press <b>Allow</b>."),
+      msg("On your computer, go to <b>Account</b> and select <b>Connect a device</b>."),
+      msg("Install the free app named on that page. Open the app and enter the server address shown on the page."),
+      msg("When your browser opens, select <b>Allow</b>."),
       msg(
-        "Choose a folder. It now stays the same on the computer and here: what you delete in it goes to the trash here, too.",
+        "Choose a folder to keep in sync with your drive. Anything you delete from it on your computer will also be moved to the trash here.",
       ),
     ],
   },
   {
     name: "share",
     title: msg("Share"),
-    picture: msg("The window for sharing a folder"),
+    picture: msg("The folder sharing dialog"),
     steps: [
-      msg("Press ⋮ beside a file or folder, then <b>Share</b>."),
-      msg("For anybody, without an account: press <b>Send by WhatsApp</b>, or <b>Create a link</b> to copy it."),
+      msg("Select ⋮ next to a file or folder, then <b>Share</b>."),
       msg(
-        "To work together: press <b>Invite people or request files</b>, enter e-mail addresses, choose <b>can read</b> or <b>can change</b>, and press <b>Invite</b>. They press <b>Accept</b> under <b>Shared</b>.",
+        "To share with anyone, even if they don't have an account, select <b>Send on WhatsApp</b>, or select <b>Create link</b> and copy the link.",
       ),
       msg(
-        "For a whole class, paste its list, or send it the link of <b>Create an invitation link</b>. The clock above a shared folder shows who changed what.",
+        "To work together, select <b>Invite people or request files</b>. Enter their email addresses, choose <b>can view</b> or <b>can edit</b>, and select <b>Invite</b>. They'll need to go to <b>Shared</b> and select <b>Accept</b>.",
       ),
-      msg("<b>Shared</b> lists what others share with you, and what you share. You can end a share there."),
+      msg(
+        "To invite a whole class, paste the list of addresses, or select <b>Create invitation link</b> and send them the link. To see who changed what, select the clock icon above a shared folder.",
+      ),
+      msg(
+        "Go to <b>Shared</b> to see what's been shared with you and what you've shared. You can also stop sharing there.",
+      ),
     ],
   },
   {
@@ -84,41 +94,47 @@ export const GUIDE: Topic[] = [
     only: "no shop",
     title: msg("When your storage is full"),
     steps: [
-      msg("Open <b>Storage</b>. It shows what uses your storage."),
-      msg("Delete what you no longer need. Then open <b>Trash</b>, and press <b>Empty the trash</b>."),
-      msg("Still too little? Ask the operator of this drive, who can give you more."),
+      msg("Go to <b>Storage</b> to see what's taking up space."),
+      msg("Delete anything you no longer need. Then go to <b>Trash</b> and select <b>Empty trash</b>."),
+      msg("Still not enough space? Ask the admin for more storage."),
     ],
   },
   {
     name: "pay",
     only: "shop",
-    title: msg("Pay for more storage"),
-    picture: msg("The choice of how much storage to buy"),
+    title: msg("Buy more storage"),
+    picture: msg("The page for choosing how much storage to buy"),
     pictureCurrency: "XAF",
     steps: [
-      msg("Open <b>Storage</b>, press <b>Buy storage</b>, and choose how much."),
+      msg("Go to <b>Storage</b>, select <b>Buy storage</b> and choose how much you need."),
       msg(
-        "Pay as the page says. Either your phone asks you to confirm, or you send the money to the number shown and enter the transaction ID.",
+        "Follow the payment instructions. You'll either confirm the payment on your phone, or send the money to the number shown and enter the transaction ID.",
       ),
-      msg("Type your secret code only on your phone. This page never asks for it."),
-      msg("The storage is added as soon as the payment is confirmed. Your receipt is under <b>Storage</b>."),
-      msg("To pay for somebody else, tick <b>This is a gift</b>. You then get a link to send."),
-      msg("Money has left, but no storage came? Do not pay again. Contact us with the payment’s <b>Reference</b>."),
+      msg("Only enter your mobile money PIN on your phone. This site will never ask for it."),
+      msg(
+        "Your storage will be added as soon as the payment is confirmed. You'll find your receipt in <b>Storage</b>.",
+      ),
+      msg("To buy storage for someone else, tick <b>This is a gift</b>. You'll get a link to send them."),
+      msg(
+        "If you were charged but didn't get your storage, don't pay again. Contact us and include the <b>Reference</b> shown on the payment.",
+      ),
     ],
   },
   {
     name: "restore",
-    title: msg("Get something back"),
-    picture: msg("The trash with deleted files"),
+    title: msg("Recover your files"),
+    picture: msg("Deleted files in the trash"),
     steps: [
-      msg("Deleted just now? Press <b>Undo</b> at the bottom of the page."),
+      msg("Just deleted something? Select <b>Undo</b> at the bottom of the page."),
       msg(
-        "Later, open <b>Files</b>, then <b>Trash</b>, and press the round arrow, <b>Restore</b>. The trash says how long it keeps each file.",
+        "To restore it later, go to <b>Files</b>, then <b>Trash</b>, and select <b>Restore</b> (the circular arrow). The trash shows how long each file will be kept.",
       ),
       msg(
-        "Overwritten? Press ⋮ beside the file, then <b>More options</b> and <b>Details and versions</b>, and restore an older version.",
+        "Overwrote a file? Select ⋮ next to it, then <b>More options</b>, then <b>Details and versions</b>, and restore a previous version.",
       ),
-      msg("Lost a phone? Your files are still here. Sign in elsewhere, open <b>Account</b>, and sign the phone out."),
+      msg(
+        "Lost your phone? Your files are still here. Sign in on another device, go to <b>Account</b> and sign the phone out.",
+      ),
     ],
   },
 ];

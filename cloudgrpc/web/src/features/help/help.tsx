@@ -49,7 +49,7 @@ function Chapter({ topic }: { topic: Topic }): JSX.Element {
         </ol>
         {isOpen && picture && hasPicture && <Picture key={language.value} name={name} alt={translate(picture)} />}
       </div>
-      {pictureCurrency && hasPicture && <p class="hint">{t("The prices in the picture are examples.")}</p>}
+      {pictureCurrency && hasPicture && <p class="hint">{t("The prices in this screenshot are examples.")}</p>}
     </details>
   );
 }

@@ -17,7 +17,7 @@ export function sharingActions(entries: Entry[]): Action[] {
   const { place, parts: [albumId] } = parse(listing.value.path);
   const toAlbum: Action = {
     icon: "album",
-    text: t("Add to an album"),
+    text: t("Add to album"),
     short: t("Album"),
     ...place === "photos" && { bar: "all", isCommon: true },
     run: () => withLater<Later>(({ addToAlbum }) => addToAlbum(entries)),
@@ -28,11 +28,11 @@ export function sharingActions(entries: Entry[]): Action[] {
   }
   const actions: (Action | false)[] = [
     { icon: "share", text: t("Share"), bar: "all", isCommon: true, run: openDialog },
-    n === 1 && { icon: "link", text: t("Copy a public link"), run: () => copyLinkTo(id, openDialog) },
+    n === 1 && { icon: "link", text: t("Copy public link"), run: () => copyLinkTo(id, openDialog) },
     toAlbum,
     place === "albums" && {
       icon: "minus",
-      text: t("Remove from the album"),
+      text: t("Remove from album"),
       bar: "all",
       isCommon: true,
       short: t("Remove"),

@@ -43,7 +43,7 @@ export async function copyLinkTo(fileId: string, show: () => void): Promise<void
   );
   try {
     const [isCopied] = await Promise.all([copyLink(link), link]);
-    isCopied ? toast(t("The link is copied.")) : show();
+    isCopied ? toast(t("Link copied.")) : show();
     refresh();
   } catch (error) {
     toast(errorText(error));

@@ -25,7 +25,7 @@ async function look(): Promise<void> {
 
 export function Bell(): JSX.Element {
   useEffect(() => void (account.value && look().catch(() => {})), [account.value, language.value]);
-  const name = t("Notices");
+  const name = t("Notifications");
   return (
     <Link class="button plain bell" href="/notices" title={name} aria-label={`${name} ${unread.value || ""}`.trim()}>
       <Icon name="bell" />

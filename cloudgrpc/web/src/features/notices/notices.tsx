@@ -24,7 +24,7 @@ export function NoticesPage(): JSX.Element {
   }, language.value);
   return (
     <div class="column notices">
-      <h1 class="title">{t("Notices")}</h1>
+      <h1 class="title">{t("Notifications")}</h1>
       <Shown of={loaded}>
         {(
           { notices, mailToken, wantsShareMails, announcementMailToken, wantsAnnouncementMails, wantsSms, smsPhone },
@@ -34,12 +34,12 @@ export function NoticesPage(): JSX.Element {
               {!start.hasNoCodes && (
                 <>
                   <Choice
-                    label={t("Mail me about shares")}
+                    label={t("Email me about shared files")}
                     isOn={!!wantsShareMails}
                     save={(enabled) => call("HistoryService/SetShareMails", { mailToken, enabled })}
                   />
                   <Choice
-                    label={t("Mail me announcements")}
+                    label={t("Email me announcements")}
                     isOn={!!wantsAnnouncementMails}
                     save={(enabled) =>
                       call("HistoryService/SetShareMails", { mailToken: announcementMailToken, enabled })}
@@ -48,9 +48,12 @@ export function NoticesPage(): JSX.Element {
               )}
               {smsPhone && (
                 <Choice
-                  label={t("Send an SMS to {phone} if my storage ends or is full, or files will be deleted", {
-                    phone: `+${smsPhone}`,
-                  })}
+                  label={t(
+                    "Send an SMS to {phone} if my storage expires or is full, or if my files are going to be deleted",
+                    {
+                      phone: `+${smsPhone}`,
+                    },
+                  )}
                   isOn={!!wantsSms}
                   save={(wantsSms) => call("HistoryService/SetNoticeChoices", { wantsSms })}
                 />
@@ -58,7 +61,7 @@ export function NoticesPage(): JSX.Element {
             </div>
             {notices
               ? <ul class="items">{notices.map((one) => <Row key={one.number} {...one} />)}</ul>
-              : <p class="hint">{t("News, reminders and warnings appear here.")}</p>}
+              : <p class="hint">{t("News, reminders and warnings will appear here.")}</p>}
           </section>
         )}
       </Shown>
@@ -101,14 +104,16 @@ function topicWords(mailToken: string): { title: string; stopped: string; resume
   if (mailToken.startsWith("announcements-")) {
     return {
       title: t("Announcements"),
-      stopped: t("You get only essential announcements by mail, such as new terms. The others appear under the bell."),
-      resume: t("Mail me announcements"),
+      stopped: t(
+        "We'll only email you essential announcements, such as new terms. You'll find the rest in your notifications.",
+      ),
+      resume: t("Email me announcements"),
     };
   }
   return {
-    title: t("Mails about shares"),
-    stopped: t("You get no more mails about shares."),
-    resume: t("Mail me about shares"),
+    title: t("Sharing emails"),
+    stopped: t("You've unsubscribed from sharing emails."),
+    resume: t("Email me about shared files"),
   };
 }
 
@@ -128,11 +133,11 @@ export function StopMailsPage(): JSX.Element {
     <section class="stack">
       <h1 class="title">{words.title}</h1>
       <p role="status">
-        {isStopped ? words.stopped : t("Important mails, such as sign-in codes and warnings, still arrive.")}
+        {isStopped ? words.stopped : t("You'll still get important emails, such as sign-in codes and warnings.")}
       </p>
       <div class="buttons">
         <button type="button" class={isStopped ? "button" : "button main"} onClick={change}>
-          {isStopped ? words.resume : t("Stop these mails")}
+          {isStopped ? words.resume : t("Unsubscribe")}
         </button>
       </div>
       <FieldError id="stop-error" error={work.error} />

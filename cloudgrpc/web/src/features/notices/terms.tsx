@@ -33,7 +33,7 @@ export function TermsPage(): JSX.Element {
       <Shown of={loaded}>
         {({ version, text }) => (
           <>
-            {(text || t("This drive has no terms.")).split(/\n\s*\n/).map(paragraph)}
+            {(text || t("This site hasn't published any terms.")).split(/\n\s*\n/).map(paragraph)}
             <FieldError id="terms-error" error={work.error} />
             {account.value?.termsDue && (
               <button
@@ -63,7 +63,10 @@ export function AskingPage(): JSX.Element {
   return (
     <>
       {note("notices", announcement.value)}
-      {note("terms", account.value?.termsDue && t("Read and accept our current terms. Your files stay available."))}
+      {note(
+        "terms",
+        account.value?.termsDue && t("Please read and accept our latest terms. You can still access your files."),
+      )}
     </>
   );
 }

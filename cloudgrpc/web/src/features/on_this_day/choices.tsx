@@ -36,7 +36,7 @@ function Choices(): JSX.Element {
               checked={enabled}
               onChange={(event) => choose({ enabled: event.currentTarget.checked })}
             />
-            {t("Show photos from this day in earlier years")}
+            {t("Show photos taken on this day in previous years")}
           </label>
           {hiddenDays.length > 0 && (
             <ul class="items" aria-label={t("Hidden days")}>
@@ -46,10 +46,10 @@ function Choices(): JSX.Element {
                   <button
                     type="button"
                     class="button plain"
-                    aria-label={`${t("Show again")}: ${fullDayName(day)}`}
+                    aria-label={`${t("Unhide")}: ${fullDayName(day)}`}
                     onClick={() => choose({ showDay: day })}
                   >
-                    {t("Show again")}
+                    {t("Unhide")}
                   </button>
                 </li>
               ))}

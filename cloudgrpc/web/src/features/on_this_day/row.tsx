@@ -22,7 +22,7 @@ export function OnThisDayRow({ days }: { days: EarlierDay[] }): JSX.Element | nu
         <h2 id="on-this-day">{t("On this day")}</h2>
         <IconButton
           icon="more"
-          name={t("Hide a day or switch off")}
+          name={t("Hide a day or turn off “On this day”")}
           aria-haspopup="menu"
           onClick={(event) => openChoices(event.currentTarget, days)}
         />
@@ -62,12 +62,12 @@ function openChoices(button: Element, days: EarlierDay[]): void {
   const hiding = days.map(({ day }) => ({
     icon: "minus",
     text: t("Hide {day}", { day: fullDayName(day) }),
-    run: () => choose({ hideDay: day }, t("This day is hidden. Its photos stay in your drive."), { showDay: day }),
+    run: () => choose({ hideDay: day }, t("Day hidden. Its photos are still in your drive."), { showDay: day }),
   }));
   const switchingOff = {
     icon: "close",
-    text: t("Switch off “On this day”"),
-    run: () => choose({ enabled: false }, t("You can switch it on again under Account."), { enabled: true }),
+    text: t("Turn off “On this day”"),
+    run: () => choose({ enabled: false }, t("You can turn it back on in Account."), { enabled: true }),
   };
   openMenu(button, t("On this day"), [hiding, [switchingOff]]);
 }

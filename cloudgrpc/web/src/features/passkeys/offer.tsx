@@ -20,14 +20,14 @@ export function PasskeyOffer({ isAfterPayment = false }: { isAfterPayment?: bool
     return null;
   }
   const add = () =>
-    work.run(() => addPasskey().then(() => toast(t("Your fingerprint or screen lock now signs you in."))));
+    work.run(() => addPasskey().then(() => toast(t("You can now sign in with your fingerprint or screen lock."))));
   return (
     <div class="note on-screen">
       <Icon name="key" />
-      <p>{t("Next time, sign in with your fingerprint or screen lock, without waiting for a mail.")}</p>
+      <p>{t("Next time, sign in with your fingerprint or screen lock instead of waiting for an email.")}</p>
       <span class="buttons">
         <button type="button" class="button" aria-disabled={work.isBusy} onClick={add}>
-          {t("Turn on for this device")}
+          {t("Add a passkey on this device")}
         </button>
         <button type="button" class="button plain" onClick={() => choose(isAfterPayment ? "never" : "later")}>
           {t("Not now")}
@@ -43,9 +43,9 @@ export function PasskeyError({ error }: { error: unknown }): JSX.Element | null 
   if (!error) return null;
   return (
     <p class="error" role="alert">
-      {error instanceof DOMException ? t("This was cancelled, or is not set up on this device.") : errorText(error)}
-      {" "}
-      {!start.hasNoCodes && t("A mailed code always works.")}
+      {error instanceof DOMException
+        ? t("The request was cancelled, or passkeys aren't set up on this device.")
+        : errorText(error)} {!start.hasNoCodes && t("You can always sign in with a code sent by email.")}
     </p>
   );
 }

@@ -40,8 +40,8 @@ function Gift({ code }: { code: string }): JSX.Element {
   if (isUsed || isError(error, "voucher_unknown")) {
     return (
       <section>
-        <Title>{t(isUsed ? "This gift was already used" : "This gift link does not work")}</Title>
-        <p>{t("Ask the person who sent it.")}</p>
+        <Title>{t(isUsed ? "This gift has already been used" : "This gift link isn't valid")}</Title>
+        <p>{t("Contact the person who sent it to you.")}</p>
         <BackToFiles />
       </section>
     );
@@ -51,14 +51,18 @@ function Gift({ code }: { code: string }): JSX.Element {
       {(found) =>
         !earlierId && (
           <section>
-            <Title>{t("Storage as a gift")}</Title>
+            <Title>{t("You've received a gift of storage")}</Title>
             <div class="stack near">
               <VoucherEffect preview={found} />
             </div>
-            <p>{t("It is paid for, and goes to the account {mail}.", { mail: account.value?.email ?? "…" })}</p>
+            <p>
+              {t("It's already paid for and will be added to your account ({mail}).", {
+                mail: account.value?.email ?? "…",
+              })}
+            </p>
             <FieldError id="gift-error" error={work.error} />
             <button type="button" class="button main wide" aria-disabled={work.isBusy} onClick={() => work.run(accept)}>
-              {t("Accept the gift")}
+              {t("Accept gift")}
             </button>
           </section>
         )}

@@ -110,8 +110,8 @@ function NotSold({ hasNoShop }: { hasNoShop: boolean }): JSX.Element | null {
   if (hasNoShop) return null;
   return (
     <section>
-      <Title>{t("Storage is not sold here")}</Title>
-      <p>{t("Ask the operator of this drive for more storage.")}</p>
+      <Title>{t("This site doesn't sell storage")}</Title>
+      <p>{t("Ask the admin for more storage.")}</p>
       <Contact />
       <Voucher />
       <BackToFiles />
@@ -145,7 +145,9 @@ function Renewal(props: StepProps): JSX.Element {
         const choice = last && successor(last, offer);
         return (
           <>
-            <p class="note">{t("Your last offer is no longer sold.")} {choice && t("This one is the nearest.")}</p>
+            <p class="note">
+              {t("Your previous plan is no longer available.")} {choice && t("This is the closest match.")}
+            </p>
             {choice ? <HowToPay isRenewal {...props} choice={choice} /> : <HowMuch offer={offer} />}
           </>
         );
@@ -172,7 +174,7 @@ function HowToPay(props: PayProps): JSX.Element | null {
             <h2>{t("Or send the money yourself")}</h2>
             {offer.mode !== "production" && (
               <p class="note warn">
-                {t("This way is no test: you send {amount} of real money.", {
+                {t("This payment method isn't a test. You'll be sending {amount} in real money.", {
                   amount: money(choice.priceXaf, choice.tier.currency),
                 })}
               </p>
@@ -187,13 +189,13 @@ function HowToPay(props: PayProps): JSX.Element | null {
     <>
       <Step n={2} />
       <section>
-        <Title>{t(isRenewal ? "Renew your storage" : "How do you pay?")}</Title>
+        <Title>{t(isRenewal ? "Renew your storage" : "How would you like to pay?")}</Title>
         <OpenPayments offer={offer} />
         <Summary choice={choice} offer={offer} />
         <TooLittle choice={choice} offer={offer} />
         {places}
         <p class="hint">
-          {t("You send the money yourself. The next step shows the number.")} <Terms />
+          {t("You'll send the money yourself, to the number shown in the next step.")} <Terms />
         </p>
       </section>
     </>
@@ -241,7 +243,7 @@ function WhichNumber({ offer, choice, ordered, isRenewal }: PayProps): JSX.Eleme
     <>
       <Step n={2} />
       <form onSubmit={submitted(() => work.run(pay))}>
-        <h1 class="title">{t(isRenewal ? "Renew your storage" : "Which number pays?")}</h1>
+        <h1 class="title">{t(isRenewal ? "Renew your storage" : "Which number will you pay with?")}</h1>
         <OpenPayments offer={offer} />
         <div class="field">
           <label for="tel">{t("MTN MoMo or Orange Money")}</label>
@@ -264,7 +266,7 @@ function WhichNumber({ offer, choice, ordered, isRenewal }: PayProps): JSX.Eleme
             {provider && <Dot provider={provider} />}
             {provider
               ? t("This is an {operator} number.", { operator: operatorOf({ provider }) })
-              : t(isWrong ? "That is no MTN or Orange number in Cameroon." : "Nine digits that begin with 6.")}
+              : t(isWrong ? "That isn't an MTN or Orange number in Cameroon." : "Enter 9 digits, starting with 6.")}
           </p>
         </div>
         <Summary choice={choice} offer={offer} />
@@ -275,7 +277,7 @@ function WhichNumber({ offer, choice, ordered, isRenewal }: PayProps): JSX.Eleme
         </button>
         {!!work.error && <p class="error" role="alert">{refusalText(work.error)}</p>}
         <p class="hint">
-          {t("Nothing is charged until you confirm on that phone.")} <Terms />
+          {t("You won't be charged until you confirm on that phone.")} <Terms />
         </p>
       </form>
     </>
@@ -298,10 +300,10 @@ function Sending(
         ? (
           <>
             <DoNotPay />
-            <Title>{t("We do not know yet whether the payment started")}</Title>
-            <p>{t("The server has not answered. This page keeps asking, and you are not charged twice.")}</p>
+            <Title>{t("We don't know yet if the payment started")}</Title>
+            <p>{t("The server hasn't responded. We'll keep trying, and you won't be charged twice.")}</p>
             <p>
-              {t("If your phone asks for {amount}, you can confirm. The storage is added then.", {
+              {t("If your phone asks you to pay {amount}, you can confirm. The storage will then be added.", {
                 amount: money(order.request.expectedAmountXaf, order.request.currency),
               })}
             </p>
@@ -311,8 +313,8 @@ function Sending(
         : (
           <>
             <Step n={3} />
-            <Title>{t("Contacting {operator}", { operator: operatorOf(order.request) })}</Title>
-            <WaitLine>{t("Keep your phone at hand.")}</WaitLine>
+            <Title>{t("Contacting {operator}…", { operator: operatorOf(order.request) })}</Title>
+            <WaitLine>{t("Keep your phone nearby.")}</WaitLine>
           </>
         )}
     </section>

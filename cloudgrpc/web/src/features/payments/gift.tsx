@@ -34,9 +34,12 @@ export function WaitingGifts(): JSX.Element {
         <OpenNote
           key={payment.paymentId}
           href={`/payment/${payment.paymentId}`}
-          text={t("Your gift ({storage}) waits for the operator. Go on only to buy another.", {
-            storage: more(payment),
-          })}
+          text={t(
+            "Your gift ({storage}) is waiting for the admin to confirm your payment. Only continue if you want to buy another.",
+            {
+              storage: more(payment),
+            },
+          )}
         />
       ))}
     </>
@@ -61,32 +64,37 @@ function sentencesOf({ refundedAt, isGiftUsed }: PaymentRecord): [title: Message
   if (refundedAt) {
     return [
       msg("This payment was refunded"),
-      isGiftUsed ? msg("Its storage was taken back.") : msg("The gift link no longer works."),
+      isGiftUsed ? msg("The storage it added has been removed.") : msg("The gift link no longer works."),
     ];
   }
-  if (isGiftUsed) return [msg("Your gift was used"), msg("Its storage is in the account that accepted it.")];
-  return [msg("Your gift is ready to send"), msg("It is paid, and nobody has used it yet.")];
+  if (isGiftUsed) {
+    return [msg("Your gift has been used"), msg("The storage was added to the account that accepted it.")];
+  }
+  return [msg("Your gift is ready to send"), msg("It's paid for and hasn't been used yet.")];
 }
 
 /** This part is not printed, because a receipt goes to people who must not get the code. */
 function SendGift({ payment }: OfPayment): JSX.Element {
   const { paymentId } = payment;
   const voucher = useLoaded(() => callOnce("PaymentService/IssueGiftVoucher", { paymentId }), paymentId);
-  const greeting = t("A gift for you: {storage}. Open this link to accept it:", { storage: more(payment) });
+  const greeting = t("Here's a gift of storage for you: {storage}. Open this link to accept it:", {
+    storage: more(payment),
+  });
   return (
     <Shown of={voucher}>
       {({ code, url }) => (
         <div class="stack near on-screen">
           <Sending link={() => ({ url })} text={greeting} />
-          <Copyable label={t("Link of the gift")} text={url ?? ""} />
+          <Copyable label={t("Gift link")} text={url ?? ""} />
           <p>
-            {t("Code of the voucher")}
+            {t("Voucher code")}
             <br />
             <b class="mono">{code}</b>
           </p>
           <p class="hint">
-            {t("Whoever has the link or the code can use the gift, once.")} {(start.site?.join ?? "open") !== "open" &&
-              t("Not everybody may open an account here. Ask the operator first.")}
+            {t("Anyone with the link or code can use this gift. It can only be used once.")}{" "}
+            {(start.site?.join ?? "open") !== "open" &&
+              t("Not everyone can create an account on this site. Check with the admin first.")}
           </p>
           <Link class="button wide" href={`/gift#${code}`}>{t("Use it myself")}</Link>
         </div>

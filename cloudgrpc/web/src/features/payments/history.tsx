@@ -66,8 +66,8 @@ function AskOperator(): JSX.Element {
       <div class="stack near">
         <p>
           {operatorName
-            ? t("Ask {name}, who runs this drive, for more storage.", { name: operatorName })
-            : t("Ask the operator of this drive for more storage.")}
+            ? t("Ask the admin, {name}, for more storage.", { name: operatorName })
+            : t("Ask the admin for more storage.")}
         </p>
         <Contact />
       </div>
@@ -106,12 +106,12 @@ export function History(): JSX.Element | null {
   return (
     <section>
       <h2>{t("Payments")}</h2>
-      {order && !ordered && <OpenNote text={t("We do not know yet whether the payment started")} href="/buy" />}
+      {order && !ordered && <OpenNote text={t("We don't know yet if the payment started")} href="/buy" />}
       <Shown of={history}>
         {() =>
           payments.length
             ? <Table payments={payments} />
-            : <p class="quiet">{t("You have not bought storage yet.")}</p>}
+            : <p class="quiet">{t("You haven't bought any storage yet.")}</p>}
       </Shown>
       {history.data?.hasMore && <button type="button" class="button" onClick={showMore}>{t("Show more")}</button>}
     </section>
@@ -123,7 +123,7 @@ function Table({ payments }: { payments: PaymentRecord[] }): JSX.Element {
     <table role="table" class="table">
       <thead role="rowgroup">
         <tr role="row">
-          {[t("What"), t("State"), t("When"), t("Paid with")].map((name) => (
+          {[t("Item"), t("Status"), t("Date"), t("Paid with")].map((name) => (
             <th key={name} role="columnheader" scope="col">{name}</th>
           ))}
           <th role="columnheader" scope="col" class="num">{t("Amount")}</th>
@@ -159,14 +159,14 @@ function Row({ payment }: OfPayment): JSX.Element {
 }
 
 function actionOf(payment: PaymentRecord): [icon: string, action: string] {
-  if (isGiftToSend(payment)) return ["share", t("Send the gift")];
+  if (isGiftToSend(payment)) return ["share", t("Send gift")];
   return payment.completedAt ? ["print", t("Receipt")] : ["info", t("Details")];
 }
 
 function badgeOf(payment: PaymentRecord): [colour: string, state: string] {
-  if (payment.isUnclear) return ["warn", t("unclear")];
-  if (isTransfer(payment) && payment.status === "pending") return ["warn", t("to pay")];
-  if (isOpen(payment)) return ["busy", t("waiting")];
+  if (payment.isUnclear) return ["warn", t("unconfirmed")];
+  if (isTransfer(payment) && payment.status === "pending") return ["warn", t("payment due")];
+  if (isOpen(payment)) return ["busy", t("pending")];
   if (isGiftToSend(payment)) return ["busy", t("not used yet")];
   if (payment.status === "completed") return ["ok", t(payment.isGift ? "used" : "paid")];
   return [

@@ -27,17 +27,17 @@ export function HowMuch({ offer }: { offer: Offer }): JSX.Element {
     setPickedId((sameSize ?? proposal(neededBytes, { ...offer, tiers }).tier).tierId);
   };
   const room = quotaBytes > usedBytes
-    ? t("You have {quota}, {size} of it free.", { quota: size(quotaBytes), size: size(quotaBytes - usedBytes) })
+    ? t("You have {size} of {quota} free.", { quota: size(quotaBytes), size: size(quotaBytes - usedBytes) })
     : t("You have no storage left.");
   return (
     <>
       <Step n={1} />
       <form onSubmit={submitted(() => go(pathToBuy(picked.tier.tierId!, picked.quantity)))}>
         <div>
-          <Title>{t("How much more?")}</Title>
-          <p class="quiet">{isBuyingGift() ? t("You get a link to send. Your own storage stays as it is.") : room}</p>
+          <Title>{t("How much more do you need?")}</Title>
+          <p class="quiet">{isBuyingGift() ? t("You'll get a link to send. Your own storage won't change.") : room}</p>
           {neededBytes > 0 && (
-            <p>{t("Your files and your next photos need {size} more.", { size: size(neededBytes) })}</p>
+            <p>{t("You need {size} more storage for your files and upcoming photos.", { size: size(neededBytes) })}</p>
           )}
         </div>
         <OpenPayments offer={offer} />
@@ -53,7 +53,7 @@ export function HowMuch({ offer }: { offer: Offer }): JSX.Element {
           </fieldset>
         )}
         <fieldset class="choices">
-          <legend class="sr">{t("How much more?")}</legend>
+          <legend class="sr">{t("How much more do you need?")}</legend>
           {all.filter(({ days }) => days === picked.days).sort((a, b) => a.storageBytes - b.storageBytes).map((
             choice,
           ) => (
@@ -85,25 +85,26 @@ export function TooLittle({ choice, offer }: { choice: Choice; offer: Offer }): 
   const neededBytes = Number(offer.neededBytes ?? 0);
   return suffices(choice, neededBytes, offer) ? null : (
     <p class="note warn">
-      {t("This is not enough.")} {t("Your files and your next photos need {size} more.", { size: size(neededBytes) })}
-      <Link href="/buy">{t("How much more?")}</Link>
+      {t("This won't be enough.")}{" "}
+      {t("You need {size} more storage for your files and upcoming photos.", { size: size(neededBytes) })}
+      <Link href="/buy">{t("How much more do you need?")}</Link>
     </p>
   );
 }
 
 function durationHint({ days }: Choice): string {
-  if (!days) return t("You pay once. There is no subscription.");
+  if (!days) return t("This is a one-time payment, not a subscription.");
   const time = lasting(days);
-  if (isBuyingGift()) return t("It lasts {time}, from the day on which it is accepted.", { time });
-  return t("It lasts {time}. We remind you before the end, and never charge you automatically.", { time });
+  if (isBuyingGift()) return t("Valid for {time} from the day it's accepted.", { time });
+  return t("Valid for {time}. We'll remind you before it expires, and we'll never charge you automatically.", { time });
 }
 
 function hintOf(choice: Choice, neededBytes: number, offer: Offer): string {
   const { tier, quantity } = choice;
   const saved = savedPercent(choice, offer);
   return [
-    quantity > 1 ? t("{n} × {size}, in one payment", { n: quantity, size: size(tier.storageBytes) }) : described(tier),
-    saved > 0 && t("you save {n}%", { n: saved }),
+    quantity > 1 ? t("{n} × {size} in one payment", { n: quantity, size: size(tier.storageBytes) }) : described(tier),
+    saved > 0 && t("save {n}%", { n: saved }),
     !suffices(choice, neededBytes, offer) && t("not enough"),
   ].filter(Boolean).join(" · ");
 }

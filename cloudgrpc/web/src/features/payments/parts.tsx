@@ -96,7 +96,7 @@ export function DoNotPay(): JSX.Element {
     <div class="note warn" role="alert">
       <Icon name="warning" />
       <p>
-        <b>{t("Do not pay again.")}</b>
+        <b>{t("Don't pay again.")}</b>
       </p>
     </div>
   );
@@ -119,7 +119,7 @@ export function OpenPayments({ offer }: { offer: Offer }): JSX.Element {
         <OpenNote
           key={id}
           href={`/payment/${id}`}
-          text={t("Your payment for “{name}” is still open.", { name: title ?? "" })}
+          text={t("Your payment for “{name}” is still pending.", { name: title ?? "" })}
         />
       ))}
     </>
@@ -139,8 +139,8 @@ export function ModeNote({ mode }: { mode?: string }): JSX.Element | null {
       <p>
         {t(
           mode === "demo"
-            ? "Demo: a small test amount is charged instead of the price."
-            : "Sandbox: payments are simulated with a test amount. No money moves.",
+            ? "Demo mode: you'll be charged a small test amount instead of the listed price."
+            : "Sandbox mode: payments are simulated with a test amount. You won't be charged.",
         )}
       </p>
     </div>
@@ -159,7 +159,7 @@ export function Facts({ payment }: OfPayment): JSX.Element {
         <Fact name={t("For")}>{bought(payment)}</Fact>
         {validFrom && validUntil && (
           <Fact name={t("Period")}>
-            {t("from {from} until {until}", { from: day(validFrom), until: day(validUntil) })}
+            {t("from {from} to {until}", { from: day(validFrom), until: day(validUntil) })}
           </Fact>
         )}
         <Fact name={t("Amount")}>{money(payment.amountXaf, payment.currency)}</Fact>
@@ -174,7 +174,7 @@ export function Facts({ payment }: OfPayment): JSX.Element {
             <span class="mono">{payment.operatorReference}</span>
           </Fact>
         )}
-        <Fact name={t("When")}>{day(at)}, {time(at)}</Fact>
+        <Fact name={t("Date")}>{day(at)}, {time(at)}</Fact>
         {refundedAt && (
           <Fact name={t("Refunded")}>
             {day(refundedAt)}

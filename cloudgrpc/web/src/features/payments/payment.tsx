@@ -77,7 +77,7 @@ function Payment({ id }: { id: string }): JSX.Element {
   if (isUnknown) {
     return (
       <section>
-        <Title>{t("This account has no such payment")}</Title>
+        <Title>{t("Payment not found in this account")}</Title>
         <BackToFiles />
       </section>
     );
@@ -107,7 +107,7 @@ function Payment({ id }: { id: string }): JSX.Element {
         {isStale && (
           <div class="note warn" role="alert">
             <Icon name="offline" />
-            <p>{t("No answer from the server. You see this payment as it was at {time}.", { time: time(at!) })}</p>
+            <p>{t("The server isn't responding. Showing this payment's status as of {time}.", { time: time(at!) })}</p>
           </div>
         )}
         {isTransfer(payment)
@@ -133,8 +133,10 @@ function Unsent({ payment }: OfPayment): JSX.Element {
   return (
     <>
       {/* Translators: {operator} is a mobile network, such as MTN. */}
-      <Title>{t("Contacting {operator}", { operator: operatorOf(payment) })}</Title>
-      <WaitLine>{t("Your phone was not asked yet. If this takes long, cancel and start again.")}</WaitLine>
+      <Title>{t("Contacting {operator}…", { operator: operatorOf(payment) })}</Title>
+      <WaitLine>
+        {t("The request hasn't been sent to your phone yet. If it's taking too long, cancel and start again.")}
+      </WaitLine>
     </>
   );
 }
@@ -149,11 +151,16 @@ function Confirm({ payment }: OfPayment): JSX.Element {
   return (
     <>
       <Title>{t("Confirm on your phone")}</Title>
-      <p>{t("{operator} asks {phone} for {amount}. Enter your secret code there.", facts)}</p>
+      <p>
+        {t(
+          "{operator} is sending a payment request for {amount} to {phone}. Enter your PIN on that phone to confirm.",
+          facts,
+        )}
+      </p>
       <div class="dial">
         <div>
           {/* Translators: A code such as *126# follows. */}
-          <p class="small quiet">{t("Nothing on the phone? Dial")}</p>
+          <p class="small quiet">{t("No prompt on your phone? Dial")}</p>
           <strong>{ussdCode}</strong>
         </div>
         <a class="button" href={`tel:${encodeURIComponent(ussdCode)}`}>
@@ -165,8 +172,8 @@ function Confirm({ payment }: OfPayment): JSX.Element {
       <p class="hint">
         {t(
           payment.isGift
-            ? "You may close this page. Once it is paid, you find the gift under Storage."
-            : "You may close this page. The storage is added as soon as you have paid.",
+            ? "You can close this page. Once you've paid, you'll find the gift in Storage."
+            : "You can close this page. Your storage will be added as soon as you've paid.",
         )}
       </p>
       <ModeNote mode={payment.mode} />
@@ -180,13 +187,17 @@ function Unclear({ payment, at }: OfPayment & { at: Date }): JSX.Element {
     <>
       <DoNotPay />
       <Title>
-        {t(payment.transactionRef ? "This payment must be checked" : "We do not know yet whether you paid")}
+        {t(
+          payment.transactionRef
+            ? "This payment needs to be checked"
+            : "We don't know yet if your payment went through",
+        )}
       </Title>
       {payment.transactionRef
         ? (
           <p>
             {t(
-              "{operator} gave no answer that fits your order, so no storage was added yet. If money left your phone, give the reference below to the operator of this drive.",
+              "We haven't had a response from {operator} that matches your order, so no storage has been added yet. If you were charged, send the reference below to the admin.",
               { operator: operatorOf(payment) },
             )}
           </p>
@@ -194,17 +205,17 @@ function Unclear({ payment, at }: OfPayment & { at: Date }): JSX.Element {
         : (
           <>
             <p>
-              {t("{operator} has not answered. We keep asking, and this page shows the answer.", {
+              {t("{operator} hasn't responded yet. We'll keep checking and show the result on this page.", {
                 operator: operatorOf(payment),
               })}
             </p>
             <ul class="plain-list">
-              <li>{t("If the money left your phone, the storage is added without further steps.")}</li>
+              <li>{t("If you were charged, the storage will be added automatically.")}</li>
               <li>
                 {t(
                   isOpen(payment)
-                    ? "If you are sure that it did not, cancel the purchase. Then you can buy again."
-                    : "You cancelled the purchase. Buy again only if you are sure that no money left your phone.",
+                    ? "If you're sure you weren't charged, cancel the purchase. You can then start a new one."
+                    : "You cancelled this purchase. Only buy again if you're sure you weren't charged.",
                 )}
               </li>
             </ul>
@@ -212,7 +223,7 @@ function Unclear({ payment, at }: OfPayment & { at: Date }): JSX.Element {
         )}
       <Facts payment={payment} />
       <Contact />
-      <WaitLine>{t("Last asked at {time}", { time: time(at) })}</WaitLine>
+      <WaitLine>{t("Last checked at {time}", { time: time(at) })}</WaitLine>
       <BackToFiles />
     </>
   );
@@ -225,7 +236,7 @@ function Unpaid({ payment }: OfPayment): JSX.Element {
     <>
       <Title>{title}</Title>
       <p>{text}</p>
-      {payment.transactionRef && <p>{t("Should money still arrive, the storage is added.")}</p>}
+      {payment.transactionRef && <p>{t("If the payment arrives later, the storage will still be added.")}</p>}
       <Facts payment={payment} />
       <Link class="button main wide" href={again}>{t("Try again")}</Link>
       <Link class="button wide" href={again} onClick={() => typed.value = ""}>{t("Use another number")}</Link>
@@ -238,9 +249,11 @@ function Cancel({ payment, look }: OfPayment & { look: () => Promise<void> }): J
   const work = useWork();
   const cancel = async () => {
     const text = isTransfer(payment)
-      ? t("If you have sent the money, keep it. Cancelling does not bring the money back.")
-      : t("If you have confirmed on the phone, keep it: with a new purchase you would pay twice.");
-    if (!await ask({ title: t("Cancel the purchase?"), text, button: t("Cancel the purchase"), back: t("Keep it") })) {
+      ? t("If you've already sent the money, keep this purchase. Cancelling won't refund your payment.")
+      : t("If you've already confirmed on your phone, keep this purchase. If you start a new one, you'll pay twice.");
+    if (
+      !await ask({ title: t("Cancel this purchase?"), text, button: t("Cancel purchase"), back: t("Keep purchase") })
+    ) {
       return;
     }
     await callOnce("PaymentService/CancelPayment", { paymentId }).finally(look);
@@ -248,11 +261,13 @@ function Cancel({ payment, look }: OfPayment & { look: () => Promise<void> }): J
   return (
     <>
       <button type="button" class="button wide" aria-disabled={work.isBusy} onClick={() => work.run(cancel)}>
-        {t("Cancel the purchase")}
+        {t("Cancel purchase")}
       </button>
       {!!work.error && (
         <p class="error" role="alert">
-          {isLost(work.error) ? t("The server did not answer. The purchase may still be open.") : errorText(work.error)}
+          {isLost(work.error)
+            ? t("The server didn't respond. The purchase may still be pending.")
+            : errorText(work.error)}
         </p>
       )}
     </>

@@ -44,7 +44,7 @@ export function Places(
           aria-disabled={work.isBusy}
           onClick={() => work.run(() => order(place))}
         >
-          {t("Pay by {name}", { name: place.name ?? "" })}
+          {t("Pay with {name}", { name: place.name ?? "" })}
         </button>
       ))}
       {!!work.error && <p class="error" role="alert">{refusalText(work.error)}</p>}

@@ -12,7 +12,7 @@ import { Facts, isGiftToSend, isVoucher, ModeNote, type OfPayment, Step, Title }
 /** `newQuota`: given as the last step of a purchase. `isLate`: the page had shown the payment as not paid. */
 export function Receipt({ payment, newQuota, isLate }: OfPayment & { newQuota: string; isLate: boolean }): JSX.Element {
   const title = t(payment.refundedAt ? "This payment was refunded" : "Receipt");
-  const thanks = isLate ? msg("The money arrived after all.") : msg("Thank you. Your payment has arrived.");
+  const thanks = isLate ? msg("Your payment went through after all.") : msg("Thank you. We've received your payment.");
   const surplus = (payment.receivedAmount ?? 0) - (payment.amountXaf ?? 0);
   return (
     <>
@@ -25,17 +25,19 @@ export function Receipt({ payment, newQuota, isLate }: OfPayment & { newQuota: s
         </div>
         {payment.isGift ? <GiftState payment={payment} /> : (
           <div class="on-screen">
-            <Title>{newQuota ? t("You have {quota} now", { quota: newQuota }) : title}</Title>
+            <Title>{newQuota ? t("You now have {quota}", { quota: newQuota }) : title}</Title>
             {newQuota && (
-              <p class="quiet">{translate(isVoucher(payment) ? msg("Your voucher is redeemed.") : thanks)}</p>
+              <p class="quiet">{translate(isVoucher(payment) ? msg("Your voucher has been redeemed.") : thanks)}</p>
             )}
-            {payment.refundedAt && <p class="quiet">{t("Its storage was taken back.")}</p>}
+            {payment.refundedAt && <p class="quiet">{t("The storage it added has been removed.")}</p>}
           </div>
         )}
         {newQuota && !payment.isGift && <PasskeyOffer isAfterPayment />}
         {surplus > 0 && (
           <p class="note">
-            {t("You sent {amount} too much. The operator sends it back.", { amount: money(surplus, payment.currency) })}
+            {t("You overpaid by {amount}. The admin will refund the difference.", {
+              amount: money(surplus, payment.currency),
+            })}
           </p>
         )}
         <Facts payment={payment} />

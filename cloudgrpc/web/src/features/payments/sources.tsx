@@ -13,14 +13,16 @@ export function Sources(): JSX.Element | null {
   const whenOf = (source: StorageSource) => {
     if (!source.validUntil) return lasting(0);
     if (plan?.isExtended && source === running) {
-      return t("kept until your renewal is confirmed, at most until {until}", { until: day(source.validUntil) });
+      return t("kept while your renewal is being confirmed, until {until} at the latest", {
+        until: day(source.validUntil),
+      });
     }
     const days = { from: day(source.validFrom!), until: day(source.validUntil) };
-    return t(source === running ? "until {until}" : "from {from} until {until}", days);
+    return t(source === running ? "until {until}" : "from {from} to {until}", days);
   };
   return (
     <section>
-      <h2>{t("What you have")}</h2>
+      <h2>{t("Your current storage")}</h2>
       <ul class="sources">
         {sources.map((source) => (
           <li key={source.paymentId}>

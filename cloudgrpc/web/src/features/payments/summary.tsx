@@ -37,7 +37,7 @@ export function Summary({ choice, offer }: { choice: Choice; offer: Offer }): JS
       </dl>
       {isBuyingGift() && (
         <p class="small">
-          <b>{t("This is a gift.")}</b> {t("It begins when the other person accepts it.")}
+          <b>{t("This is a gift.")}</b> {t("It starts when the recipient accepts it.")}
         </p>
       )}
       {choice.days > 0 && !isBuyingGift() && <Period choice={choice} offer={offer} />}
@@ -52,22 +52,22 @@ function Period({ choice, offer }: { choice: Choice; offer: Offer }): JSX.Elemen
   const facts = { from: day(from), until: day(until), size: size(offer.plan?.storageBytes), n: creditedDays };
   const sentences = {
     "now": isCredited
-      ? msg("It replaces your {size} at once, and lasts until {until}.")
-      : msg("It begins when you have paid, and lasts until {until}."),
-    "at the end": msg("The time is added to the end, so it lasts until {until}."),
-    "after a larger one": msg("It begins on {from}, when your larger storage ends, and lasts until {until}."),
+      ? msg("This plan will replace your current {size} immediately and last until {until}.")
+      : msg("This plan will start as soon as you pay and last until {until}."),
+    "at the end": msg("This will extend your current plan until {until}."),
+    "after a larger one": msg("This plan will start on {from}, when your larger plan expires, and last until {until}."),
   } as const;
   return (
     <p class="small" role="status">
       {translate(sentences[begins], facts)} {creditedDays > 0 &&
         t(
           plural(
-            "That includes {n} day for the time that you have left.",
-            "That includes {n} days for the time that you have left.",
+            "This includes {n} extra day as credit for the time left on your current plan.",
+            "This includes {n} extra days as credit for the time left on your current plan.",
           ),
           facts,
         )}
-      {isCredited && !payments && t("The time that you have left is added as further days.")}
+      {isCredited && !payments && t("The time left on your current plan will be credited as extra days.")}
     </p>
   );
 }

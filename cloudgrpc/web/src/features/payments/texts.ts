@@ -6,29 +6,28 @@ import { type Message, msg, t, translate } from "../../lib/language.ts";
 import type { PaymentFailures, PaymentRecord, StorageTier } from "../../lib/rpc_types.ts";
 
 const REFUSALS: Record<string, Message> = {
-  phone_wrong: msg("That is no MTN or Orange number in Cameroon."),
-  // Translators: This operator is a mobile network.
-  operator_wrong: msg("This number belongs to another operator. Try again."),
-  price_changed: msg("The price has changed. Check the new one."),
-  currency_changed: msg("The price has changed. Check the new one."),
-  tier_unknown: msg("This offer has ended."),
-  payments_off: msg("This offer has ended."),
-  place_unknown: msg("The ways to pay have changed. Choose again."),
-  sold_out: msg("This much storage is not available now. Choose less, or try again later."),
+  phone_wrong: msg("That isn't an MTN or Orange number in Cameroon."),
+  operator_wrong: msg("This number is on a different mobile network. Try again."),
+  price_changed: msg("The price has changed. Check the new price."),
+  currency_changed: msg("The price has changed. Check the new price."),
+  tier_unknown: msg("This plan is no longer available."),
+  payments_off: msg("This plan is no longer available."),
+  place_unknown: msg("The payment methods have changed. Choose one again."),
+  sold_out: msg("That much storage isn't available right now. Choose a smaller amount or try again later."),
 };
-const UNREACHED = msg("Mobile money could not be reached. Nothing was charged. Try again in a few minutes.");
+const UNREACHED = msg("We couldn't reach the mobile money service. You weren't charged. Try again in a few minutes.");
 /** With null, the reason is shown as it is, and the page does not claim that nothing was charged. */
 const FAILURES: Record<keyof PaymentFailures, [text: Message, title?: Message] | null> = {
   no_money: [
-    msg("Nothing was charged. Top up, or pay with another number."),
-    msg("There was not enough money on {phone}"),
+    msg("You weren't charged. Top up your balance or pay with another number."),
+    msg("Not enough money on {phone}"),
   ],
-  declined: [msg("You refused on the phone. Nothing was charged.")],
-  unconfirmed: [msg("The payment was not confirmed on the phone.")],
-  throttled: [msg("There were too many requests. Nothing was charged. Try again in a few minutes.")],
+  declined: [msg("You declined the payment on your phone. You weren't charged.")],
+  unconfirmed: [msg("The payment wasn't confirmed on your phone.")],
+  throttled: [msg("Too many requests. You weren't charged. Try again in a few minutes.")],
   unreached: [UNREACHED],
   never_sent: [UNREACHED],
-  bad_phone: [msg("That is no MTN or Orange number in Cameroon.")],
+  bad_phone: [msg("That isn't an MTN or Orange number in Cameroon.")],
   bad_amount: null,
   refused: null,
   failed: null,
@@ -40,10 +39,13 @@ const FAILURES: Record<keyof PaymentFailures, [text: Message, title?: Message] |
 };
 
 const DEFAULT_DESCRIPTIONS = [
-  msg("A shelf for documents"),
+  msg("Everyday documents"),
   msg("Documents and some photos"),
-  msg("A family's photos"),
+  msg("Family photos"),
   msg("Photos and videos"),
+  // Earlier defaults, which may still be stored in a server's settings.
+  msg("A shelf for documents"),
+  msg("A family's photos"),
 ];
 
 /** An offer's description is the operator's text. It is translated only while it is one of the defaults. */
@@ -54,22 +56,22 @@ export function described({ plainDescription: description, title = "" }: Storage
 
 /** Say why no payment was started. */
 export function refusalText(error: unknown): string {
-  return `${whyRefused(error)} ${t("Nothing was charged.")}`;
+  return `${whyRefused(error)} ${t("You weren't charged.")}`;
 }
 
 function whyRefused(error: unknown): string {
-  if (!(error instanceof ApiError) || error.isOffline) return t("Your order did not reach the server.");
+  if (!(error instanceof ApiError) || error.isOffline) return t("Your order didn't reach the server.");
   const { code, facts } = error;
   if (code === "too_many_payments") {
-    return t("Too many tries. Try again in {time}.", { time: duration(Number(facts.seconds)) });
+    return t("Too many attempts. Try again in {time}.", { time: duration(Number(facts.seconds)) });
   }
   return REFUSALS[code] ? translate(REFUSALS[code]) : errorText(error);
 }
 
 /** Return a title and a text. */
 export function failureText({ status, reason = "", failure }: PaymentRecord, phone: string): [string, string] {
-  if (status === "cancelled") return [t("The purchase was cancelled"), t("Do not confirm it on your phone.")];
-  const [text, title = msg("Not paid")] = FAILURES[failure?.code as keyof PaymentFailures] ?? [];
+  if (status === "cancelled") return [t("Purchase cancelled"), t("Don't confirm the payment on your phone.")];
+  const [text, title = msg("Payment not completed")] = FAILURES[failure?.code as keyof PaymentFailures] ?? [];
   return text
     ? [translate(title, { phone }), translate(text)]
     : [t("No storage was added"), t("Reason: {reason}", { reason })];

@@ -46,23 +46,25 @@ function Send({ payment, look }: Props): JSX.Element {
           if (!place) {
             return (
               <p class="note warn" role="alert">
-                {t("This number is no longer in use. If you have not paid yet, cancel the purchase and start again.")}
+                {t(
+                  "This payment number is no longer in use. If you haven't paid yet, cancel the purchase and start again.",
+                )}
               </p>
             );
           }
           return (
             <div class="stack near">
-              <CopyField label={t("To this number")} text={place.number!} />
-              <CopyField label={t("Exactly this amount")} text={String(payment.amountXaf)} />
-              <p>{t("Your phone must show the name {holder}.", { holder: place.holder! })}</p>
+              <CopyField label={t("Send to this number")} text={place.number!} />
+              <CopyField label={t("Send this exact amount")} text={String(payment.amountXaf)} />
+              <p>{t("Make sure your phone shows the name {holder}.", { holder: place.holder! })}</p>
               {place.instruction && <p dir="auto">{place.instruction}</p>}
             </div>
           );
         }}
       </Shown>
-      <h2>{t("When you have paid")}</h2>
-      <ClaimForm payment={payment} look={look} button={t("I have paid")} />
-      <p class="hint">{t("You can leave this page, and finish later under Storage.")}</p>
+      <h2>{t("After you've paid")}</h2>
+      <ClaimForm payment={payment} look={look} button={t("I've paid")} />
+      <p class="hint">{t("You can leave this page and finish later in Storage.")}</p>
     </>
   );
 }
@@ -79,22 +81,22 @@ function CopyField({ label, text }: { label: string; text: string }): JSX.Elemen
 function Waiting({ payment, look }: Props): JSX.Element {
   return (
     <>
-      <Title>{t("Waiting for the operator")}</Title>
-      <WaitLine>{t("The operator checks that your money has arrived. This can take some hours.")}</WaitLine>
+      <Title>{t("Waiting for the admin to confirm")}</Title>
+      <WaitLine>{t("The admin will check that your payment has arrived. This can take a few hours.")}</WaitLine>
       <p>
         {t(
           payment.isGift
-            ? "You may close this page. We tell you by mail when the gift is ready to send."
-            : "You may close this page. We tell you by mail, and the storage is added automatically.",
+            ? "You can close this page. We'll email you when the gift is ready to send."
+            : "You can close this page. Once your payment is confirmed, we'll email you and add the storage automatically.",
         )}
       </p>
       <DoNotPay />
       <Facts payment={payment} />
       <details key={payment.operatorReference}>
         <summary>
-          {t(payment.operatorReference ? "Correct the transaction ID" : "Correct the number, or add an ID")}
+          {t(payment.operatorReference ? "Edit transaction ID" : "Edit number or add transaction ID")}
         </summary>
-        <ClaimForm payment={payment} look={look} button={t("Send the ID")} />
+        <ClaimForm payment={payment} look={look} button={t("Submit ID")} />
       </details>
       <Contact />
       <BackToFiles />
@@ -107,13 +109,17 @@ function Ended({ payment, look }: Props): JSX.Element {
   const isRefused = payment.status === "failed";
   return (
     <>
-      <Title>{t(isRefused ? "Your payment was not confirmed" : "The purchase was cancelled")}</Title>
+      <Title>{t(isRefused ? "Your payment wasn't confirmed" : "Purchase cancelled")}</Title>
       {isRefused && <p>{whyRefused(payment)}</p>}
       <Facts payment={payment} />
       {!payment.receivedAmount && (
         <>
-          <p>{t("If you have sent the money, check the ID in your SMS and enter it here. Do not pay again.")}</p>
-          <ClaimForm payment={payment} look={look} button={t("Send the ID")} />
+          <p>
+            {t(
+              "If you've already sent the money, check the transaction ID in your SMS and enter it here. Don't pay again.",
+            )}
+          </p>
+          <ClaimForm payment={payment} look={look} button={t("Submit ID")} />
         </>
       )}
       <Contact />
@@ -125,10 +131,10 @@ function Ended({ payment, look }: Props): JSX.Element {
 }
 
 function whyRefused({ failure, reason = "", receivedAmount, currency }: PaymentRecord): string {
-  if (failure?.code === "not_in_statement") return t("The operator has not received this transaction.");
-  if (failure?.code === "used_by_another") return t("This transaction was counted for another purchase.");
+  if (failure?.code === "not_in_statement") return t("The admin hasn't received this payment.");
+  if (failure?.code === "used_by_another") return t("This transaction was already used for another purchase.");
   if (failure?.code !== "money_returned") return t("Reason: {reason}", { reason });
-  const returned = t("The operator received {amount}, and sends it back.", { amount: money(receivedAmount, currency) });
+  const returned = t("The admin received {amount} and will refund it.", { amount: money(receivedAmount, currency) });
   return `${returned} ${JSON.parse(failure.facts!).reason}`;
 }
 
@@ -159,15 +165,17 @@ function ClaimForm({ payment, look, button }: Props & { button: string }): JSX.E
             aria-invalid={isError(work.error, "transaction_id_unclear")}
             aria-describedby="transaction-hint claim-error"
           />
-          <p id="transaction-hint" class="hint">{t("You can paste the whole SMS. Only its ID is kept.")}</p>
+          <p id="transaction-hint" class="hint">
+            {t("You can paste the whole SMS. We'll only save the transaction ID.")}
+          </p>
         </div>
       )}
       <label class="check">
         <input type="checkbox" checked={hasNoId} onChange={() => setHasNoId(!hasNoId)} />
-        {t("I got no transaction ID")}
+        {t("I didn't get a transaction ID")}
       </label>
       <div class="field">
-        <label for="payer">{t(hasNoId ? "Number that paid" : "Name or number that paid (optional)")}</label>
+        <label for="payer">{t(hasNoId ? "Number you paid from" : "Sender's name or number (optional)")}</label>
         <input
           class="input"
           id="payer"
@@ -181,10 +189,10 @@ function ClaimForm({ payment, look, button }: Props & { button: string }): JSX.E
         />
       </div>
       {isNumberWrong
-        ? <p id="claim-error" class="error" role="alert">{t("Enter the whole mobile number from which you paid.")}</p>
+        ? <p id="claim-error" class="error" role="alert">{t("Enter the full mobile number you paid from.")}</p>
         : <FieldError id="claim-error" error={work.error} />}
       <button type="submit" class="button main wide" aria-disabled={work.isBusy}>
-        {hasNoId ? t("I have paid") : button}
+        {hasNoId ? t("I've paid") : button}
       </button>
     </form>
   );

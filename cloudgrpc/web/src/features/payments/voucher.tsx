@@ -25,7 +25,7 @@ export function Voucher(): JSX.Element {
       <summary>{t("I have a voucher")}</summary>
       <form class="stack near voucher" onSubmit={submitted(({ code }) => work.run(() => redeem(code)))}>
         <div class="field">
-          <label for="voucher">{t("Code of the voucher")}</label>
+          <label for="voucher">{t("Voucher code")}</label>
           <input
             class="input mono"
             id="voucher"
@@ -42,7 +42,7 @@ export function Voucher(): JSX.Element {
         </div>
         <div class="stack near" role="status">{preview && <VoucherEffect preview={preview} />}</div>
         <button type="submit" class="button" aria-disabled={work.isBusy}>
-          {t(preview ? "Redeem" : "Check the voucher")}
+          {t(preview ? "Redeem" : "Check voucher")}
         </button>
       </form>
     </details>
@@ -57,18 +57,20 @@ export function VoucherEffect({ preview }: { preview: PreviewVoucherResponse }):
       <p>
         <b>{tierName}</b> · {size(storageBytes)} · {lasting(days)}
       </p>
-      {periods && <p class="small">{t("You will then have:")}</p>}
+      {periods && <p class="small">{t("After redeeming, you'll have:")}</p>}
       {periods?.map(({ storageBytes, validFrom, validUntil }) => (
         <p class="small" key={validFrom}>
-          <b>{size(storageBytes)}</b>{" "}
-          {t("from {from} until {until}", { from: day(validFrom!), until: day(validUntil!) })}
+          <b>{size(storageBytes)}</b> {t("from {from} to {until}", { from: day(validFrom!), until: day(validUntil!) })}
         </p>
       ))}
       {formerUntil && (
         <p class="note">
-          {t("Your storage now lasts until {until}. That time becomes days of the larger size.", {
-            until: day(formerUntil),
-          })}
+          {t(
+            "Your current plan lasts until {until}. The remaining time will be converted into days on the larger plan.",
+            {
+              until: day(formerUntil),
+            },
+          )}
         </p>
       )}
     </>

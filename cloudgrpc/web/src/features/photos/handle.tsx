@@ -65,7 +65,7 @@ export function Handle({ layout, y, screen, jump }: Scrolling): JSX.Element {
         class="handle"
         role="slider"
         tabIndex={0}
-        aria-label={t("Go to a month")}
+        aria-label={t("Jump to month")}
         aria-orientation="vertical"
         aria-valuemin={1}
         aria-valuemax={sections.length}

@@ -84,7 +84,7 @@ function Head({ filter, count, isChoosing }: { filter: PhotoFilter; count: numbe
 function Buttons({ filter }: { filter: PhotoFilter }): JSX.Element {
   const { onlyFavourites } = filter;
   const more = [[
-    { icon: "people", text: t("Share my photos with …"), run: sharePhotos },
+    { icon: "people", text: t("Share my photos with…"), run: sharePhotos },
     { icon: "hidden", text: t("Hidden from Photos"), run: () => go("/hidden") },
   ]];
   return (
@@ -130,8 +130,8 @@ function NoPhotos({ onlyFavourites, folderId, search }: PhotoFilter): JSX.Elemen
       <h2>{t(onlyFavourites ? "No favourite photos yet" : "No photos yet")}</h2>
       <p>
         {onlyFavourites
-          ? t("Open a photo and press its star.")
-          : t("The pictures and videos of all your folders appear here, by the day they were taken.")}
+          ? t("To add a favourite, open a photo and select the star.")
+          : t("Photos and videos from all your folders will appear here, sorted by date taken.")}
       </p>
       {!onlyFavourites && (
         <Link class="button main" href="/backup">{t(HAS_MOUSE ? "Back up photos" : "Back up this phone")}</Link>

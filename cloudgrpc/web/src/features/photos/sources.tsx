@@ -65,7 +65,7 @@ export function Sources({ shares, folderId, albumId }: Props): JSX.Element | nul
   };
   const own: SharedFileEntry = { fileId: "" };
   return (
-    <div class="sources" role="group" aria-label={t("Whose photos")}>
+    <div class="sources" role="group" aria-label={t("Show photos from")}>
       {[own, ...shares].map((share) => (
         <button
           key={share.fileId}
@@ -84,8 +84,10 @@ export function Sources({ shares, folderId, albumId }: Props): JSX.Element | nul
 /** Ask for the same consent as the page of shares does, and return whether the person gave it. */
 async function accept(ownerEmail: string): Promise<boolean> {
   const isAccepted = await ask({
-    title: t("Accept what {who} shares?", { who: ownerEmail.replace(NO_MAIL_ENDING, "") }),
-    text: t("Accept only people you know. Their later shares arrive without a question."),
+    title: t("Accept shares from {who}?", { who: ownerEmail.replace(NO_MAIL_ENDING, "") }),
+    text: t(
+      "Only accept shares from people you know. Anything they share with you later will be accepted automatically.",
+    ),
     button: t("Accept"),
   });
   if (isAccepted) await call("SharingService/AnswerShares", { ownerEmail, answer: "accept" });

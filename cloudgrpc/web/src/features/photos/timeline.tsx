@@ -123,7 +123,7 @@ function MonthView(
         <button
           type="button"
           class="button plain"
-          aria-label={t("Select all of {date}", { date: name })}
+          aria-label={t("Select all from {date}", { date: name })}
           aria-pressed={entries.length === count && areAllPicked(entries)}
           onClick={() => selectMonth(key)}
         >
@@ -165,7 +165,7 @@ function MonthView(
                     type="button"
                     class="day"
                     tabIndex={-1}
-                    aria-label={t("Select all of {date}", { date: `${dayName(day)} ${name}` })}
+                    aria-label={t("Select all from {date}", { date: `${dayName(day)} ${name}` })}
                     aria-pressed={picked.size > 0 && areAllPicked(entries.filter((one) => dayOf(one) === day))}
                     onClick={() => selectDays([entry], true)}
                   >

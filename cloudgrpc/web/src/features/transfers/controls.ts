@@ -77,7 +77,7 @@ export function remove(uploads: readonly Upload[]): void {
   toast(
     n > 1
       ? t(plural("{n} upload removed.", "{n} uploads removed."), { n })
-      : t("“{name}” is no longer uploaded.", { name }),
+      : t("Upload of “{name}” cancelled.", { name }),
     undo,
   );
   next();

@@ -7,11 +7,11 @@ import { t } from "../../lib/language.ts";
 export class FileChanged extends Error {}
 
 export function failureText(error: unknown): string {
-  if (error instanceof FileChanged) return t("The file changed while it was sent.");
-  if (!(error instanceof ApiError)) return t("This file could not be sent.");
+  if (error instanceof FileChanged) return t("The file changed while it was uploading.");
+  if (!(error instanceof ApiError)) return t("Couldn't upload this file.");
   if (error.code === "not_found") return t("This folder was deleted on another device.");
   if (error.code === "version_moved") {
-    return t("Somebody changed this file meanwhile. Nothing was replaced. Try again to choose.");
+    return t("Someone changed this file in the meantime, so it wasn't replaced. Try again to choose what to do.");
   }
   return errorText(error);
 }

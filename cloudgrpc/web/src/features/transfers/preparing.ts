@@ -113,7 +113,9 @@ async function askInTurn(
   const [freeName] = await persistently(() => batch.folders.freeNames(folderOf(path), [name]));
   const taken = new Map(clashing.map(({ path }) => [path, existing.get(path)!]));
   const others = all - clashing.length;
-  const skipHint = others ? t(plural("The other one is uploaded.", "The other {n} are uploaded."), { n: others }) : "";
+  const skipHint = others
+    ? t(plural("The other file will still be uploaded.", "The other {n} files will still be uploaded."), { n: others })
+    : "";
   let choices: NameChoices | undefined;
   const ask = async ({ askAboutEachName }: typeof import("../files/later.ts")) => {
     choices = await askAboutEachName({ taken, freeName, all, button: t("Upload"), skipHint });

@@ -50,7 +50,7 @@ function List({ uploads }: { uploads: readonly Upload[] }): JSX.Element {
         <button
           type="button"
           class={`button plain ${isOpen ? "" : "turned"}`}
-          aria-label={t("Show or hide the list")}
+          aria-label={t("Show or hide uploads")}
           aria-expanded={isOpen}
           onClick={() => openness.value = isOpen ? "no" : "yes"}
         >
@@ -77,10 +77,10 @@ export function WayOut({ sum }: { sum: Summary }): JSX.Element | null {
   return (
     <>
       <Past key={storage.value?.usedBytes} />
-      {hasNoShop.value && <p class="past small">{t("The operator can give you more storage.")}</p>}
+      {hasNoShop.value && <p class="past small">{t("The admin can give you more storage.")}</p>}
       {isSelling.value
         ? <Link class="button main wide" href={`/buy?need=${sum.fullBytes}`}>{t("Buy storage")}</Link>
-        : <Link class="button main wide" href="/storage">{t("See what uses your storage")}</Link>}
+        : <Link class="button main wide" href="/storage">{t("View storage usage")}</Link>}
     </>
   );
 }
@@ -92,7 +92,7 @@ function Past(): JSX.Element | null {
   return (
     <p class="past small">
       <Link href="/storage">
-        {t("The trash holds {trash}, and older versions hold {versions}.", {
+        {t("Your trash is using {trash} and previous versions are using {versions}.", {
           trash: size(trashBytes),
           versions: size(versionBytes),
         })}
@@ -113,23 +113,29 @@ function Headline({ sum, held }: { sum: Summary; held: Upload | undefined }): JS
 
 export function headline(sum: Summary, held: Upload | undefined, neededBytes?: number): [title: string, text: string] {
   const { all, done, failed, full, active } = sum;
-  const kept = t("{done} is kept and will not be sent again.", { done: percent(sum.kept) });
-  if (active && !isOnline.value) return [t("Uploads wait for the connection"), kept];
+  const kept = t("{done} is already uploaded and won't need to be sent again.", { done: percent(sum.kept) });
+  if (active && !isOnline.value) return [t("Waiting for connection"), kept];
   if (active) return [t("Uploading {n} of {all}", { n: done + 1, all }), pacing(sum)];
   if (full) {
     return [
       translate(whyWaiting()),
-      t(plural("{n} file is waiting. You need {size} more.", "{n} files are waiting. You need {size} more."), {
-        n: full,
-        size: neededBytes ? size(neededBytes) : "…",
-      }),
+      t(
+        plural(
+          "{n} file is waiting. You need {size} more storage.",
+          "{n} files are waiting. You need {size} more storage.",
+        ),
+        {
+          n: full,
+          size: neededBytes ? size(neededBytes) : "…",
+        },
+      ),
     ];
   }
   if (held) return [stateText(held), t("{done} of {all}", { done, all })];
   if (sum.paused) return [t("Paused"), kept];
   if (failed) {
     return [
-      t(plural("{n} file was not uploaded", "{n} files were not uploaded"), { n: failed }),
+      t(plural("{n} file wasn't uploaded", "{n} files weren't uploaded"), { n: failed }),
       t("{done} of {all}", { done, all }),
     ];
   }
@@ -138,7 +144,7 @@ export function headline(sum: Summary, held: Upload | undefined, neededBytes?: n
 
 function whyWaiting(): Message {
   if (!isNearlyFull()) return msg("Not enough storage");
-  if (offer.value?.plan?.endedAt) return msg("Your paid storage has run out");
+  if (offer.value?.plan?.endedAt) return msg("Your paid storage has expired");
   return storage.value?.quotaBytes ? msg("Your storage is full") : msg("Not enough storage");
 }
 
@@ -163,7 +169,7 @@ function ForAll({ sum, uploads }: { sum: Summary; uploads: readonly Upload[] }):
   if (sum.done === sum.all) return <RowButton icon="close" name={msg("Close")} onClick={clear} />;
   return (
     <>
-      {sum.paused > 0 && <RowButton icon="play" name={msg("Continue all")} onClick={() => resume(uploads)} />}
+      {sum.paused > 0 && <RowButton icon="play" name={msg("Resume all")} onClick={() => resume(uploads)} />}
       <RowButton
         icon="close"
         name={msg("Remove all")}
@@ -207,7 +213,7 @@ function stateText(upload: Upload): string {
   if (state === "full") return t("Needs {size}", { size: size(file.size) });
   const done = t("{done} of {all}", { done: size(Math.max(kept, sent)), all: size(file.size) });
   if (state === "paused") return kept ? `${t("Paused")} · ${done}` : t("Paused");
-  if (!isOnline.value) return t("Waits for the connection");
+  if (!isOnline.value) return t("Waiting for connection");
   return state === "running" && sent ? done : t("Waiting");
 }
 

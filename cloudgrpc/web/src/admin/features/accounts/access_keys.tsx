@@ -16,7 +16,7 @@ export function AccessKeys({ user }: { user: UserInfo }): JSX.Element {
     <Titled
       isPart
       title={t("Access keys")}
-      actions={!user.lastLogin && <ActionButton needs="own" name={t("Create a key")} run={() => add(user)} />}
+      actions={!user.lastLogin && <ActionButton needs="own" name={t("Create key")} run={() => add(user)} />}
     >
       <Live of={list}>
         {({ keys }) => (
@@ -31,10 +31,10 @@ export function AccessKeys({ user }: { user: UserInfo }): JSX.Element {
                 </>
               )],
               [
-                t("State"),
-                (key) => t(key.state !== "active" ? "does not work" : key.readOnly ? "can read" : "can change"),
+                t("Status"),
+                (key) => t(key.state !== "active" ? "inactive" : key.readOnly ? "can view" : "can edit"),
               ],
-              [t("Ends"), (key) => dated(key.until), "titled"],
+              [t("Expires"), (key) => dated(key.until), "titled"],
               [t("Last used"), (key) => dated(key.lastUsedAt), "titled"],
               ["", (key) => <ActionButton class="plain" name={t("Revoke")} run={() => end(user, key)} />, "num"],
             ]}
@@ -47,12 +47,12 @@ export function AccessKeys({ user }: { user: UserInfo }): JSX.Element {
 
 function add(user: UserInfo): Promise<unknown> {
   return question({
-    title: t("Create a key"),
+    title: t("Create key"),
     fields: (
       <>
         <Field label={t("Name")} name="name" required />
         <Field label={t("Folder (optional)")} name="folder" placeholder="/backup" />
-        <Field label={t("Last day (optional)")} name="last" type="date" max="2999-12-31" />
+        <Field label={t("Valid until (optional)")} name="last" type="date" max="2999-12-31" />
         <Check label={t("Read-only")} name="readOnly" />
       </>
     ),

@@ -16,8 +16,8 @@ import { quotaOf } from "./quota.ts";
 
 function NotifyCheck({ isOn = true }: { isOn?: boolean }): JSX.Element {
   const site = useLive(() => call("GetSite", {})).data;
-  if (site?.hasNoCodes) return <p class="hint">{t("No mail is sent. Give them a sign-in link afterwards.")}</p>;
-  return <Check isOn={isOn} name="notify" label={t("Tell them by e-mail")} />;
+  if (site?.hasNoCodes) return <p class="hint">{t("No email will be sent. Give them a sign-in link afterwards.")}</p>;
+  return <Check isOn={isOn} name="notify" label={t("Notify them by email")} />;
 }
 
 export function inviteUsers(): Promise<unknown> {
@@ -31,7 +31,7 @@ function askWhomToInvite(lines: string[], unclear: string, isNotifying: boolean)
     lines,
     fields: (
       <>
-        <Lines label={t("E-mail addresses")} name="emails" defaultValue={unclear} required />
+        <Lines label={t("Email addresses")} name="emails" defaultValue={unclear} required />
         <NotifyCheck isOn={isNotifying} />
       </>
     ),
@@ -39,9 +39,9 @@ function askWhomToInvite(lines: string[], unclear: string, isNotifying: boolean)
     submit: async ({ emails, notify }) => {
       const reply = await call("InviteUsers", { addresses: emails, notify: !!notify });
       const { invited = [], enrolled = [], notUnderstood = [] } = reply;
-      const done = t("Invited: {n}. Had an account already: {known}.", { n: invited.length, known: enrolled.length });
+      const done = t("Invited: {n}. Already had an account: {known}.", { n: invited.length, known: enrolled.length });
       if (!notUnderstood.length) return done;
-      const advice = t("These lines have no clear address. Correct them, or cancel.");
+      const advice = t("Couldn't identify an email address on these lines. Correct them or cancel.");
       return () => askWhomToInvite([done, advice], notUnderstood.join("\n"), !!notify);
     },
   });
@@ -49,7 +49,7 @@ function askWhomToInvite(lines: string[], unclear: string, isNotifying: boolean)
 
 export function revokeInvitation(email?: string): Promise<unknown> {
   return question({
-    title: t("Revoke the invitation?"),
+    title: t("Revoke this invitation?"),
     lines: [email],
     button: t("Revoke"),
     submit: () => call("RevokeInvitation", { email }),
@@ -58,7 +58,7 @@ export function revokeInvitation(email?: string): Promise<unknown> {
 
 export function createUser(): Promise<unknown> {
   return question({
-    title: t("Create an account"),
+    title: t("Create account"),
     fields: (
       <>
         <NameFields />
@@ -83,7 +83,7 @@ function NameFields({ user }: { user?: UserInfo }): JSX.Element {
   return (
     <>
       <Field label={t("Name")} name="fullName" required defaultValue={user?.name} />
-      <Field label={t("E-mail address")} name="email" inputMode="email" required defaultValue={user?.email} />
+      <Field label={t("Email address")} name="email" inputMode="email" required defaultValue={user?.email} />
     </>
   );
 }
@@ -91,7 +91,9 @@ function NameFields({ user }: { user?: UserInfo }): JSX.Element {
 export function renameUser(user: UserInfo): Promise<unknown> {
   return question({
     title: t("Rename"),
-    lines: [t("A new address ends all sessions, and gives the files to its owner.")],
+    lines: [
+      t("Changing the email address will sign the account out everywhere and give its files to the owner of the new address."),
+    ],
     fields: <NameFields user={user} />,
     button: t("Rename"),
     submit: ({ email, fullName }) =>
@@ -102,10 +104,10 @@ export function renameUser(user: UserInfo): Promise<unknown> {
 export function changeQuota(user: UserInfo): Promise<unknown> {
   const before = num(user.storageAllocated);
   return question({
-    title: t("Change the quota"),
+    title: t("Change quota"),
     lines: [summary(user)],
     fields: <QuotaField user={user} />,
-    button: t("Change the quota"),
+    button: t("Change quota"),
     submit: ({ quota }) =>
       call("SetQuota", {
         user: user.userId,
@@ -121,10 +123,10 @@ function QuotaField({ user }: { user?: UserInfo }): JSX.Element {
   const before = num(user?.storageAllocated);
   const { promisedBytes, promisableBytes, hasSharedSpace } = cluster.value;
   const promised = num(promisedBytes) + num(quota) - before;
-  const hint = t("Such as 2 GB, +500 MB or -1 GB");
+  const hint = t("For example, 2 GB, +500 MB or -1 GB");
   const outcome = hasSharedSpace
-    ? t("New quota: {quota}. It stays when the disks change.", { quota: size(quota) })
-    : t("New quota: {quota}. Promised to all accounts: {all}.", {
+    ? t("New quota: {quota}. It will stay the same even if the disks change.", { quota: size(quota) })
+    : t("New quota: {quota}. Total allocated to all accounts: {all}.", {
       quota: size(quota),
       all: sizeOf(promised, promisableBytes),
     });
@@ -145,10 +147,12 @@ function QuotaField({ user }: { user?: UserInfo }): JSX.Element {
         {quota === undefined ? hint : outcome}
       </p>
       {quota !== undefined && !hasSharedSpace && promised > num(promisableBytes) && (
-        <p class="note warn">{t("At the limit, nobody can join or get more storage.")}</p>
+        <p class="note warn">{t("Once the allocation limit is reached, no one can sign up or get more storage.")}</p>
       )}
       {quota !== undefined && quota < num(user?.storageUsed) && (
-        <p class="note warn">{t("Above its quota, the account is read-only until files are deleted.")}</p>
+        <p class="note warn">
+          {t("This account will be over its quota and will stay read-only until files are deleted.")}
+        </p>
       )}
     </div>
   );
@@ -156,8 +160,11 @@ function QuotaField({ user }: { user?: UserInfo }): JSX.Element {
 
 export function disable(user: UserInfo): Promise<unknown> {
   return question({
-    title: t("Disable the account?"),
-    lines: [summary(user), t("This ends its sessions and blocks sign-in. The files are kept.")],
+    title: t("Disable this account?"),
+    lines: [
+      summary(user),
+      t("The user will be signed out everywhere and won't be able to sign in. Their files will be kept."),
+    ],
     fields: <ReasonField />,
     button: t("Disable"),
     isLoss: true,
@@ -167,7 +174,7 @@ export function disable(user: UserInfo): Promise<unknown> {
 
 export function enable(user: UserInfo): Promise<unknown> {
   return question({
-    title: t("Enable the account again?"),
+    title: t("Re-enable this account?"),
     lines: [summary(user), user.disabledReason],
     button: t("Enable"),
     submit: () => call("SetUserDisabled", { user: user.userId, disabled: false }),
@@ -176,14 +183,14 @@ export function enable(user: UserInfo): Promise<unknown> {
 
 export function removeUser(user: UserInfo): Promise<unknown> {
   return question({
-    title: t("Delete the account?"),
+    title: t("Delete this account?"),
     lines: [
       summary(user),
       t(plural("It has {n} file outside the trash.", "It has {n} files outside the trash."), {
         n: num(user.fileCount),
       }),
-      t("Its files are deleted at once and permanently."),
-      cluster.value.hasNoSales ? undefined : t("Its payments are kept."),
+      t("All files in this account will be deleted immediately and permanently."),
+      cluster.value.hasNoSales ? undefined : t("Its payment records will be kept."),
     ],
     typed: user.email,
     button: t("Delete"),
@@ -207,12 +214,17 @@ function summary(user: UserInfo): string {
 
 export function announce(): Promise<unknown> {
   return question({
-    title: t("Write to all"),
-    lines: [t("Everybody sees it in the page at once. The mails follow within the daily budget.")],
+    title: t("Message everyone"),
+    lines: [
+      t("Everyone will see your message in the web app immediately. Emails will follow, within the daily sending limit."),
+    ],
     fields: (
       <>
         <OwnTextFields maxLength={1000} />
-        <Check name="essential" label={t("New terms or a closure: also mail those who stopped announcements")} />
+        <Check
+          name="essential"
+          label={t("Also email people who unsubscribed from announcements (for new terms or a service closure)")}
+        />
       </>
     ),
     button: t("Send"),

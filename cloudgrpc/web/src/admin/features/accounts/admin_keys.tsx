@@ -8,7 +8,7 @@ import { Copyable, Field, Select } from "../../ui/fields.tsx";
 import { Badge, Live, Table, Titled } from "../../ui/parts.tsx";
 import { ActionButton, question, tell } from "../../ui/questions.tsx";
 
-const ROLE_NAMES: Record<string, Message> = { view: msg("can view"), operate: msg("can operate") };
+const ROLE_NAMES: Record<string, Message> = { view: msg("can view"), operate: msg("can manage") };
 
 export function roleName(role: string): string {
   return translate(ROLE_NAMES[role]);
@@ -17,9 +17,11 @@ export function roleName(role: string): string {
 export function KeysPage(): JSX.Element {
   const list = useLive(() => call("ListAdminKeys", {}));
   return (
-    <Titled title={t("Keys")} actions={<ActionButton class="main" needs="own" name={t("Create a key")} run={add} />}>
+    <Titled title={t("Keys")} actions={<ActionButton class="main" needs="own" name={t("Create key")} run={add} />}>
       <p class="small quiet">
-        {t("Give each operator a key, so that events show who acted. Only the gateway’s own key manages keys.")}
+        {t(
+          "Give each admin a separate key so that events show who did what. Managing keys requires the gateway's own key.",
+        )}
       </p>
       <Live of={list}>
         {({ keys }) => (
@@ -32,10 +34,8 @@ export function KeysPage(): JSX.Element {
                 t("Role"),
                 (key) => <Badge of={key.revokedAt ? [t("revoked"), ""] : [roleName(key.role!), "ok"]} />,
               ],
-              [t("Created"), (key) =>
-                dated(key.createdAt), "titled"],
-              [t("Last used"), (key) =>
-                dated(key.lastUsedAt), "titled"],
+              [t("Created"), (key) => dated(key.createdAt), "titled"],
+              [t("Last used"), (key) => dated(key.lastUsedAt), "titled"],
               [
                 "",
                 (key) =>
@@ -59,7 +59,7 @@ export function KeysPage(): JSX.Element {
 
 function add(): Promise<unknown> {
   return question({
-    title: t("Create a key"),
+    title: t("Create key"),
     fields: (
       <>
         <Field label={t("Name")} name="name" required />
@@ -78,7 +78,7 @@ export function showKey(name: string, key: string): void {
   tell(
     name,
     <>
-      <p>{t("Copy the key now. The gateway cannot show it again.")}</p>
+      <p>{t("Copy this key now. You won't be able to see it again.")}</p>
       <Copyable isSecret text={key} button={t("Copy")} />
     </>,
   );
@@ -87,7 +87,7 @@ export function showKey(name: string, key: string): void {
 function revoke(name?: string): Promise<unknown> {
   return question({
     title: t("Revoke the key {name}?", { name }),
-    lines: [t("It stops working at once. Its name cannot be used again.")],
+    lines: [t("The key will stop working immediately, and its name can't be reused.")],
     button: t("Revoke"),
     isLoss: true,
     submit: () => call("RevokeAdminKey", { name }),

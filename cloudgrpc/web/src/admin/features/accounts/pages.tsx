@@ -33,7 +33,7 @@ import { makeSignInLink } from "./sign_in_links.tsx";
 const NEWEST_FILES = 10;
 
 function stateOf(user: UserInfo): [string, string] {
-  return user.disabledAt ? [t("disabled"), "bad"] : user.closesAt ? [t("closed"), ""] : [t("open"), "ok"];
+  return user.disabledAt ? [t("disabled"), "bad"] : user.closesAt ? [t("closed"), ""] : [t("active"), "ok"];
 }
 
 export function PeoplePage(): JSX.Element {
@@ -45,8 +45,8 @@ export function PeoplePage(): JSX.Element {
         title={t("People")}
         actions={
           <>
-            <ActionButton name={t("Write to all")} run={announce} />
-            <ActionButton name={t("Create an account")} run={createUser} />
+            <ActionButton name={t("Message everyone")} run={announce} />
+            <ActionButton name={t("Create account")} run={createUser} />
             <ActionButton
               class={hasNoCodes ? "main" : ""}
               needs="own"
@@ -60,7 +60,7 @@ export function PeoplePage(): JSX.Element {
         {hasNoCodes
           ? (
             <p class="note">
-              {t("This drive sends no mail. Give each person a sign-in link, with the gateway’s own key.")}
+              {t("This server doesn't send email. Use the gateway's own key to create a sign-in link for each person.")}
             </p>
           )
           : <JoiningNote />}
@@ -78,9 +78,9 @@ export function PeoplePage(): JSX.Element {
                     <small class="mail">{user.email}</small>
                   </>
                 )],
-                [t("State"), (user) => <Badge of={stateOf(user)} />],
+                [t("Status"), (user) => <Badge of={stateOf(user)} />],
                 [
-                  t("Full"),
+                  t("Usage"),
                   (user) => <Bar name={user.email} part={user.storageUsed} all={user.storageAllocated} />,
                   "fill",
                 ],
@@ -100,8 +100,8 @@ export function PeoplePage(): JSX.Element {
                 rows={invitations}
                 id="email"
                 columns={[
-                  [t("Who"), (each) => each.email],
-                  [t("When"), (each) => dated(each.createdAt)],
+                  [t("Account"), (each) => each.email],
+                  [t("Date"), (each) => dated(each.createdAt)],
                   ["", (each) => (
                     <ActionButton
                       class="plain"
@@ -131,7 +131,7 @@ function Person({ user = {}, ...details }: UserDetailsResponse): JSX.Element {
   const state = <Badge of={stateOf(user)} />;
   const actions = (
     <>
-      <ActionButton name={t("Change the quota")} run={() => changeQuota(user)} />
+      <ActionButton name={t("Change quota")} run={() => changeQuota(user)} />
       {!user.disabledAt && <ActionButton needs="own" name={t("Sign-in link")} run={() => makeSignInLink(user)} />}
       <ActionButton name={t("Rename")} run={() => renameUser(user)} />
       {user.disabledAt
@@ -146,12 +146,12 @@ function Person({ user = {}, ...details }: UserDetailsResponse): JSX.Element {
         <Bar name={t("Used")} part={user.storageUsed} all={user.storageAllocated} />
         <Pairs
           of={[
-            [t("E-mail address"), user.email],
-            [t("State"), state],
-            [t("Why"), user.disabledReason],
-            [t("Deleted permanently"), user.closesAt && dated(user.closesAt)],
+            [t("Email address"), user.email],
+            [t("Status"), state],
+            [t("Reason"), user.disabledReason],
+            [t("Permanent deletion"), user.closesAt && dated(user.closesAt)],
             [t("Used"), sizeOf(user.storageUsed, user.storageAllocated)],
-            [t("Older versions and trash"), size(num(details.trashBytes) + num(details.versionBytes))],
+            [t("Previous versions and trash"), size(num(details.trashBytes) + num(details.versionBytes))],
             [t("Files"), count(user.fileCount)],
             [t("Joined"), dated(user.createdAt)],
             [t("Last sign-in"), dated(user.lastLogin)],
@@ -171,18 +171,18 @@ function Person({ user = {}, ...details }: UserDetailsResponse): JSX.Element {
         <Table
           rows={details.sessions}
           id="sessionId"
-          columns={[[t("Address"), (each) => each.peer], [t("Last used"), (each) => dated(each.lastUsedAt)], [
-            t("Program"),
+          columns={[[t("IP address"), (each) => each.peer], [t("Last used"), (each) => dated(each.lastUsedAt)], [
+            t("Client"),
             (each) => each.client,
             "quiet full",
           ]]}
         />
       </Titled>
-      <Titled isPart title={t("Newest files")}>
+      <Titled isPart title={t("Recent files")}>
         <Table
           rows={details.files?.slice(0, NEWEST_FILES)}
           id="fileId"
-          columns={[[t("Name"), (file) => withoutMarks(file.filename!)], [t("Changed"), (file) =>
+          columns={[[t("Name"), (file) => withoutMarks(file.filename!)], [t("Modified"), (file) =>
             dated(file.modifiedAt)], [
             t("Size"),
             (file) =>

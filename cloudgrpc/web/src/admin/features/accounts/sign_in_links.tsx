@@ -14,16 +14,16 @@ export function makeSignInLink(user?: UserInfo): Promise<unknown> {
   return question({
     title: t("Sign-in link"),
     lines: [
-      user?.email ?? t("This creates the account if there is none."),
-      t("The link opens the account once, and replaces an earlier link. Its owner sees that you made it."),
+      user?.email ?? t("If the account doesn't exist, it will be created."),
+      t("The link can be used to sign in once, and replaces any previous link. The account owner will see that you created it."),
     ],
     fields: !user && (
       <>
-        <Field label={t("E-mail address, or a user name such as lea")} name="email" required />
+        <Field label={t("Email address or username (for example, lea)")} name="email" required />
         <Field label={t("Name (optional)")} name="fullName" />
       </>
     ),
-    button: t("Make the link"),
+    button: t("Create link"),
     submit: async ({ email = user?.email, fullName }) => {
       const { qrPath } = await loadQrEncoder();
       const link = await call("MakeSignInLink", { email, fullName });
@@ -40,7 +40,9 @@ function MadeLink(
   const [url, setUrl] = useState(urls.find((each) => new URL(each).origin === location.origin) ?? urls[0]);
   return (
     <>
-      <p>{t("Give it only to {mail}. It ends: {time}", { mail: link.email!, time: dated(link.expiresAt) })}</p>
+      <p>
+        {t("Share this link only with {mail}. Expires: {time}", { mail: link.email!, time: dated(link.expiresAt) })}
+      </p>
       {urls.length > 1 && urls.map((each) => (
         <label key={each} class="check">
           <input type="radio" name="url" checked={each === url} onChange={() => setUrl(each)} />
@@ -48,9 +50,9 @@ function MadeLink(
         </label>
       ))}
       <QrCode squares={squaresOf(url)} label={t("QR code")} />
-      <Copyable key={url} text={url} button={t("Copy the link")} />
+      <Copyable key={url} text={url} button={t("Copy link")} />
       <p>
-        {t("Where a code is asked for:")} <code>{link.code}</code>
+        {t("If asked for a code, enter:")} <code>{link.code}</code>
       </p>
     </>
   );

@@ -22,14 +22,14 @@ const STEP = 100;
 const TOPICS: Record<string, Message> = {
   "": msg("All"),
   "node. certificate. authority.": msg("Nodes"),
-  "copy. copies. chunks. collecting. repair. scrub. backup. cluster. clock. site.": msg("Upkeep"),
+  "copy. copies. chunks. collecting. repair. scrub. backup. cluster. clock. site.": msg("Maintenance"),
   "account. user. quota. invitation.": msg("People"),
   "session. code. mail. sign_in_link. pairing_code.": msg("Sign-ins"),
   "payment. payments.": msg("Payments"),
   "file. folder. entry. trash. upload. version. versions. share.": msg("Files"),
   "link.": msg("Public links"),
   "access_key. admin_key. master_key.": msg("Keys"),
-  "refused.": msg("Refused calls"),
+  "refused.": msg("Rejected requests"),
 };
 
 export function EventsPage(): JSX.Element {
@@ -56,7 +56,7 @@ export function EventsPage(): JSX.Element {
         }}
       >
         <Select label={t("Topic")} name="topic" options={Object.fromEntries(topics)} />
-        <Field label={t("E-mail address")} name="user" defaultValue={first} />
+        <Field label={t("Email address")} name="user" defaultValue={first} />
       </Filters>
       <Feed key={topic + user} filter={{ types: listed(topic), user }} limit={limit} isPaused={isPaused}>
         <p>

@@ -15,7 +15,7 @@ import { decisions } from "./reports.tsx";
 const STATES: Record<string, [Message, string]> = {
   active: [msg("active"), "ok"],
   expired: [msg("expired"), ""],
-  used_up: [msg("used up"), ""],
+  used_up: [msg("limit reached"), ""],
   trashed: [msg("in the trash"), ""],
   suspended: [msg("suspended"), "bad"],
   taken_down: [msg("taken down"), "bad"],
@@ -28,8 +28,8 @@ export function LinksPage(): JSX.Element {
   return (
     <Titled title={t("Public links")}>
       <Filters apply={setFilter}>
-        <Field label={t("Address of a reported link")} name="link" />
-        <Field label={t("E-mail address")} name="user" />
+        <Field label={t("Reported link URL")} name="link" />
+        <Field label={t("Email address")} name="user" />
       </Filters>
       <LinkList {...filter} />
     </Titled>
@@ -54,10 +54,10 @@ export function LinkList({ user, link }: EndLinksRequest): JSX.Element {
                   <small class="mail">{each.ownerEmail}</small>
                 </>
               )],
-              [t("State"), ({ state }) => <Badge of={[translate(STATES[state!][0]), STATES[state!][1]]} />],
-              [t("Ends"), (each) => dated(each.until), "titled"],
+              [t("Status"), ({ state }) => <Badge of={[translate(STATES[state!][0]), STATES[state!][1]]} />],
+              [t("Expires"), (each) => dated(each.until), "titled"],
               [t("Downloads"), (each) => count(each.downloads), "titled"],
-              [t("Sent"), (each) => size(each.sentBytes), "titled"],
+              [t("Traffic"), (each) => size(each.sentBytes), "titled"],
               [t("Uploads"), (each) => count(each.uploads), "titled"],
               ["", (each) => (
                 <>
@@ -65,7 +65,7 @@ export function LinkList({ user, link }: EndLinksRequest): JSX.Element {
                     decisions(each.linkId, [nameOf(each), each.ownerEmail])("take_down", msg("Take down"), true)}
                   <ActionButton
                     class="plain"
-                    name={t("End")}
+                    name={t("Disable link")}
                     run={() => end({ link: each.linkId }, `${nameOf(each)} · ${each.ownerEmail}`)}
                   />
                 </>
@@ -74,7 +74,7 @@ export function LinkList({ user, link }: EndLinksRequest): JSX.Element {
           />
           {links && user && !link && (
             <p>
-              <ActionButton name={t("End all links of this account")} run={() => end({ user }, user)} />
+              <ActionButton name={t("Disable all links for this account")} run={() => end({ user }, user)} />
             </p>
           )}
         </>
@@ -89,9 +89,9 @@ function nameOf(link: LinkInfo): string {
 
 function end(request: EndLinksRequest, what: string): Promise<unknown> {
   return question({
-    title: t(request.link ? "End this link permanently?" : "End all its links permanently?"),
+    title: t(request.link ? "Permanently disable this link?" : "Permanently disable all links for this account?"),
     lines: [what],
-    button: t("End"),
+    button: t(request.link ? "Disable link" : "Disable all links"),
     isLoss: true,
     submit: () => call("EndLinks", request),
   });

@@ -2,7 +2,7 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { size } from "../../../lib/format.ts";
-import { type Message, msg, t, translate } from "../../../lib/language.ts";
+import { inContext, type Message, msg, t, translate } from "../../../lib/language.ts";
 import { withoutMarks } from "../../../lib/marks.ts";
 import type { LinkReport } from "../../../lib/rpc_types.ts";
 import { call } from "../../lib/api.ts";
@@ -12,27 +12,27 @@ import { Badge, Live, Some, Table, Titled } from "../../ui/parts.tsx";
 import { useLive } from "../../lib/live.ts";
 import { ActionButton, question, tell } from "../../ui/questions.tsx";
 
-const CHANGE_BLOCKED = msg("Change the blocked files");
+const CHANGE_BLOCKED = msg("Edit blocked files");
 
 export function ReportsPage(): JSX.Element {
   const [{ user }, setFilter] = useState<Record<string, string>>({});
   return (
     <Titled title={t("Reports")}>
       <Filters apply={setFilter}>
-        <Field label={t("E-mail address")} name="user" />
+        <Field label={t("Email address")} name="user" />
       </Filters>
       <Live of={useLive(() => call("ListReports", { user }), [user])}>
         {({ reports, busiest }) => (
           <>
-            {reports?.map((report) => <Report key={report.linkId} {...report} />) ?? t("No link was reported.")}
-            <h2>{t("Sent by links")}</h2>
+            {reports?.map((report) => <Report key={report.linkId} {...report} />) ?? t("No links have been reported.")}
+            <h2>{t("Link traffic")}</h2>
             <Table
               rows={busiest}
               id="email"
               columns={[
-                [t("Who"), (each) => each.email],
+                [t("Account"), (each) => each.email],
                 [t("Today"), (each) => size(each.todayBytes), "titled"],
-                [t("In all"), (each) => size(each.sentBytes), "titled"],
+                [t("Total"), (each) => size(each.sentBytes), "titled"],
               ]}
             />
           </>
@@ -68,9 +68,9 @@ export function decisions(link: string | undefined, lines: (string | undefined)[
 /** `isChange`: the link is taken down already, so the list replaces what was blocked. */
 function BlockedFiles({ isChange }: { isChange: boolean }): JSX.Element {
   const label = isChange ? t("Block only these files") : t("Block only these files (optional)");
-  const help = isChange
-    ? t("Write one path on each line, or / for all files.")
-    : t("Write one path on each line. Otherwise the reported files are blocked, or all if none was named.");
+  const help = isChange ? t("Enter one path per line, or / for all files.") : t(
+    "Enter one path per line. Leave this empty to block the reported files, or all files if the report doesn't name any.",
+  );
   return (
     <>
       <Lines label={label} name="files" rows={2} placeholder="/kit/login.html" required={isChange} />
@@ -82,12 +82,12 @@ function BlockedFiles({ isChange }: { isChange: boolean }): JSX.Element {
 function Report(report: LinkReport): JSX.Element {
   const { linkId: link, ownerEmail, count = 0, isOpen, isTakenDown, areLinksSuspended } = report;
   const name = withoutMarks(report.name ?? "");
-  const paths = report.paths?.map((path) => path === "/" ? t("the whole link") : withoutMarks(path));
+  const paths = report.paths?.map((path) => path === "/" ? t("entire link") : withoutMarks(path));
   const reported = paths && t("Reported: {paths}", { paths: paths.join(", ") });
   const button = decisions(link, [name, ownerEmail, reported]);
   const review = async () => {
     const { url } = await call("HandleReport", { link, action: "review" });
-    tell(name, <a class="button main" href={url} target="_blank">{t("Open it. Its files may be harmful.")}</a>);
+    tell(name, <a class="button main" href={url} target="_blank">{t("Open link (files may be harmful)")}</a>);
   };
   return (
     <section class="stack near report">
@@ -100,12 +100,12 @@ function Report(report: LinkReport): JSX.Element {
       {reported && <p class="small">{reported}</p>}
       <Some names={report.notes} />
       <p class="buttons">
-        {count > 0 && (isOpen || isTakenDown || areLinksSuspended) && <ActionButton name={t("Look")} run={review} />}
-        {isOpen && button("dismiss", msg("Dismiss"))}
-        {isTakenDown ? button("restore", msg("Undo the takedown")) : button("take_down", msg("Take down"), true)}
+        {count > 0 && (isOpen || isTakenDown || areLinksSuspended) && <ActionButton name={t("Review")} run={review} />}
+        {isOpen && button("dismiss", inContext("close an abuse report", "Dismiss"))}
+        {isTakenDown ? button("restore", msg("Undo takedown")) : button("take_down", msg("Take down"), true)}
         {isTakenDown && button("take_down", CHANGE_BLOCKED, true)}
         {areLinksSuspended
-          ? button("resume", msg("Resume the links"))
+          ? button("resume", msg("Reactivate links"))
           : button("suspend", msg("Suspend all links"), true)}
       </p>
     </section>

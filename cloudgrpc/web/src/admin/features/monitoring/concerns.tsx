@@ -12,16 +12,16 @@ import { ActionButton } from "../../ui/questions.tsx";
 import { addNode, repair, timeLeft } from "../nodes/index.ts";
 import { checkCluster, ClockItem, reclaim, reconcile, restoreNewerState } from "../upkeep/index.ts";
 
-const add = () => <ActionButton name={t("Add a node")} run={addNode} />;
+const add = () => <ActionButton name={t("Add node")} run={addNode} />;
 /** In English, a button takes the place of the gateway's advice, which names commands. */
 const REMEDIES: { [Code in keyof Catalogue]?: () => JSX.Element } = {
   lost: () => <ActionButton needs="view" name={t("Check")} run={checkCluster} />,
   no_writes: add,
-  restored: () => <ActionButton name={t("Accept writes")} run={reconcile} />,
+  restored: () => <ActionButton name={t("Allow writes")} run={reconcile} />,
   database_behind: () => (
     <>
-      <ActionButton name={t("Return to the nodes' state")} run={restoreNewerState} />
-      <ActionButton name={t("Continue from here")} run={reconcile} />
+      <ActionButton name={t("Restore from nodes")} run={restoreNewerState} />
+      <ActionButton name={t("Keep this database")} run={reconcile} />
     </>
   ),
   few_nodes: add,
@@ -29,14 +29,14 @@ const REMEDIES: { [Code in keyof Catalogue]?: () => JSX.Element } = {
   pool_full: () => (
     <>
       {add()}
-      <ActionButton name={t("Free space")} run={reclaim} />
+      <ActionButton name={t("Free up space")} run={reclaim} />
     </>
   ),
   promised: add,
-  reports: () => <Link class="button" href="/admin/reports">{t("Decide")}</Link>,
-  claims: () => <Link class="button" href="/admin/claims">{t("Decide")}</Link>,
-  money_missing: () => <Link class="button" href="/admin/claims">{t("Decide")}</Link>,
-  payments: () => <Link class="button" href="/admin/payments">{t("Decide")}</Link>,
+  reports: () => <Link class="button" href="/admin/reports">{t("Review")}</Link>,
+  claims: () => <Link class="button" href="/admin/claims">{t("Review")}</Link>,
+  money_missing: () => <Link class="button" href="/admin/claims">{t("Review")}</Link>,
+  payments: () => <Link class="button" href="/admin/payments">{t("Review")}</Link>,
 };
 
 export function Concerns(): JSX.Element {
@@ -64,7 +64,7 @@ function Warning({ coded: symptom, diagnosis, nodeId: node, gravity, title = "",
       text={code === "missing" ? <Bar isWork name={t("Repair")} part={chunks.whole} all={totalChunks} /> : hint}
     >
       {node
-        ? <Link class="button" href={`/admin/nodes/${node}`}>{t("Open {node}", { node })}</Link>
+        ? <Link class="button" href={`/admin/nodes/${node}`}>{t("View {node}", { node })}</Link>
         : REMEDIES[code]?.()}
     </Item>
   );

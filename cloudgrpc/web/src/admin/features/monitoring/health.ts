@@ -5,10 +5,14 @@ import { num } from "../../lib/api.ts";
 
 export function riskText({ acceptedRisk }: SystemStatusResponse): string {
   if (acceptedRisk === "disk") {
-    return t("Each file is on one disk only, and is lost if that disk dies. A box at another home adds a copy.");
+    return t(
+      "Each file is stored on only one disk and will be lost if that disk fails. Add a remote node in another home to keep an extra copy.",
+    );
   }
   if (acceptedRisk === "machine") {
-    return t("The files survive a dead disk, but no fire or theft. A box at another home protects them.");
+    return t(
+      "Your files will survive a disk failure, but not fire or theft. Add a remote node in another home to protect them.",
+    );
   }
   return "";
 }
@@ -16,24 +20,29 @@ export function riskText({ acceptedRisk }: SystemStatusResponse): string {
 export function healthText(status: SystemStatusResponse): string {
   const { chunks = {}, concerns = [] } = status;
   const offline = num(status.totalNodes) - num(status.onlineNodes);
-  if (status.mode === "moving") return t("The drive is moving to another server, and is read-only here.");
-  if (num(chunks.lost)) return t("Some files cannot be read: no good copy of them is left.");
-  if (num(chunks.unreachable)) return t("Some files cannot be read until an offline node is back.");
-  if (status.mode === "restored") return t("The drive was restored from a backup, and is read-only.");
+  if (status.mode === "moving") return t("This server is read-only because it's being moved to another machine.");
+  if (num(chunks.lost)) return t("Some files can't be read because they have no intact copies left.");
+  if (num(chunks.unreachable)) return t("Some files can't be read until an offline node comes back online.");
+  if (status.mode === "restored") return t("The server was restored from a backup and is read-only.");
   if (concerns.some(({ coded }) => coded?.code === "disk_low.full")) {
-    return t("Nothing can be stored: the server’s disk is full.");
+    return t("New data can't be saved because the server's disk is full.");
   }
-  if (!status.canWrite) return t("Nothing can be stored: too few nodes take data.");
+  if (!status.canWrite) return t("New data can't be saved because too few nodes are accepting it.");
   if (offline) {
     return t(
-      plural("All files can be read, but one node is offline.", "All files can be read, but {n} nodes are offline."),
+      plural(
+        "All files are available, but one node is offline.",
+        "All files are available, but {n} nodes are offline.",
+      ),
       { n: offline },
     );
   }
   if (num(chunks.missing) || num(chunks.whole) && num(chunks.copiesWanted) < num(chunks.copiesPromised)) {
-    return t("All files can be read, but some have too few copies.");
+    return t("All files are available, but some don't have enough copies.");
   }
   return t(
-    concerns.length ? "All files have all their copies." : "Nothing needs you. All files have all their copies.",
+    concerns.length
+      ? "All files are fully replicated."
+      : "Nothing needs your attention. All files are fully replicated.",
   );
 }

@@ -17,13 +17,13 @@ import { Pool } from "./pool.tsx";
 export function OverviewPage(): JSX.Element {
   const status = cluster.value;
   const risk = riskText(status);
-  const label = status.hasSharedSpace ? t("Space that all accounts share") : t("Promised to accounts");
+  const label = status.hasSharedSpace ? t("Space shared by all accounts") : t("Allocated to accounts");
   const taken = status.hasSharedSpace ? status.globalUsedBytes : status.promisedBytes;
   return (
     <>
       <section class="stack">
         <h1 class="title" aria-live="polite">
-          {fault.value ? t("The state of the cluster is not known.") : healthText(status)}
+          {fault.value ? t("The cluster's status is unknown.") : healthText(status)}
         </h1>
         <Concerns />
         {risk && <p class="quiet">{risk}</p>}
@@ -70,7 +70,7 @@ function Traffic(
   return (
     <Chart
       title={title}
-      note={t("{all} in 24 h, now {speed}/s", { all, speed: size(speed) })}
+      note={t("{all} in 24 h, {speed}/s now", { all, speed: size(speed) })}
       points={spans.map((span) => [dated(span.beganAt), num(span[part])])}
       written={size}
     />

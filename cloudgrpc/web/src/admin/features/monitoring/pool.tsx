@@ -9,10 +9,10 @@ import { sizeOf } from "../../lib/texts.ts";
 
 const PARTS: [keyof DiskSpace, Message, colour: string][] = [
   ["liveBytes", msg("Files"), "folder"],
-  ["historyBytes", msg("Older versions and trash"), "video"],
-  ["replicaBytes", msg("Further copies"), "sheet"],
+  ["historyBytes", msg("Previous versions and trash"), "video"],
+  ["replicaBytes", msg("Extra copies"), "sheet"],
   ["deletedBytes", msg("Deleted, not yet freed"), "archive"],
-  ["otherBytes", msg("Unfinished and other"), "other"],
+  ["otherBytes", msg("Incomplete and other"), "other"],
   ["freeBytes", msg("Free"), "free"],
 ];
 
@@ -22,7 +22,7 @@ export function Pool(): JSX.Element {
   return (
     <section class="chart">
       <p class="spread">
-        <b>{t("Pool")}</b>
+        <b>{t("Storage pool")}</b>
         <span class="quiet">{sizeOf(disk.usedBytes, globalCapacityBytes)}</span>
       </p>
       <svg class="bar tall" aria-hidden="true">
@@ -47,7 +47,7 @@ export function Pool(): JSX.Element {
       </ul>
       <p class="quiet">{t("Capacity with each copy in a different zone: {size}", { size: size(zoneSafeBytes) })}</p>
       {num(disk.savedBytes) > 0 && (
-        <p class="quiet">{t("Compression saves {size} on the nodes.", { size: size(disk.savedBytes) })}</p>
+        <p class="quiet">{t("Compression is saving {size} on the nodes.", { size: size(disk.savedBytes) })}</p>
       )}
     </section>
   );

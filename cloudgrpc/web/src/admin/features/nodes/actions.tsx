@@ -18,10 +18,10 @@ export function drain({ nodeId: node }: NodeInfo, before = ""): Promise<unknown>
     title: t("Drain {node}?", { node }),
     lines: [
       before,
-      t("Its copies move to the other nodes. Files stay readable."),
-      t("Other nodes that take data now: {n}", { n: others.filter((each) => !each.reason).length }),
+      t("This node's copies will be moved to other nodes. Files will stay available."),
+      t("Other nodes currently accepting data: {n}", { n: others.filter((each) => !each.reason).length }),
       others.length > 0 && others.length < copiesWanted &&
-      t("Too few nodes: files keep {n} of {all} copies", { n: others.length, all: copiesPromised }),
+      t("Not enough nodes: files will have only {n} of {all} copies", { n: others.length, all: copiesPromised }),
     ],
     button: t("Drain {node}", { node }),
     submit: () => call("DrainNode", { nodeId: node }),
@@ -31,7 +31,7 @@ export function drain({ nodeId: node }: NodeInfo, before = ""): Promise<unknown>
 export function undrain({ nodeId: node }: NodeInfo): Promise<unknown> {
   return question({
     title: t("Stop draining {node}?", { node }),
-    lines: [t("It takes data again, and copies move back to it.")],
+    lines: [t("The node will start accepting data again, and copies will be moved back to it.")],
     button: t("Stop draining"),
     submit: () => call("DrainNode", { nodeId: node, undrain: true }),
   });
@@ -44,11 +44,11 @@ export function bytesOf(gigabytes: string): string {
 export function limit({ nodeId: node, limitBytes, offeredBytes }: NodeInfo): Promise<unknown> {
   const now = num(limitBytes) ? String(+(num(limitBytes) / 2 ** 30).toFixed(2)) : "";
   return question({
-    title: t("Limit the capacity of {node}", { node }),
-    lines: [t("It offers {size}. Leave the field empty for no limit.", { size: size(num(offeredBytes)) })],
+    title: t("Limit capacity for {node}", { node }),
+    lines: [t("This node provides {size}. Leave the field empty for no limit.", { size: size(num(offeredBytes)) })],
     fields: (
       <Field
-        label={t("Capacity in GB")}
+        label={t("Capacity (GB)")}
         name="gb"
         type="number"
         min="0.01"
@@ -65,7 +65,7 @@ export function limit({ nodeId: node, limitBytes, offeredBytes }: NodeInfo): Pro
 export function trustAgain({ nodeId: node }: NodeInfo): Promise<unknown> {
   return question({
     title: t("Trust {node} again?", { node }),
-    lines: [t("Its copies count again, and it earns its share like a new node.")],
+    lines: [t("The node's copies will count again. It will have to earn its share of data, just like a new node.")],
     button: t("Trust again"),
     submit: () => call("ChangeNode", { nodeId: node, trust: true }),
   });
@@ -77,7 +77,7 @@ export async function removeNode(info: NodeInfo): Promise<unknown> {
   const preview = () => call("RemoveNode", { ...request, dryRun: true });
   const loss = await preview();
   if (loss.copies && !request.lost) {
-    const words = t("{node} still holds copies. It can be removed once it is drained.", { node });
+    const words = t("{node} still stores copies. Drain it before you remove it.", { node });
     return info.drainingSince ? toast(words) : drain(info, words);
   }
   return question({
@@ -86,15 +86,15 @@ export async function removeNode(info: NodeInfo): Promise<unknown> {
       loss.chunksLost
         ? t(
           plural(
-            "{n} file exists only on {node}. Removing it loses the file.",
-            "{n} files exist only on {node}. Removing it loses them.",
+            "{n} file is stored only on {node} and will be lost if you remove the node.",
+            "{n} files are stored only on {node} and will be lost if you remove the node.",
           ),
           { n: num(loss.filesLost), node },
         )
-        : t("No file will be lost."),
+        : t("No files will be lost."),
       !loss.chunksLost && cluster.value.chunks?.unreachable &&
-      t("Some files now depend on another offline node coming back."),
-      t("What is on its disk now cannot join again."),
+      t("Some files can only be recovered if another offline node comes back online."),
+      t("The node won't be able to rejoin the cluster with the data that's currently on its disk."),
     ],
     fields: <Some names={loss.files} all={num(loss.filesLost)} />,
     typed: loss.chunksLost && node,
@@ -103,7 +103,10 @@ export async function removeNode(info: NodeInfo): Promise<unknown> {
     submit: async () => {
       // Another node may have failed while the question was open.
       if (num((await preview()).chunksLost) > num(loss.chunksLost)) {
-        throw new ApiError("loss_grew", t("More would be lost now. Cancel, and begin again."));
+        throw new ApiError(
+          "loss_grew",
+          t("Removing this node would now lose more data than shown. Cancel and start again."),
+        );
       }
       await call("RemoveNode", request);
       go("/admin/nodes", { replace: true });
@@ -114,8 +117,8 @@ export async function removeNode(info: NodeInfo): Promise<unknown> {
 
 export function revokeNode(node?: string): Promise<unknown> {
   return question({
-    title: t("Revoke the certificates and codes of {node}?", { node }),
-    lines: [t("The gateway then refuses the node, and rebuilds its copies from the others.")],
+    title: t("Revoke certificates and codes for {node}?", { node }),
+    lines: [t("The gateway will reject this node and rebuild its copies from the other nodes.")],
     button: t("Revoke"),
     isLoss: true,
     submit: () => call("RevokeNode", { nodeId: node }),
@@ -124,13 +127,13 @@ export function revokeNode(node?: string): Promise<unknown> {
 
 export function repair(): Promise<unknown> {
   return question({
-    title: t("Start the repair?"),
+    title: t("Start repair?"),
     lines: [t("Rebuilds missing copies now. The cluster also does this automatically.")],
-    fields: <Check name="now" label={t("Do not wait for nodes that just went offline")} />,
+    fields: <Check name="now" label={t("Don't wait for nodes that just went offline")} />,
     button: t("Repair"),
     submit: async ({ now }) => {
       const found = await call("StartRepair", { now: !!now });
-      return t("Repair started. Chunks with too few copies: {n}. Without any: {lost}.", {
+      return t("Repair started. Chunks with too few copies: {n}. Chunks with no copies: {lost}.", {
         n: num(found.chunksMissing),
         lost: num(found.chunksLost),
       });
@@ -141,11 +144,11 @@ export function repair(): Promise<unknown> {
 export function scrub(node = ""): Promise<unknown> {
   return question({
     title: t(node ? "Scrub {node}?" : "Scrub all nodes?", { node }),
-    lines: [t("Reads every chunk, and replaces damaged copies.")],
+    lines: [t("Reads every chunk and replaces damaged copies.")],
     button: t("Scrub"),
     submit: async () => {
       await call("StartScrub", { nodeId: node });
-      return t("The scrub has started. Each node’s page shows the result.");
+      return t("Scrub started. Results will appear on each node's page.");
     },
   });
 }

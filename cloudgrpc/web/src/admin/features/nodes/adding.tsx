@@ -22,18 +22,21 @@ export async function addNode(): Promise<unknown> {
   const number = 1 + Math.max(0, ...names.map((name) => num(/^node(\d+)$/.exec(name)?.[1])));
   const isHere = all.every((each) => each.way !== "tunnel" && LOOPBACK.test(each.host ?? ""));
   return question({
-    title: t("Add a node"),
+    title: t("Add node"),
     lines: [
       !authorities &&
-      t("Without certificates, a node runs on the gateway’s machine. For other machines, first run: {command}", {
-        command: "cloudgrpc certs init",
-      }),
+      t(
+        "Without certificates, nodes can only run on the gateway's machine. To use another machine, first run: {command}",
+        {
+          command: "cloudgrpc certs init",
+        },
+      ),
     ],
     fields: (
       <div class="two">
         <Field label={t("Name")} name="node" required pattern={NAME} title="a-z 0-9 -" defaultValue={`node${number}`} />
         <Field
-          label={t("Capacity in GB")}
+          label={t("Capacity (GB)")}
           name="capacity"
           required
           type="number"
@@ -42,14 +45,14 @@ export async function addNode(): Promise<unknown> {
           defaultValue={String(+(num(all.at(-1)?.storageCapacity) / 2 ** 30).toFixed(2) || 100)}
         />
         <Field
-          label={t("Its address")}
+          label={t("Node address")}
           name="host"
           required
           pattern={HOST}
           defaultValue={isHere ? "127.0.0.1" : authorities ? "0.0.0.0" : ""}
         />
         <Field
-          label={t("Its port")}
+          label={t("Node port")}
           name="port"
           required
           type="number"
@@ -60,7 +63,7 @@ export async function addNode(): Promise<unknown> {
         {authorities && (
           <div class="full">
             <Field
-              label={t("Where it reaches the gateway (optional)")}
+              label={t("Gateway address for this node (optional)")}
               name="gateway"
               placeholder="drive.example.org:50051"
             />
@@ -70,14 +73,14 @@ export async function addNode(): Promise<unknown> {
     ),
     button: t("Continue"),
     submit: async ({ node, capacity, host, port, gateway }) => {
-      if (isOnline(node)) throw new ApiError("node_online", t("{node} exists and is online.", { node }));
+      if (isOnline(node)) throw new ApiError("node_online", t("{node} already exists and is online.", { node }));
       const invite = authorities &&
         await call("InviteNode", { nodeId: node, address: gateway.trim(), limitBytes: bytesOf(capacity) });
       const command = `cloudgrpc node ${node} ${+port} ${+capacity} --host ${host} ${
         invite ? "--join -" : operator.value?.nodeOptions
       }`;
       const setup = invite && !LOOPBACK.test(host) ? `${invite.line} --capacity ${+capacity}` : "";
-      return () => tell(t("Add a node"), <Arrival node={node} setup={setup} command={command} invite={invite} />);
+      return () => tell(t("Add node"), <Arrival node={node} setup={setup} command={command} invite={invite} />);
     },
   });
 }
@@ -103,25 +106,27 @@ function Arrival(
   const [words, tone]: [Message, string] = isOnline(node)
     ? [msg("{node} has joined"), "ok"]
     : isLate
-    ? [msg("The code has expired"), "bad"]
+    ? [msg("Code expired"), "bad"]
     : [msg("Waiting for {node}"), "busy"];
   return (
     <>
-      <p>{t(invite ? "Paste this line on the new machine." : "Paste this line on the gateway’s machine.")}</p>
+      <p>{t(invite ? "Run this command on the new machine." : "Run this command on the gateway's machine.")}</p>
       <Copyable isSecret={!!setup} text={setup || command} button={t("Copy")} />
       {setup && (
         <>
-          <p>{t("That installs a service on Debian or Ubuntu. On other systems, use this line.")}</p>
-          <Copyable text={command} button={t("Copy this line")} />
+          <p>
+            {t("The command above installs a service on Debian or Ubuntu. On other systems, run this one instead.")}
+          </p>
+          <Copyable text={command} button={t("Copy command")} />
         </>
       )}
       {invite && (
         <>
-          <p>{t("It asks for this code, which works once, for 15 minutes.")}</p>
-          <Copyable isSecret text={invite.code!} button={t("Copy the code")} />
+          <p>{t("Enter this code when prompted. It can be used once and expires after 15 minutes.")}</p>
+          <Copyable isSecret text={invite.code!} button={t("Copy code")} />
           {LOOPBACK.test(invite.address!) && (
             <p class="note warn">
-              {t("The code leads to {address}, so it works only on the gateway’s machine.", {
+              {t("This code points to {address}, so it will only work on the gateway's machine.", {
                 address: invite.address,
               })}
             </p>

@@ -18,21 +18,23 @@ import { Upgrades, versionOf } from "./upgrades.tsx";
 const STATES: Record<string, [Message, string]> = {
   offline: [msg("offline"), "bad"],
   draining: [msg("draining"), "busy"],
-  drained: [msg("empty"), ""],
+  drained: [msg("drained"), ""],
 };
 
 function NodeState({ node }: { node: NodeInfo }): JSX.Element {
   if (node.unreachable) return <Badge of={[t("unreachable"), node.status === "offline" ? "bad" : "warn"]} />;
-  if (node.distrustedSince && node.status === "online") return <Badge of={[t("distrusted"), "bad"]} />;
+  if (node.distrustedSince && node.status === "online") return <Badge of={[t("untrusted"), "bad"]} />;
   const [words, tone] = STATES[node.status ?? ""] ??
-    (node.reason ? [msg("takes no new chunks"), "warn"] : [msg("online"), "ok"]);
+    (node.reason ? [msg("not accepting chunks"), "warn"] : [msg("online"), "ok"]);
   return <Badge of={[translate(words), tone]} />;
 }
 
 function why(node: NodeInfo): string {
-  if (node.status === "offline" && node.unreachable) return t("It sends heartbeats, but no gateway can read from it.");
+  if (node.status === "offline" && node.unreachable) {
+    return t("The node is sending heartbeats, but no gateway can read from it.");
+  }
   if (node.status === "offline") return t("No heartbeat for {time}.", { time: duration(num(node.heartbeatAgeS)) });
-  if (node.status === "drained") return t("It can be removed.");
+  if (node.status === "drained") return t("You can now remove this node.");
   if (node.status !== "draining") {
     return say("problem", node.problem) ?? node.reason ?? "";
   }
@@ -72,14 +74,14 @@ export function NodeTable({ hasActions }: { hasActions?: boolean }): JSX.Element
       id="nodeId"
       columns={[
         [t("Node"), (node) => <Link href={`/admin/nodes/${node.nodeId}`}>{node.nodeId}</Link>],
-        [t("State"), (node) => <NodeState node={node} />],
-        [t("Full"), (node) => <Bar name={node.nodeId} part={node.storageUsed} all={node.storageCapacity} />, "fill"],
+        [t("Status"), (node) => <NodeState node={node} />],
+        [t("Usage"), (node) => <Bar name={node.nodeId} part={node.storageUsed} all={node.storageCapacity} />, "fill"],
         [t("Used"), (node) => sizeOf(node.storageUsed, node.storageCapacity), "num"],
-        [t("Way"), (node) => t(node.way === "tunnel" ? "tunnel" : "inbound")],
+        [t("Connection"), (node) => t(node.way === "tunnel" ? "tunnel" : "inbound")],
         [t("Version"), versionOf, "titled"],
-        [t("Round trip"), latency, "num titled"],
-        [t("Reading"), (node) => speed(node.readBytesS), "num titled"],
-        [t("Why"), (node) => why(node) || null, "quiet full"],
+        [t("Latency"), latency, "num titled"],
+        [t("Read speed"), (node) => speed(node.readBytesS), "num titled"],
+        [t("Reason"), (node) => why(node) || null, "quiet full"],
         ["", (node) => hasActions && <NodeActions node={node} class="plain" />],
       ]}
     />
@@ -89,7 +91,7 @@ export function NodeTable({ hasActions }: { hasActions?: boolean }): JSX.Element
 export function NodesPage(): JSX.Element {
   const trust = useLive(() => call("ListCertificates", {}), nodes.value.length);
   return (
-    <Titled title={t("Nodes")} actions={<ActionButton class="main" name={t("Add a node")} run={addNode} />}>
+    <Titled title={t("Nodes")} actions={<ActionButton class="main" name={t("Add node")} run={addNode} />}>
       <NodeTable hasActions />
       <Upgrades />
       <ul class="items">
@@ -98,7 +100,7 @@ export function NodesPage(): JSX.Element {
             key={createdAt}
             icon="key"
             title={t("Waiting for {node}", { node })}
-            text={t("The code ends: {time}", { time: dated(expiresAt) })}
+            text={t("Code expires: {time}", { time: dated(expiresAt) })}
           >
             <ActionButton class="plain" name={t("Revoke")} run={() => revokeNode(node)} />
           </Item>
@@ -136,34 +138,34 @@ export function NodePage({ id }: { id: string }): JSX.Element {
       <Bar name={t("Used")} part={node.storageUsed} all={node.storageCapacity} />
       <Pairs
         of={[
-          [t("State"), state],
-          [t("Why"), why(node)],
-          [t("Copies that cannot move"), node.copiesStuck],
+          [t("Status"), state],
+          [t("Reason"), why(node)],
+          [t("Copies that can't be moved"), node.copiesStuck],
           [t("Address"), `${node.host}:${node.port}`],
           [
-            t("Way"),
+            t("Connection"),
             t(
               node.way === "tunnel"
                 ? "Tunnel: the node connects to the gateway"
-                : "Inbound: the gateway calls its address",
+                : "Inbound: the gateway connects to the node's address",
             ),
           ],
           [t("Version"), versionOf(node)],
           [t("Zone"), node.zone],
-          [t("Can fail together with"), mates.map((each) => each.nodeId).join(", ")],
-          [t("Share earned by proofs"), percent(node.earned)],
+          [t("Could fail together with"), mates.map((each) => each.nodeId).join(", ")],
+          [t("Data share earned through proofs"), percent(node.earned)],
           [t("Used"), sizeOf(node.storageUsed, node.storageCapacity)],
           [t("Chunks"), count(node.chunkCount)],
           [t("Health"), percent(node.healthScore)],
-          [t("Round trip"), latency(node)],
-          [t("Reading"), speed(node.readBytesS)],
-          [t("Writing"), speed(node.writeBytesS)],
-          [t("Failed calls"), percent(node.errorRate)],
+          [t("Latency"), latency(node)],
+          [t("Read speed"), speed(node.readBytesS)],
+          [t("Write speed"), speed(node.writeBytesS)],
+          [t("Failed requests"), percent(node.errorRate)],
           [t("Last scrub"), dated(node.scrubbedAt)],
-          [t("Running scrub"), node.scrubProgress && percent(node.scrubProgress)],
+          [t("Scrub progress"), node.scrubProgress && percent(node.scrubProgress)],
           [t("Damaged copies"), count(node.scrubBad)],
           [t("Joined"), dated(node.registeredAt)],
-          [t("Certificate ends"), certificate && dated(certificate.expiresAt)],
+          [t("Certificate expires"), certificate && dated(certificate.expiresAt)],
         ]}
       />
     </Titled>

@@ -9,12 +9,12 @@ import { Item } from "../../ui/parts.tsx";
 import { ActionButton, question } from "../../ui/questions.tsx";
 
 const STATES: Record<string, Message> = {
-  refused: msg("Its holder refuses upgrades from the server."),
-  allowed: msg("It can be upgraded."),
-  fetching: msg("It is fetching the upgrade."),
-  waiting: msg("It waits for its turn, and until all its files can be read from other nodes."),
-  switching: msg("It is trying the upgrade."),
-  failed: msg("The upgrade failed: {reason}"),
+  refused: msg("This node's owner doesn't allow upgrades from the server."),
+  allowed: msg("Ready to upgrade."),
+  fetching: msg("Downloading the upgrade…"),
+  waiting: msg("Waiting for its turn, and for all its files to be available on other nodes."),
+  switching: msg("Attempting the upgrade…"),
+  failed: msg("Upgrade failed: {reason}"),
 };
 
 export function versionOf(node: NodeInfo): string {
@@ -28,7 +28,10 @@ export function Upgrades(): JSX.Element | null {
   const upgrade = () =>
     question({
       title: t("Upgrade these nodes to {version}?", { version }),
-      lines: [due.join(", "), t("One at a time, while all files stay readable. A node that fails goes back.")],
+      lines: [
+        due.join(", "),
+        t("Nodes will be upgraded one at a time, and all files will stay available. If an upgrade fails, that node will be rolled back."),
+      ],
       button: t("Upgrade"),
       submit: () => Promise.all(due.map((nodeId) => call("ChangeNode", { nodeId, upgrade: true }))),
     });
@@ -42,13 +45,13 @@ export function Upgrades(): JSX.Element | null {
             key={nodeId}
             icon={state === "failed" ? "warning" : "node"}
             title={nodeId!}
-            text={translate(STATES[state ?? ""] ?? msg("It cannot be upgraded from the server."), { reason })}
+            text={translate(STATES[state ?? ""] ?? msg("This node can't be upgraded from the server."), { reason })}
           />
         ))}
       </ul>
       {due.length > 0 && <ActionButton name={t("Upgrade")} run={upgrade} />}
-      <p>{t("To upgrade a machine by hand, paste this line there.")}</p>
-      <Copyable text={upgradeLine!} button={t("Copy this line")} />
+      <p>{t("To upgrade a machine manually, run this command on it.")}</p>
+      <Copyable text={upgradeLine!} button={t("Copy command")} />
     </section>
   );
 }

@@ -23,7 +23,7 @@ export function AmountField({ label, name, currency, first = "", changed }: {
   changed?: (amount: number) => void;
 }): JSX.Element {
   const [text, setText] = useState(first);
-  const unclear = t("Write the amount like 1500.");
+  const unclear = t("Enter the amount as a plain number, such as 1500.");
   const read = ({ currentTarget: input }: TargetedEvent<HTMLInputElement>) => {
     const amount = wholeAmount(input.value, currency);
     input.setCustomValidity(amount ? "" : unclear);

@@ -42,7 +42,7 @@ export function ClaimsPage(): JSX.Element {
                 </ul>
               </>
             )
-            : <p>{t("No transfer waits for you.")}</p>}
+            : <p>{t("There are no transfers to confirm.")}</p>}
       </Live>
       <Fault error={!list.error && incoming.error} />
       <Incoming {...incoming.data} search={setSearch} />
@@ -72,20 +72,22 @@ function Claim({ claim, findings }: { claim: PaymentClaim; findings?: StatementF
         {payment.payer && (
           <>
             <br />
-            {t("Says to have paid from:")} <bdi>{payment.payer}</bdi>
+            {t("Says they paid from:")} <bdi>{payment.payer}</bdi>
           </>
         )}
       </p>
       <p class="small quiet">
         {payment.placeName} · {size(payment.storageBytes)} · {lasting(payment.days)} · {dated(payment.claimedAt)}{" "}
-        {wasRefused && <Badge of={[t("refused before"), "warn"]} />}
+        {wasRefused && <Badge of={[t("previously rejected"), "warn"]} />}
       </p>
       {rivalPaymentIds && (
-        <p class="note bad">{t("Several accounts claim this transaction. See in your statement who has paid.")}</p>
+        <p class="note bad">
+          {t("More than one account has claimed this transaction. Check your statement to see who paid.")}
+        </p>
       )}
       {resembledId && (
         <p class="note bad">
-          {t("This ID resembles {id}, which was already counted. Compare every character.", { id: resembledId })}
+          {t("This ID is similar to {id}, which has already been used. Compare every character.", { id: resembledId })}
         </p>
       )}
       <Match claim={claim} findings={findings} />

@@ -10,7 +10,7 @@ import { ActionButton, question } from "../../ui/questions.tsx";
 import { AmountField, wholeAmount } from "./amount_field.tsx";
 import { suspicionOf, Transaction } from "./transaction.tsx";
 
-export const COMPARE = msg("Compare with your own statement, never with the buyer’s SMS. Anybody can forge an SMS.");
+export const COMPARE = msg("Always check your own statement, never the customer's SMS. Anyone can fake an SMS.");
 
 /** `transaction` is the incoming one that is meant to pay. With `hasRivals`, other buyers claim the same ID. */
 interface Decision {
@@ -28,7 +28,7 @@ export function Decisions(decision: Decision): JSX.Element | null {
   return (
     <>
       <ActionButton class={hasProposals ? "" : "main"} name={t("Confirm")} run={() => askToConfirm(decision)} />
-      {payment.claimedAt && <ActionButton name={t("Refuse")} run={() => askToRefuse(payment)} />}
+      {payment.claimedAt && <ActionButton name={t("Reject")} run={() => askToRefuse(payment)} />}
     </>
   );
 }
@@ -40,12 +40,13 @@ function claimLine({ operatorReference, email, placeName }: PaymentRecord): stri
 export function askToConfirm({ payment, transaction, hasRivals }: Decision): void {
   const { paymentId, operatorReference: claimedId, currency } = payment;
   question({
-    title: t("Is it in your statement?"),
+    title: t("Is this payment on your statement?"),
     lines: [
       claimLine(payment),
       !transaction && translate(COMPARE),
-      hasRivals && t("The other claims of this transaction will be refused."),
-      !!payment.completedAt && t("This order is already paid. The transaction is used up, and adds no storage."),
+      hasRivals && t("Other claims for this transaction will be rejected."),
+      !!payment.completedAt &&
+      t("This order has already been paid. The transaction will be marked as used, and no storage will be added."),
     ],
     fields: (
       <>
@@ -58,7 +59,7 @@ export function askToConfirm({ payment, transaction, hasRivals }: Decision): voi
       const transactionId = transaction?.transactionId ?? typedId;
       const receivedAmount = wholeAmount(amount, currency);
       await call("ConfirmPayment", { paymentId, transactionId, receivedAmount, difference, claimedId, attach: true });
-      return t("The payment is confirmed.");
+      return t("Payment confirmed.");
     },
   });
 }
@@ -71,11 +72,11 @@ function reliableAmount({ currency }: PaymentRecord, transaction?: IncomingTrans
 }
 
 function IdField({ payment }: { payment: PaymentRecord }): JSX.Element {
-  const label = t("Transaction ID in your statement");
+  const label = t("Transaction ID on your statement");
   return (
     <div>
       <Field label={label} name="typedId" defaultValue={payment.operatorReference} maxLength={40} required />
-      <p class="hint">{t("If yours differs from the buyer’s, enter yours. Both then count as used.")}</p>
+      <p class="hint">{t("If your ID is different from the customer's, enter yours. Both will be marked as used.")}</p>
     </div>
   );
 }
@@ -83,7 +84,7 @@ function IdField({ payment }: { payment: PaymentRecord }): JSX.Element {
 function ReceivedAmount({ payment, first }: { payment: PaymentRecord; first: string }): JSX.Element {
   const { amountXaf: ordered, currency } = payment;
   const [received, setReceived] = useState(wholeAmount(first, currency));
-  const label = t("Amount in your statement");
+  const label = t("Amount on your statement");
   const differs = received > 0 && received !== ordered && !payment.completedAt;
   return (
     <>
@@ -99,18 +100,18 @@ function Difference({ payment, received }: { payment: PaymentRecord; received: n
   const amount = money(Math.abs(received - ordered), currency);
   const n = Math.floor(days * received / ordered);
   const options: Record<string, string> = { "": t("Choose…") };
-  if (n > 0) options.prorate = t(plural("The storage for {n} day", "The storage for {n} days"), { n });
+  if (n > 0) options.prorate = t(plural("{n} day of storage", "{n} days of storage"), { n });
   options.as_ordered = received < ordered
-    ? t("The whole order; I waive {amount}", { amount })
-    : t("The order; I send {amount} back", { amount });
+    ? t("Full order (I'll waive {amount})", { amount })
+    : t("Full order (I'll refund {amount})", { amount });
   return (
     <>
       <p class="note warn" role="status">
-        {t("The order is for {amount}. To send everything back, cancel and press Refuse.", {
+        {t("The order total is {amount}. To refund the whole payment, cancel and reject the payment instead.", {
           amount: money(ordered, currency),
         })}
       </p>
-      <Select label={t("The buyer gets")} name="difference" options={options} required />
+      <Select label={t("Customer gets")} name="difference" options={options} required />
     </>
   );
 }
@@ -118,10 +119,10 @@ function Difference({ payment, received }: { payment: PaymentRecord; received: n
 function askToRefuse(payment: PaymentRecord): void {
   const { paymentId, currency } = payment;
   question({
-    title: t("Refuse this payment?"),
+    title: t("Reject this payment?"),
     lines: [claimLine(payment)],
     fields: <RefusalFields payment={payment} />,
-    button: t("Refuse"),
+    button: t("Reject"),
     isLoss: true,
     submit: ({ reason, returned, typedId: transactionId }) =>
       call("RefusePayment", { paymentId, reason, transactionId, returnedAmount: wholeAmount(returned, currency) }),
@@ -129,9 +130,9 @@ function askToRefuse(payment: PaymentRecord): void {
 }
 
 const CAUSES = {
-  missing: msg("It is not in my statement"),
-  returned: msg("It arrived, and I send it back"),
-  other: msg("Another reason"),
+  missing: msg("It isn't on my statement"),
+  returned: msg("It arrived, but I'm refunding it"),
+  other: msg("Other reason"),
 };
 
 function RefusalFields({ payment }: { payment: PaymentRecord }): JSX.Element {
@@ -139,12 +140,12 @@ function RefusalFields({ payment }: { payment: PaymentRecord }): JSX.Element {
   return (
     <>
       <div onInput={(event) => setCause((event.target as HTMLSelectElement).value)}>
-        <Select label={t("Why")} name="cause" options={CAUSES} first="missing" />
+        <Select label={t("Reason")} name="cause" options={CAUSES} first="missing" />
       </div>
       {cause === "returned" && (
         <>
           <IdField payment={payment} />
-          <AmountField label={t("Amount in your statement")} name="returned" currency={payment.currency} />
+          <AmountField label={t("Amount on your statement")} name="returned" currency={payment.currency} />
         </>
       )}
       {cause !== "missing" && <ReasonField required={cause === "other"} />}

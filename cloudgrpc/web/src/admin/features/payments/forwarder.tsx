@@ -15,20 +15,24 @@ import { AmountField, wholeAmount } from "./amount_field.tsx";
 const APP = "Incoming SMS to URL forwarder";
 
 const DELIVERIES: Record<string, Message> = {
-  receipt: msg("Last receipt: {time}, from {sender}"),
-  unknown_layout: msg("Last receipt in an unknown layout: {time}, from {sender}"),
-  unlisted_sender: msg("Dropped, because {sender} is not among your senders: {time}"),
-  other: msg("Last other message: {time}"),
+  receipt: msg("Last payment SMS: {time}, from {sender}"),
+  unknown_layout: msg("Last payment SMS in an unknown format: {time}, from {sender}"),
+  unlisted_sender: msg("Last ignored SMS: {time} ({sender} isn't on your sender list)"),
+  other: msg("Last non-payment message: {time}"),
 };
 
 export function Forwarding(): JSX.Element {
   return (
-    <Titled isPart title={t("SMS from your phone")}>
+    <Titled isPart title={t("SMS forwarding")}>
       <Live of={useLive(() => call("GetForwarder", {}))}>
         {({ forwarder = {} }) =>
           forwarder.hasKey ? <Connected {...forwarder} /> : (
             <>
-              <p>{t("A free Android app can forward your payment SMS, so that buyers are also served at night.")}</p>
+              <p>
+                {t(
+                  "Use a free Android app to forward your payment SMS messages, so customers can get their storage even at night.",
+                )}
+              </p>
               <p class="buttons">
                 <ActionButton needs="own" name={t("Connect your phone")} run={() => edit(forwarder)} />
               </p>
@@ -44,10 +48,14 @@ function Connected(forwarder: Forwarder): JSX.Element {
   const caps = { payment: money(maxPayment, currency), day: money(maxDay, currency) };
   return (
     <>
-      {isSilent && <p class="note warn">{t("Buyers report payments, but your phone forwards no SMS about them.")}</p>}
+      {isSilent && (
+        <p class="note warn">
+          {t("Customers are reporting payments, but your phone isn't forwarding any SMS messages for them.")}
+        </p>
+      )}
       <p>
         {confirms
-          ? t("Exact matches are confirmed automatically, up to {payment} each and {day} in 24 hours.", caps)
+          ? t("Exact matches are confirmed automatically, up to {payment} per payment and {day} per 24 hours.", caps)
           : t("You confirm each payment yourself.")}
       </p>
       <ul class="small quiet">
@@ -55,11 +63,11 @@ function Connected(forwarder: Forwarder): JSX.Element {
         {deliveries?.map(({ outcome = "", deliveredAt, sender = "" }) => (
           <li key={outcome}>{translate(DELIVERIES[outcome], { time: dated(deliveredAt), sender })}</li>
         ))}
-        {!deliveries && <li>{t("The phone has delivered nothing yet.")}</li>}
+        {!deliveries && <li>{t("Your phone hasn't forwarded any messages yet.")}</li>}
       </ul>
       <p class="buttons">
-        <ActionButton needs="own" name={t("Senders and caps")} run={() => edit(forwarder)} />
-        <ActionButton name={t("Disconnect the phone")} run={askToDisconnect} />
+        <ActionButton needs="own" name={t("Senders and limits")} run={() => edit(forwarder)} />
+        <ActionButton name={t("Disconnect phone")} run={askToDisconnect} />
       </p>
     </>
   );
@@ -67,7 +75,7 @@ function Connected(forwarder: Forwarder): JSX.Element {
 
 function edit(old: Forwarder): void {
   question({
-    title: t(old.hasKey ? "Senders and caps" : "Connect your phone"),
+    title: t(old.hasKey ? "Senders and limits" : "Connect your phone"),
     fields: <Rules {...old} />,
     button: t(old.hasKey ? "Save" : "Continue"),
     submit: async (fields) => {
@@ -88,8 +96,10 @@ function Rules({ senders = [], confirms, maxPayment, maxDay, currency }: Forward
   return (
     <>
       <div>
-        <Field label={t("Senders of your payment SMS")} name="senders" defaultValue={senders.join(", ")} required />
-        <p class="hint">{t("Write them exactly as your phone does, with commas: MPESA, MobileMoney")}</p>
+        <Field label={t("Payment SMS senders")} name="senders" defaultValue={senders.join(", ")} required />
+        <p class="hint">
+          {t("Enter the names exactly as they appear on your phone, separated by commas: MPESA, MobileMoney")}
+        </p>
       </div>
       <div onInput={(event) => setAutomatic((event.target as HTMLInputElement).checked)}>
         <Check label={t("Confirm exact matches automatically")} name="confirms" isOn={confirms} />
@@ -97,15 +107,15 @@ function Rules({ senders = [], confirms, maxPayment, maxDay, currency }: Forward
       {isAutomatic && (
         <>
           <p class="note warn">
-            {t("An SMS can be forged. Add your statement each week, which shows the confirmations that it lacks.")}
+            {t("An SMS can be faked. Add your statement every week to spot confirmed payments that aren't on it.")}
           </p>
           <AmountField
-            label={t("Cap for one payment")}
+            label={t("Limit per payment")}
             name="maxPayment"
             currency={currency}
             first={maxPayment?.toString()}
           />
-          <AmountField label={t("Cap for 24 hours")} name="maxDay" currency={currency} first={maxDay?.toString()} />
+          <AmountField label={t("Limit per 24 hours")} name="maxDay" currency={currency} first={maxDay?.toString()} />
         </>
       )}
     </>
@@ -117,13 +127,13 @@ function showAddress(url: string): void {
     title: t("Set up the app"),
     lines: [
       t(
-        "Install “{app}” from F-Droid. Add a rule for each sender, with this address as its webhook URL, and press Test.",
+        "Install “{app}” from F-Droid. Add a rule for each sender, using this URL as the webhook URL, then tap Test.",
         { app: APP },
       ),
-      t("The address is secret, and is shown only now."),
-      t("Confirm the first payment yourself. From it, the drive learns your balance."),
+      t("Keep this URL secret. It won't be shown again."),
+      t("Confirm the first payment manually so the server can learn your balance from it."),
     ],
-    fields: <Copyable text={url} button={t("Copy the address")} />,
+    fields: <Copyable text={url} button={t("Copy URL")} />,
     button: t("Done"),
     submit: () => Promise.resolve(),
   });
@@ -131,9 +141,11 @@ function showAddress(url: string): void {
 
 function askToDisconnect(): void {
   question({
-    title: t("Disconnect the phone"),
-    lines: [t("Its address stops working at once, and nothing is confirmed automatically any more.")],
-    button: t("Disconnect the phone"),
+    title: t("Disconnect phone"),
+    lines: [
+      t("The webhook URL will stop working immediately, and payments will no longer be confirmed automatically."),
+    ],
+    button: t("Disconnect phone"),
     isLoss: true,
     submit: () => call("DisconnectForwarder", {}),
   });

@@ -15,17 +15,17 @@ import { Transaction } from "./transaction.tsx";
 export function Alarms({ alarms }: ListTransactionsResponse): JSX.Element | null {
   if (!alarms) return null;
   return (
-    <Titled isPart title={t("Confirmed, but the money may be gone")}>
+    <Titled isPart title={t("Confirmed, but the money may be missing")}>
       <ul class="transactions">
         {alarms.map((alarm) => (
           <li key={alarm.transactionId}>
             <Transaction of={alarm} />
             {alarm.alarm === "missing" && (
-              <p class="error">{t("Your statement does not show what this SMS reported. It may have been forged.")}</p>
+              <p class="error">{t("The payment in this SMS isn't on your statement. The SMS may be fake.")}</p>
             )}
             <p class="buttons">
-              <ActionButton name={t("Take the storage back")} run={() => askToTakeBack(alarm)} />
-              <ActionButton name={t("Keep the payment")} run={() => askToKeep(alarm)} />
+              <ActionButton name={t("Take back storage")} run={() => askToTakeBack(alarm)} />
+              <ActionButton name={t("Keep payment")} run={() => askToKeep(alarm)} />
             </p>
           </li>
         ))}
@@ -36,10 +36,13 @@ export function Alarms({ alarms }: ListTransactionsResponse): JSX.Element | null
 
 function askToTakeBack({ paymentId, transactionId, email }: IncomingTransaction): void {
   question({
-    title: t("Take the storage back"),
-    lines: [`${transactionId} · ${email}`, t("The payment is recorded as refunded. No money is moved.")],
+    title: t("Take back storage"),
+    lines: [
+      `${transactionId} · ${email}`,
+      t("The payment will be recorded as refunded. No money will be transferred."),
+    ],
     fields: <ReasonField required />,
-    button: t("Take the storage back"),
+    button: t("Take back storage"),
     isLoss: true,
     submit: ({ reason }) => call("RefundPayment", { paymentId, reason }),
   });
@@ -47,9 +50,12 @@ function askToTakeBack({ paymentId, transactionId, email }: IncomingTransaction)
 
 function askToKeep({ paymentId, transactionId, email }: IncomingTransaction): void {
   question({
-    title: t("Keep the payment"),
-    lines: [`${transactionId} · ${email}`, t("The buyer keeps the storage, and this warning ends.")],
-    button: t("Keep the payment"),
+    title: t("Keep payment"),
+    lines: [
+      `${transactionId} · ${email}`,
+      t("The customer will keep the storage, and this warning will be dismissed."),
+    ],
+    button: t("Keep payment"),
     submit: () => call("KeepPayment", { paymentId }),
   });
 }
@@ -62,7 +68,7 @@ export function Incoming(
   return (
     <>
       <details>
-        <summary>{t("Money that no order has used")}</summary>
+        <summary>{t("Money not linked to an order")}</summary>
         <div class="stack near">
           <Filters apply={({ text }) => search(text)}>
             <Field label={t("ID, name or number")} name="text" type="search" />
@@ -71,17 +77,17 @@ export function Incoming(
             {transactions?.map((transaction) => (
               <li key={transaction.transactionId}>
                 <Transaction of={transaction} />
-                <ActionButton name={t("Attach")} run={() => askForBuyer(transaction)} />
+                <ActionButton name={t("Link to order")} run={() => askForBuyer(transaction)} />
               </li>
             ))}
           </ul>
           {!transactions && <Nothing />}
-          {hasMore && <p class="small quiet">{t("Search to find older ones.")}</p>}
+          {hasMore && <p class="small quiet">{t("Search to find older transactions.")}</p>}
         </div>
       </details>
       {unchecked && (
         <details>
-          <summary>{t("Confirmed by SMS, and in no statement yet ({n})", { n: uncheckedCount })}</summary>
+          <summary>{t("Confirmed by SMS but not yet on a statement ({n})", { n: uncheckedCount })}</summary>
           <ul class="transactions">
             {unchecked.map((transaction) => (
               <li key={transaction.transactionId}>
@@ -100,11 +106,11 @@ async function askForBuyer(transaction: IncomingTransaction): Promise<void> {
   const { claims = [] } = await call("ListClaims", {});
   const emails = new Set(claims.map(({ payment }) => payment!.email));
   question({
-    title: t("Who has paid this?"),
+    title: t("Who made this payment?"),
     fields: (
       <>
         <Transaction of={transaction} />
-        <Field label={t("The buyer’s e-mail address")} name="user" list="claimants" required />
+        <Field label={t("Customer's email address")} name="user" list="claimants" required />
         <datalist id="claimants">{[...emails].map((email) => <option key={email} value={email} />)}</datalist>
       </>
     ),
@@ -112,7 +118,7 @@ async function askForBuyer(transaction: IncomingTransaction): Promise<void> {
     submit: async ({ user }) => {
       const { payments = [] } = await call("ListPayments", { user: user.trim() });
       const orders = payments.filter((one) => one.placeName && (!one.receivedAmount || one.status === "completed"));
-      if (!orders.length) return t("This person has no order. Ask them to order first.");
+      if (!orders.length) return t("This customer has no orders. Ask them to place one first.");
       return () => askForOrder(transaction, orders);
     },
   });
@@ -124,7 +130,7 @@ function askForOrder(transaction: IncomingTransaction, orders: PaymentRecord[]):
     [dated(order.createdAt), money(order.amount, order.currency), paymentState(order)[0]].join(" · ");
   const options = Object.fromEntries(orders.map((order, index) => [index, lineOf(order)]));
   question({
-    title: t("Which order does it pay?"),
+    title: t("Which order is this payment for?"),
     fields: <Select label={orders[0].email!} name="index" options={options} first="0" />,
     button: t("Continue"),
     submit: ({ index }) => Promise.resolve(() => askToConfirm({ payment: orders[Number(index)], transaction })),

@@ -12,25 +12,25 @@ import { Transaction } from "./transaction.tsx";
 
 /** Why a claim does not match, by the gateway's verdict. A transaction itself shows the other reasons. */
 const DOUBTS: Record<string, Message> = {
-  contested: msg("The money has arrived, but several people claim it. Compare the payer."),
-  other_amount: msg("Another amount has arrived."),
-  other_currency: msg("The statement names another currency."),
-  ambiguous_amount: msg("The amount can be read in more than one way."),
-  too_old: msg("This money arrived more than a week before the order."),
-  maybe_counted: msg("You may have confirmed this money already, under another ID."),
+  contested: msg("The money has arrived, but more than one person has claimed it. Check who the payer is."),
+  other_amount: msg("A different amount was received."),
+  other_currency: msg("The statement shows a different currency."),
+  ambiguous_amount: msg("The amount is ambiguous."),
+  too_old: msg("This money arrived more than a week before the order was placed."),
+  maybe_counted: msg("You may have already confirmed this payment under a different ID."),
 };
 
 /** Why an ID of the last statement is no incoming transaction. */
 const EXPLANATIONS: Record<string, Message> = {
-  paid_out: msg("This is money that you paid out."),
-  failed: msg("This transaction failed, or has not ended."),
+  paid_out: msg("This is an outgoing payment."),
+  failed: msg("This transaction failed or hasn't completed."),
   reversed: msg("This transaction was reversed."),
-  unclear: msg("The ID is there, but not clearly as money received."),
+  unclear: msg("The ID was found, but it isn't clearly an incoming payment."),
 };
 
 const CAPS: Record<string, Message> = {
-  payment_cap: msg("It is above your cap for one automatic confirmation."),
-  daily_cap: msg("Your daily cap for automatic confirmations was reached."),
+  payment_cap: msg("This amount is over your per-payment limit for automatic confirmation."),
+  daily_cap: msg("Your daily limit for automatic confirmation was reached."),
 };
 
 /** `findings` come from the statement that was added last. */
@@ -48,7 +48,7 @@ export function Match({ claim, findings }: { claim: PaymentClaim; findings?: Sta
   const reason = DOUBTS[verdict] ?? CAPS[transaction.hold ?? ""];
   return (
     <div class="finding">
-      <Badge of={verdict === "matched" ? [t("matches"), "ok"] : [t("to check"), "warn"]} />
+      <Badge of={verdict === "matched" ? [t("matches"), "ok"] : [t("needs review"), "warn"]} />
       {reason && <p>{translate(reason)}</p>}
       <Transaction of={transaction} />
     </div>
@@ -56,11 +56,11 @@ export function Match({ claim, findings }: { claim: PaymentClaim; findings?: Sta
 }
 
 function Finding({ verdict = "", lineNumber = 0, row }: StatementFinding): JSX.Element | null {
-  if (verdict === "not_found") return <Badge of={[t("not in this statement"), ""]} />;
+  if (verdict === "not_found") return <Badge of={[t("not on this statement"), ""]} />;
   if (!EXPLANATIONS[verdict]) return null;
   return (
     <div class="finding">
-      <Badge of={[t("to check"), "warn"]} />
+      <Badge of={[t("needs review"), "warn"]} />
       <p>{translate(EXPLANATIONS[verdict])}</p>
       <p class="small quiet">
         {t("Line {n}:", { n: lineNumber })} <bdi>{row}</bdi>
@@ -76,15 +76,15 @@ function Proposals({ payment = {}, proposals, areProposalsOfPayer }: PaymentClai
       <p class="small">
         {t(
           areProposalsOfPayer
-            ? "Perhaps this money, whose payer fits:"
-            : "Perhaps this money, but only amount and time fit:",
+            ? "Possible match from the same payer:"
+            : "Possible match, based only on amount and time:",
         )}
       </p>
       <ul class="transactions">
         {proposals.map((transaction) => (
           <li key={transaction.transactionId}>
             <Transaction of={transaction} />
-            <ActionButton name={t("Attach")} run={() => askToConfirm({ payment, transaction })} />
+            <ActionButton name={t("Link to order")} run={() => askToConfirm({ payment, transaction })} />
           </li>
         ))}
       </ul>
@@ -95,7 +95,7 @@ function Proposals({ payment = {}, proposals, areProposalsOfPayer }: PaymentClai
 export function ConfirmMatches({ claims }: { claims: PaymentClaim[] }): JSX.Element | null {
   const matched = claims.filter(({ verdict }) => verdict === "matched");
   if (!matched.length) return null;
-  const name = t("Confirm the matching claims ({n})", { n: matched.length });
+  const name = t("Confirm matching claims ({n})", { n: matched.length });
   return <ActionButton class="main" name={name} run={() => confirmAll(matched).finally(changed)} />;
 }
 

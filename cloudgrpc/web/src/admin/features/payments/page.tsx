@@ -52,12 +52,12 @@ export function PaymentsPage(): JSX.Element {
       <details open={!!first}>
         <summary>{t("Filter")}</summary>
         <Filters apply={setFields}>
-          <Field label={t("First day (UTC)")} name="from" type="date" max="2999-12-31" />
-          <Field label={t("Last day")} name="to" type="date" max="2999-12-31" />
-          <Field label={t("E-mail address")} name="user" defaultValue={first} />
-          <Select label={t("State")} name="status" options={STATES} />
+          <Field label={t("Start date (UTC)")} name="from" type="date" max="2999-12-31" />
+          <Field label={t("End date")} name="to" type="date" max="2999-12-31" />
+          <Field label={t("Email address")} name="user" defaultValue={first} />
+          <Select label={t("Status")} name="status" options={STATES} />
           <Field label={t("Payment ID")} name="id" />
-          <Field label={t("Reference of the SMS or of Campay")} name="reference" />
+          <Field label={t("SMS or Campay reference")} name="reference" />
         </Filters>
       </details>
       <Live of={totals}>
@@ -112,8 +112,8 @@ function Totals({ totals, lastDay }: { totals: PaymentTotalsResponse; lastDay: s
         <p class="note">
           {t(
             totals.mode
-              ? "Payments through Campay are only tests ({mode})."
-              : "Storage cannot be bought. Add a place to pay under “To confirm”, or set up Campay.",
+              ? "Campay payments are in test mode ({mode})."
+              : "Customers can't buy storage. Add a payment number under “To confirm”, or set up Campay.",
             { mode: totals.mode },
           )}
         </p>
@@ -127,17 +127,17 @@ function Totals({ totals, lastDay }: { totals: PaymentTotalsResponse; lastDay: s
           [t("Refunded"), money(totals.refundedXaf, totals.currency)],
           [t("Storage sold"), size(totals.bytesSold)],
           [t("Success rate"), totals.payments && percent(totals.successRate)],
-          [t("Campay’s fees"), totals.feesXaf && money(totals.feesXaf, totals.currency)],
+          [t("Campay fees"), totals.feesXaf && money(totals.feesXaf, totals.currency)],
           [
             t("Collected by Campay, after fees"),
             totals.collectedXaf && money(totals.collectedXaf, totals.currency),
           ],
-          [t("At Campay"), totals.balanceXaf && money(totals.balanceXaf, totals.currency)],
+          [t("Campay balance"), totals.balanceXaf && money(totals.balanceXaf, totals.currency)],
         ]}
       />
       {totals.otherCurrencies && (
         <p class="hint">
-          {t("Amounts in {currencies} are not included. You find them under Sales.", {
+          {t("Amounts in {currencies} aren't included. You can find them under Sales.", {
             currencies: listed(totals.otherCurrencies),
           })}
         </p>
@@ -160,10 +160,10 @@ export function PaymentTable({ payments }: { payments?: PaymentRecord[] }): JSX.
       rows={payments}
       id="paymentId"
       columns={[
-        [t("Who"), (payment) => payment.email ?? "–"],
+        [t("Account"), (payment) => payment.email ?? "–"],
         [t("Amount"), (payment) => money(payment.amountXaf, payment.currency), "num"],
-        [t("State"), (payment) => <Badge of={paymentState(payment)} />],
-        [t("When"), (payment) => dated(payment.createdAt)],
+        [t("Status"), (payment) => <Badge of={paymentState(payment)} />],
+        [t("Date"), (payment) => dated(payment.createdAt)],
         [t("Number"), (payment) => payment.phoneNumber ?? payment.placeName ?? t("Voucher")],
         ["", (payment) => (
           <ActionButton

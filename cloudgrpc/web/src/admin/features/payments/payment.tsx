@@ -22,12 +22,12 @@ export function Payment({ known }: { known: PaymentRecord }): JSX.Element {
     <>
       <Pairs
         of={[
-          [t("State"), state],
+          [t("Status"), state],
           [
-            t("Why"),
+            t("Reason"),
             reasonText(payment) || payment.refundReason,
           ],
-          [t("Who"), payment.email],
+          [t("Account"), payment.email],
           [t("Amount"), money(payment.amountXaf, payment.currency)],
           [t("Storage"), `${payment.userId ? bought : "?"} · ${payment.tierName}`],
           [t("Period"), payment.validUntil && `${day(payment.validFrom!)} – ${day(payment.validUntil)}`],
@@ -42,11 +42,11 @@ export function Payment({ known }: { known: PaymentRecord }): JSX.Element {
           [t("Sent to"), payment.placeName && `${payment.placeName} · ${payment.placeNumber}`],
           [t("Paid from"), payment.payer],
           [t("Amount received"), payment.receivedAmount && money(payment.receivedAmount, payment.currency)],
-          [t("When"), dated(payment.createdAt)],
+          [t("Date"), dated(payment.createdAt)],
           [t("Payment ID"), payment.paymentId],
-          [t("Campay’s reference"), payment.transactionRef],
-          [t("Reference of the SMS"), payment.operatorReference],
-          [t("Campay’s fees"), payment.feeXaf && money(payment.feeXaf, payment.currency)],
+          [t("Campay reference"), payment.transactionRef],
+          [t("SMS reference"), payment.operatorReference],
+          [t("Campay fees"), payment.feeXaf && money(payment.feeXaf, payment.currency)],
           [t("Next check"), payment.looksAgainAt && dated(payment.looksAgainAt)],
         ]}
       />
@@ -73,7 +73,7 @@ export function PaymentActions({ payment }: { payment: PaymentRecord }): JSX.Ele
     fields?: JSX.Element,
   ) => {
     const submit = async (given: Record<string, string>) =>
-      t("State of the payment: {state}", { state: paymentState((await change(given)).payment!)[0] });
+      t("Payment status: {state}", { state: paymentState((await change(given)).payment!)[0] });
     return (
       <ActionButton
         name={translate(name)}
@@ -91,12 +91,14 @@ export function PaymentActions({ payment }: { payment: PaymentRecord }): JSX.Ele
   if (status === "refunded") return null;
   if (status === "completed") {
     return offer(
-      msg("Record a refund"),
+      msg("Record refund"),
       payment.isGift
         ? msg(
-          "This ends the gift, also in its recipient’s account, and moves no money. Refund the buyer through the mobile operator.",
+          "This will cancel the gift and remove it from the recipient's account. No money will be transferred, so refund the customer through the mobile network.",
         )
-        : msg("This takes the storage back, and moves no money. Refund the buyer through the mobile operator."),
+        : msg(
+          "This will take back the storage. No money will be transferred, so refund the customer through the mobile network.",
+        ),
       ({ reason }) => call("RefundPayment", { paymentId, reason }),
       <ReasonField required />,
     );
@@ -104,20 +106,20 @@ export function PaymentActions({ payment }: { payment: PaymentRecord }): JSX.Ele
   if (payment.placeName) return <Decisions payment={payment} />;
   return (
     <>
-      {offer(msg("Ask Campay"), msg("If Campay confirms the payment, the storage is added."), () =>
+      {offer(msg("Check with Campay"), msg("If Campay confirms the payment, the storage will be added."), () =>
         call("ReconcilePayment", { paymentId }))}
       {!payment.transactionRef &&
         offer(
-          msg("Set the reference"),
-          msg("If Campay confirms the payment, the storage is added."),
+          msg("Set reference"),
+          msg("If Campay confirms the payment, the storage will be added."),
           ({ transactionRef }) =>
             call("SetPaymentReference", { paymentId, transactionRef }),
-          <Field label={t("Campay’s reference")} name="transactionRef" required />,
+          <Field label={t("Campay reference")} name="transactionRef" required />,
         )}
       {(status === "processing" || payment.attention) &&
         offer(
-          msg("Close the payment"),
-          msg("No storage is added. If the money arrives later, it still counts."),
+          msg("Close payment"),
+          msg("No storage will be added now. If the money arrives later, the payment will still count."),
           ({ reason }) =>
             call("ClosePayment", { paymentId, reason }),
           <ReasonField required />,

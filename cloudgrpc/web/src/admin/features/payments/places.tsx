@@ -12,21 +12,23 @@ export function Places(): JSX.Element {
   return (
     <Titled
       isPart
-      title={t("Places to pay")}
-      actions={<ActionButton needs="own" name={t("Add a place")} run={() => edit()} />}
+      title={t("Payment numbers")}
+      actions={<ActionButton needs="own" name={t("Add number")} run={() => edit()} />}
     >
       <Live of={useLive(() => call("GetPaymentPlaces", {}))}>
         {({ places, hasAlerts }) => (
           <>
-            {!places && <p>{t("Add your own number or till, and buyers can send money there.")}</p>}
+            {!places && <p>{t("Add your phone or till number so customers can send money to it.")}</p>}
             {places && !hasAlerts && (
-              <p class="note warn">{t("Nothing tells you when a buyer has paid. Set up alerts on the server.")}</p>
+              <p class="note warn">{t("You won't be notified when a customer pays. Set up alerts on the server.")}</p>
             )}
             <ul class="items">{places?.map((place) => <Place key={place.placeId} place={place} />)}</ul>
           </>
         )}
       </Live>
-      {operator.value?.role !== "own" && <p class="small">{t("Only the gateway’s own key can change them.")}</p>}
+      {operator.value?.role !== "own" && (
+        <p class="small">{t("Changing payment numbers requires the gateway's own key.")}</p>
+      )}
     </Titled>
   );
 }
@@ -50,17 +52,28 @@ async function save(change: (places: PaymentPlace[]) => PaymentPlace[]): Promise
 /** Change a place, or add one without `old`. */
 function edit(old?: PaymentPlace): void {
   question({
-    title: t(old ? "Change the place" : "Add a place"),
-    lines: [t("Buyers send their money to this number, so check each digit.")],
+    title: t(old ? "Edit payment number" : "Add number"),
+    lines: [t("Customers will send money to this number, so check every digit.")],
     fields: (
       <>
-        <Field label={t("Name, such as “M-Pesa till”")} name="name" maxLength={40} defaultValue={old?.name} required />
+        <Field
+          label={t("Name (for example, “M-Pesa till”)")}
+          name="name"
+          maxLength={40}
+          defaultValue={old?.name}
+          required
+        />
         <Field label={t("Number")} name="number" maxLength={40} defaultValue={old?.number} required />
         <Field label={t("Account holder")} name="holder" maxLength={60} defaultValue={old?.holder} required />
-        <Field label={t("Instruction (optional)")} name="instruction" maxLength={300} defaultValue={old?.instruction} />
+        <Field
+          label={t("Instructions (optional)")}
+          name="instruction"
+          maxLength={300}
+          defaultValue={old?.instruction}
+        />
       </>
     ),
-    button: t("Save the place"),
+    button: t("Save number"),
     submit: (entered) =>
       save((places) =>
         old ? places.map((each) => each.placeId === old.placeId ? entered : each) : [...places, entered]
@@ -71,7 +84,7 @@ function edit(old?: PaymentPlace): void {
 function remove(place: PaymentPlace): void {
   question({
     title: t("Remove {name}?", { name: place.name }),
-    lines: [t("Buyers no longer see this number. Its open claims stay.")],
+    lines: [t("Customers will no longer see this number. Its pending claims will be kept.")],
     button: t("Remove"),
     isLoss: true,
     submit: () => save((places) => places.filter(({ placeId }) => placeId !== place.placeId)),

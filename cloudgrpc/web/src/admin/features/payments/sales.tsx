@@ -17,7 +17,7 @@ export function SalesPage(): JSX.Element {
   return (
     <Titled
       title={t("Sales")}
-      actions={<ActionButton needs="view" name={t("All payments as CSV")} run={() => downloadPayments({})} />}
+      actions={<ActionButton needs="view" name={t("Export all as CSV")} run={() => downloadPayments({})} />}
     >
       <Live of={report}>
         {(found) => (
@@ -43,7 +43,7 @@ function Months({ months = [] }: { months?: ShopMonth[] | undefined }): JSX.Elem
     feesXaf,
     netXaf: num(revenueXaf) - num(refundedXaf),
   })).sort((a, b) => b.month.localeCompare(a.month));
-  const fees: Column<typeof rows[number]> = [t("Campay’s fees"), (row) => money(row.feesXaf, row.currency), "titled"];
+  const fees: Column<typeof rows[number]> = [t("Campay fees"), (row) => money(row.feesXaf, row.currency), "titled"];
   const save = () =>
     saveCsv("revenue", rows, ["month", "payments", "revenueXaf", "refundedXaf", "netXaf", "feesXaf", "currency"]);
   return (
@@ -76,19 +76,19 @@ function Renewals({ report }: { report: ShopReportResponse }): JSX.Element {
         <Pairs
           class="sums"
           of={[
-            [t("Periods that ended"), count(ended)],
+            [t("Expired periods"), count(ended)],
             [t("Renewed within 30 days"), ended > 0 && `${count(renewed)} (${percent(renewed / ended)})`],
           ]}
         />
       </Titled>
-      <Titled isPart title={t("Runs out within 14 days")}>
+      <Titled isPart title={t("Expiring within 14 days")}>
         <Table
           rows={report.ending}
           id="email"
           columns={[
-            [t("Who"), (plan) => plan.email],
+            [t("Account"), (plan) => plan.email],
             [t("Storage"), (plan) => size(plan.storageBytes)],
-            [t("When"), (plan) => day(plan.until!)],
+            [t("Expires"), (plan) => day(plan.until!)],
           ]}
         />
       </Titled>
@@ -103,9 +103,9 @@ function Groups({ report }: { report: ShopReportResponse }): JSX.Element {
         rows={[{ name: t("Free accounts"), ...report.free }, { name: t("Paying accounts"), ...report.paying }]}
         id="name"
         columns={[
-          [t("Who"), (group) => group.name],
+          [t("Type"), (group) => group.name],
           [t("Accounts"), (group) => count(group.accounts), "titled"],
-          [t("Promised"), (group) => size(group.quotaBytes), "titled"],
+          [t("Allocated"), (group) => size(group.quotaBytes), "titled"],
           [t("Used"), (group) => size(group.usedBytes), "titled"],
         ]}
       />

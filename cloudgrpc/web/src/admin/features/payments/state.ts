@@ -5,8 +5,8 @@ import type { PaymentRecord } from "../../../lib/rpc_types.ts";
 export const STATES: Record<string, Message> = {
   "": msg("All"),
   completed: msg("paid"),
-  pending: msg("begun"),
-  processing: msg("asked"),
+  pending: msg("started"),
+  processing: msg("requested"),
   failed: msg("not paid"),
   cancelled: msg("cancelled"),
   refunded: msg("refunded"),
@@ -16,5 +16,5 @@ const TONES: Record<string, string> = { completed: "ok", pending: "busy", proces
 
 export function paymentState({ isUnclear, status = "", claimedAt }: PaymentRecord): [string, string] {
   if (claimedAt && status === "processing") return [t("to confirm"), "warn"];
-  return isUnclear ? [t("unclear"), "warn"] : [translate(STATES[status]), TONES[status] ?? ""];
+  return isUnclear ? [t("unconfirmed"), "warn"] : [translate(STATES[status]), TONES[status] ?? ""];
 }

@@ -47,28 +47,28 @@ export function Statement({ imported, setImported }: StatementProps): JSX.Elemen
   };
   return (
     <details class="statement">
-      <summary>{t("Add your statement or SMS")}</summary>
+      <summary>{t("Add a statement or SMS messages")}</summary>
       <form class="stack near" onSubmit={submitted(({ statement }) => add(new Blob([statement])))}>
         <Lines
-          label={t("Paste your own SMS, or a statement with its headings")}
+          label={t("Paste SMS messages you received, or a statement with its column headings")}
           name="statement"
           spellcheck={false}
           required
         />
         <p class="hint">
-          {t("A file can be a CSV, a workbook or a PDF. Only money received and its reversals are kept.")}
+          {t("You can upload a CSV, spreadsheet or PDF file. Only incoming payments and their reversals are saved.")}
         </p>
         <p class="buttons">
-          <button type="submit" class="button" aria-disabled={work.isBusy}>{t("Add the text")}</button>
+          <button type="submit" class="button" aria-disabled={work.isBusy}>{t("Add text")}</button>
           <label class="button" aria-disabled={work.isBusy}>
             <input class="sr" type="file" accept={FILE_TYPES} disabled={work.isBusy} onChange={addFile} />
-            {t("Choose a file")}
+            {t("Choose file")}
           </label>
         </p>
-        {isTooLong && <p class="error" role="alert">{t("This statement is too long. Export fewer days.")}</p>}
+        {isTooLong && <p class="error" role="alert">{t("This statement is too long. Export a shorter date range.")}</p>}
         <Fault error={work.error} />
         <div class="stack near" role="status">
-          {work.isBusy && <p>{t("Reading the statement…")}</p>}
+          {work.isBusy && <p>{t("Reading statement…")}</p>}
           {imported && <Outcome {...imported} />}
         </div>
       </form>
@@ -78,10 +78,10 @@ export function Statement({ imported, setImported }: StatementProps): JSX.Elemen
 
 function askForPassword(send: (password: string) => Promise<void>): void {
   question({
-    title: t("This statement has a password"),
-    lines: [t("Your network usually sends it by SMS. The drive does not keep it.")],
-    fields: <Field label={t("Password of the statement")} name="password" required />,
-    button: t("Open the statement"),
+    title: t("This statement is password protected"),
+    lines: [t("Your mobile network usually sends the password by SMS. It won't be stored on the server.")],
+    fields: <Field label={t("Statement password")} name="password" required />,
+    button: t("Open statement"),
     submit: ({ password }) => send(password),
   });
 }
@@ -90,11 +90,17 @@ function Outcome({ added = 0, comparison = {} }: ImportTransactionsResponse): JS
   return (
     <>
       {comparison.transactions
-        ? <p>{t("Transactions read: {all}. New payments to you: {n}.", { all: comparison.transactions, n: added })}</p>
-        : <p class="note warn">{t("No transaction was recognised. Include the row with the headings.")}</p>}
+        ? (
+          <p>
+            {t("Transactions found: {all}. New incoming payments: {n}.", { all: comparison.transactions, n: added })}
+          </p>
+        )
+        : <p class="note warn">{t("No transactions were recognised. Make sure you include the column headings.")}</p>}
       {!!comparison.roundedIds && (
         <p class="note warn">
-          {t("A spreadsheet has rounded some IDs, as in 4.1E+10. Use the file as you downloaded it.")}
+          {t(
+            "Some IDs were rounded by a spreadsheet app (for example, 4.1E+10). Use the original file you downloaded.",
+          )}
         </p>
       )}
     </>

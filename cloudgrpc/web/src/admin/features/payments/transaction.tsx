@@ -7,14 +7,16 @@ import { dated } from "../../lib/texts.ts";
 
 /** Why a forwarded SMS may be false, by its hold. */
 const SUSPICIONS: Record<string, Message> = {
-  unknown_layout: msg("This SMS has an unknown layout. Check your account."),
-  balance: msg("Its balance does not follow from the last known one. Check your account."),
-  refused: msg("You have refused a claim of this transaction."),
+  unknown_layout: msg("This SMS is in an unknown format. Check your mobile money account."),
+  balance: msg(
+    "The balance in this SMS is inconsistent with your last known balance. Check your mobile money account.",
+  ),
+  refused: msg("You've already rejected a claim for this transaction."),
 };
 
 /** Return why the operator should not rely on a transaction, or "". */
 export function suspicionOf({ isReversed, source, hold = "", paymentId }: IncomingTransaction): string {
-  if (isReversed) return t("This transaction, or an equal one of its payer, was reversed.");
+  if (isReversed) return t("This transaction, or another for the same amount from the same payer, was reversed.");
   return source !== "statement" && !paymentId && SUSPICIONS[hold] ? translate(SUSPICIONS[hold]) : "";
 }
 

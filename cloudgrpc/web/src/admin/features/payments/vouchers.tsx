@@ -30,8 +30,8 @@ export function VouchersPage(): JSX.Element {
               [t("Voucher"), (voucher) => <span class="mono">{voucher.voucherId}</span>],
               [t("Storage"), worth],
               [t("Amount"), (voucher) => voucher.amountXaf ? money(voucher.amountXaf, voucher.currency) : t("gift")],
-              [t("State"), (voucher) => <Badge of={voucher.paymentId ? [t("redeemed"), "ok"] : [t("unused"), ""]} />],
-              [t("When"), (voucher) => dated(voucher.createdAt)],
+              [t("Status"), (voucher) => <Badge of={voucher.paymentId ? [t("redeemed"), "ok"] : [t("unused"), ""]} />],
+              [t("Date"), (voucher) => dated(voucher.createdAt)],
               [t("Note"), (voucher) => <bdi>{voucher.note}</bdi>],
               ["", (voucher) =>
                 !voucher.paymentId && (
@@ -60,10 +60,10 @@ async function create(): Promise<void> {
     title: t("Create vouchers"),
     fields: (
       <>
-        <Select label={t("Worth")} name="tierId" options={options} first={tiers[0]?.tierId ?? ""} />
-        <Field label={t("How many")} name="count" type="number" min="1" max="500" defaultValue="1" required />
+        <Select label={t("Value")} name="tierId" options={options} first={tiers[0]?.tierId ?? ""} />
+        <Field label={t("Quantity")} name="count" type="number" min="1" max="500" defaultValue="1" required />
         <Field label={t("Note")} name="note" maxLength={200} />
-        <Check label={t("They are gifts, and count as no revenue")} name="isGift" />
+        <Check label={t("Mark as gifts (not counted as revenue)")} name="isGift" />
       </>
     ),
     button: t("Create vouchers"),
@@ -76,8 +76,8 @@ async function create(): Promise<void> {
 
 function revoke(voucher: VoucherInfo): void {
   question({
-    title: t("Revoke the voucher {id}?", { id: voucher.voucherId }),
-    lines: [worth(voucher), t("Its code will no longer work.")],
+    title: t("Revoke voucher {id}?", { id: voucher.voucherId }),
+    lines: [worth(voucher), t("The voucher code will stop working.")],
     button: t("Revoke"),
     isLoss: true,
     submit: () => call("RevokeVoucher", { voucherId: voucher.voucherId }),
@@ -100,8 +100,8 @@ function Codes({ vouchers }: { vouchers: VoucherInfo[] }): JSX.Element {
   const close = () =>
     question({
       title: t("Have you printed or saved the codes?"),
-      lines: [t("They cannot be shown again.")],
-      button: t("Hide the codes"),
+      lines: [t("You won't be able to see them again.")],
+      button: t("Hide codes"),
       isLoss: true,
       submit: () => Promise.resolve(created.value = []),
     });
@@ -117,14 +117,14 @@ function Codes({ vouchers }: { vouchers: VoucherInfo[] }): JSX.Element {
           </>
         }
       >
-        <p class="note warn">{t("Print or save the codes now.")} {t("They cannot be shown again.")}</p>
+        <p class="note warn">{t("Print or save the codes now.")} {t("You won't be able to see them again.")}</p>
       </Titled>
       <ul class="slips">
         {vouchers.map((voucher) => (
           <li key={voucher.voucherId}>
             <b>{siteName} · {worth(voucher)}</b>
             <code>{voucher.code}</code>
-            <span>{t("Open {address} and choose “I have a voucher”.", { address: `${location.host}/storage` })}</span>
+            <span>{t("Go to {address} and select “I have a voucher”.", { address: `${location.host}/storage` })}</span>
             <span class="quiet">
               {voucher.amountXaf && `${money(voucher.amountXaf, voucher.currency)} · `}
               {voucher.voucherId}

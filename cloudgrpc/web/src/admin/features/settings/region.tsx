@@ -55,10 +55,10 @@ export function RegionFields({ first }: { first: SiteSettings }): JSX.Element {
       />
       {first.sells && currency !== first.currency && (
         <p class="note" role="status">
-          {t("Prices are not converted. Set new ones next: until then, nothing is for sale.")}
+          {t("Prices won't be converted. Nothing will be for sale until you set new prices.")}
         </p>
       )}
-      {first.sells && <p class="hint">{t("Earlier receipts stay as they are.")}</p>}
+      {first.sells && <p class="hint">{t("Existing receipts won't change.")}</p>}
     </>
   );
 }

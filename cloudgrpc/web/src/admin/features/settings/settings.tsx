@@ -16,10 +16,10 @@ import { countryName, RegionFields } from "./region.tsx";
 
 const MAX_LOGO_BYTES = 128 << 10;
 const RULES: Record<string, Message> = {
-  open: msg("Everybody"),
+  open: msg("Anyone"),
   invitation: msg("Invited people"),
-  domain: msg("Certain domains, and invited people"),
-  closed: msg("Nobody"),
+  domain: msg("Specific domains and invited people"),
+  closed: msg("No one"),
 };
 
 interface SettingProps {
@@ -45,7 +45,7 @@ function Setting({ site, icon, title, text, names, read = (fields) => fields, ch
   const reset = () =>
     question({
       title: translate(title),
-      lines: [t("The gateway’s configuration applies again.")],
+      lines: [t("This setting will go back to the value in the gateway's configuration.")],
       button: t("Reset"),
       isLoss: true,
       submit: () => call("SetSite", { reset: names }),
@@ -96,8 +96,8 @@ function Settings({ site }: { site: SiteResponse }): JSX.Element {
       >
         <Lines label={t("Domains")} name="domains" placeholder="example.org" defaultValue={blockedDomains.join("\n")} />
         <p class="hint">
-          {t("Only invited people can join from these domains and their subdomains.")}{" "}
-          {t("Existing accounts are not affected.")}
+          {t("People with email addresses at these domains or their subdomains can only sign up by invitation.")}{" "}
+          {t("Existing accounts aren't affected.")}
         </p>
       </Setting>
       <Setting site={site} icon="rename" title={msg("Name")} text={name ?? "CloudGrpc"} names={["name"]}>
@@ -122,37 +122,39 @@ function Settings({ site }: { site: SiteResponse }): JSX.Element {
       <Setting
         site={site}
         icon="info"
-        title={msg("Text on the sign-in page")}
+        title={msg("Sign-in page text")}
         text={text || Object.values(textTranslations)[0]}
         names={["text", "text_translations"]}
         read={signInTextsOf}
       >
         <OwnTextFields first={{ english: text, translations: textTranslations }} maxLength={1000} />
-        <p class="hint">{t("A language that you leave empty shows the first text.")}</p>
+        <p class="hint">{t("If you leave a language empty, the first text will be shown instead.")}</p>
       </Setting>
       <Setting
         site={site}
         icon="chat"
-        title={sells ? msg("Contact for customers") : msg("Contact for help")}
+        title={sells ? msg("Customer support contact") : msg("Support contact")}
         text={[contactEmail, contactPhone, contactWhatsapp && `WhatsApp ${contactWhatsapp}`].filter(Boolean).join(
           " · ",
         )}
         names={["contact_email", "contact_phone", "contact_whatsapp"]}
       >
-        <Field label={t("E-mail address")} name="contactEmail" type="email" defaultValue={contactEmail} />
+        <Field label={t("Email address")} name="contactEmail" type="email" defaultValue={contactEmail} />
         <Field label={t("Phone")} name="contactPhone" type="tel" defaultValue={contactPhone} />
         <Field label="WhatsApp" name="contactWhatsapp" type="tel" defaultValue={contactWhatsapp} />
-        <p class="hint">{t("Everybody sees it, also before signing in.")}</p>
+        <p class="hint">{t("Everyone can see these details, even before signing in.")}</p>
       </Setting>
       <Setting
         site={site}
         icon="info"
-        title={msg("Countries of the servers")}
+        title={msg("Server countries")}
         text={countries}
         names={["server_countries"]}
       >
         <Field label={t("Countries")} name="serverCountries" defaultValue={countries} />
-        <p class="hint">{t("This publishes a template of the terms. A lawyer must read it.")}</p>
+        <p class="hint">
+          {t("Saving this will publish terms based on a template. You must have a lawyer review them.")}
+        </p>
         {!version && <p class="welcome small">{template}</p>}
       </Setting>
       <Setting
@@ -164,15 +166,17 @@ function Settings({ site }: { site: SiteResponse }): JSX.Element {
         read={termsOf}
       >
         <OwnTextFields first={site.terms} rows={9} maxLength={20000} />
-        <p class="hint">{t("Your text replaces the template. After each change, everybody is asked to accept.")}</p>
+        <p class="hint">
+          {t("Your text replaces the template. Everyone will be asked to accept the terms each time you change them.")}
+        </p>
       </Setting>
-      <Setting site={site} icon="link" title={msg("Link to the terms")} text={termsUrl} names={["terms_url"]}>
-        <Field label={t("Address")} name="termsUrl" type="url" defaultValue={termsUrl} />
+      <Setting site={site} icon="link" title={msg("Terms link")} text={termsUrl} names={["terms_url"]}>
+        <Field label={t("URL")} name="termsUrl" type="url" defaultValue={termsUrl} />
       </Setting>
       {!sells && (
         <Setting site={site} icon="person" title={msg("Your name")} text={sellerName} names={["seller_name"]}>
           <Field label={t("Name")} name="sellerName" defaultValue={sellerName} />
-          <p class="hint">{t("People who need more storage are told to ask you.")}</p>
+          <p class="hint">{t("People who need more storage will be told to contact you.")}</p>
         </Setting>
       )}
       <Setting
@@ -183,10 +187,10 @@ function Settings({ site }: { site: SiteResponse }): JSX.Element {
         names={["sells"]}
         read={(fields) => ({ sells: !!fields.sells })}
       >
-        <Check label={t("This drive sells storage")} name="sells" isOn={!!sells} />
+        <Check label={t("Sell storage on this server")} name="sells" isOn={!!sells} />
         <p class="hint">
           {t(
-            "If not, nobody can buy or renew, and you give the quotas. Receipts stay, and no file over a quota is deleted.",
+            "When this is off, no one can buy or renew storage, and you set quotas yourself. Receipts are kept, and no files are deleted for being over quota.",
           )}
         </p>
       </Setting>
@@ -212,14 +216,14 @@ function ShopSettings({ site }: { site: SiteResponse }): JSX.Element {
       <Setting
         site={site}
         icon="print"
-        title={msg("Seller on receipts")}
+        title={msg("Seller details on receipts")}
         text={[sellerName, sellerAddress, sellerTaxId].filter(Boolean).join(" · ")}
         names={["seller_name", "seller_address", "seller_tax_id"]}
       >
         <Field label={t("Name")} name="sellerName" defaultValue={sellerName} />
         <Field label={t("Address")} name="sellerAddress" defaultValue={sellerAddress} />
         <Field label={t("Tax number")} name="sellerTaxId" defaultValue={sellerTaxId} />
-        <p class="hint">{t("Earlier receipts stay as they are.")}</p>
+        <p class="hint">{t("Existing receipts won't change.")}</p>
       </Setting>
     </>
   );
@@ -236,19 +240,19 @@ function Joining({ site }: { site: SiteResponse }): JSX.Element {
     <Setting
       site={site}
       icon="key"
-      title={msg("Who may join")}
+      title={msg("Who can sign up")}
       text={[translate(RULES[join]), ...join === "domain" ? domains : []].join(" · ")}
       names={["join", "domains"]}
       read={(fields) => ({ join: fields.join, domains: listed(fields.domains) })}
     >
-      <Select label={t("Who")} name="join" options={RULES} first={join} />
+      <Select label={t("Allow")} name="join" options={RULES} first={join} />
       <Field
-        label={t("Domains, if you chose them")}
+        label={t("Allowed domains (if you chose specific domains)")}
         name="domains"
         placeholder="example.org, example.cm"
         defaultValue={domains.join(", ")}
       />
-      <p class="hint">{t("Existing accounts are not affected.")}</p>
+      <p class="hint">{t("Existing accounts aren't affected.")}</p>
     </Setting>
   );
 }
@@ -288,9 +292,9 @@ function TierFields({ first, currency }: { first: TierSetting[]; currency: strin
       {tiers.map((_, at) => (
         <fieldset key={at} class="tier-fields">
           <Field label={t("Name")} required {...bound(at, "name")} />
-          <Field label={t("Storage in MB")} type="number" min="1" required {...bound(at, "storageMb")} />
+          <Field label={t("Storage (MB)")} type="number" min="1" required {...bound(at, "storageMb")} />
           <Field
-            label={t("Price in {currency}", { currency: currencyName(currency) })}
+            label={t("Price ({currency})", { currency: currencyName(currency) })}
             type="number"
             min="1"
             required
@@ -301,7 +305,7 @@ function TierFields({ first, currency }: { first: TierSetting[]; currency: strin
             type="number"
             min="0"
             max="3660"
-            placeholder={t("for ever")}
+            placeholder={t("forever")}
             {...bound(at, "days")}
           />
           <Field label={t("ID")} required {...bound(at, "tierId")} />
@@ -313,7 +317,7 @@ function TierFields({ first, currency }: { first: TierSetting[]; currency: strin
           />
         </fieldset>
       ))}
-      <p class="hint">{t("30 days are shown as a month, and 365 as a year. What was bought stays as it is.")}</p>
+      <p class="hint">{t("30 days is shown as a month, and 365 days as a year. Existing purchases won't change.")}</p>
       <ActionButton name={t("Add")} run={() => setTiers([...tiers, {}])} />
     </>
   );

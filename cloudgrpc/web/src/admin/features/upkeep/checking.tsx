@@ -20,7 +20,7 @@ function Checking(): JSX.Element {
   const [stop] = useState(() => new AbortController());
   useEffect(() => () => stop.abort(), []);
   const { data, error } = useLoaded(() => findingsOf(stop.signal));
-  if (!data) return error ? <Fault error={error} /> : <Badge of={[t("Checking"), "busy"]} />;
+  if (!data) return error ? <Fault error={error} /> : <Badge of={[t("Checking…"), "busy"]} />;
   const [summary, findings] = data;
   const hasProblems = summary.lost || summary.wrong || summary.missing || summary.nodesUnreachable;
   return (
@@ -34,8 +34,8 @@ function Checking(): JSX.Element {
           [t("Chunks"), count(summary.chunks)],
           [t("Lost chunks"), summary.lost],
           [t("Chunks with too few copies"), summary.missing],
-          [t("Errors in the metadata"), summary.wrong],
-          [t("Nodes that did not answer"), summary.nodesUnreachable],
+          [t("Metadata errors"), summary.wrong],
+          [t("Unreachable nodes"), summary.nodesUnreachable],
           [t("Unused files on nodes"), summary.unknown],
         ]}
       />

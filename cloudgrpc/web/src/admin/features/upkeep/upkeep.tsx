@@ -19,7 +19,7 @@ const CLOCK_TOLERANCE_MS = 600_000; // as on the command line
 export function UpkeepPage(): JSX.Element {
   const status = cluster.value;
   return (
-    <Titled title={t("Upkeep")}>
+    <Titled title={t("Maintenance")}>
       <ul class="items">
         <Item
           icon="copy"
@@ -28,23 +28,23 @@ export function UpkeepPage(): JSX.Element {
         >
           <ActionButton name={t("Repair")} run={repair} />
         </Item>
-        <Item icon="retry" title={t("Damaged copies")} text={t("Reads every chunk, and replaces damaged copies.")}>
+        <Item icon="retry" title={t("Damaged copies")} text={t("Reads every chunk and replaces damaged copies.")}>
           <ActionButton name={t("Scrub")} run={scrub} />
         </Item>
         <Item
           icon="check"
           title={t("Consistency")}
-          text={t("Compares the metadata with the nodes, and changes nothing.")}
+          text={t("Compares the metadata with what's on the nodes, without changing anything.")}
         >
           <ActionButton needs="view" name={t("Check")} run={checkCluster} />
         </Item>
         <Item icon="trash" title={t("Deleted, not yet freed")} text={size(status.disk?.deletedBytes)}>
-          <ActionButton name={t("Free space")} run={reclaim} />
+          <ActionButton name={t("Free up space")} run={reclaim} />
         </Item>
         <Item
           icon="download"
-          title={t("Backup of the metadata")}
-          text={t("It contains no secrets and no chunks. Only an empty gateway can restore it.")}
+          title={t("Metadata backup")}
+          text={t("The backup doesn't include secrets or chunks, and can only be restored to an empty gateway.")}
         >
           {!status.totalUsers && <ActionButton name={t("Restore")} run={restore} />}
           <ActionButton
@@ -59,9 +59,9 @@ export function UpkeepPage(): JSX.Element {
           [t("Version"), status.version],
           [t("Started"), dated(status.startedAt)],
           [t("Database"), status.database],
-          [t("Saved on the nodes up to"), dated(status.backupMadeAt)],
+          [t("Backed up to nodes as of"), dated(status.backupMadeAt)],
           [t("Chunks"), count(status.totalChunks)],
-          [t("Oldest count of chunks"), dated(status.chunks?.countedAt)],
+          [t("Oldest chunk count"), dated(status.chunks?.countedAt)],
           [t("Not encrypted"), size(status.chunks?.bytesUnsealed)],
           [t("Sessions"), count(status.sessions)],
           [t("Unfinished uploads"), count(status.uploads)],
@@ -76,8 +76,9 @@ export function ClockItem(): JSX.Element {
   return (
     <Item
       icon="clock"
-      title={t("Time of the cluster: {time}", { time: fullTime(new Date(askedAt!)) })}
-      text={clockUnconfirmed && t("The clock jumped. Nothing expired is deleted until you confirm it.")}
+      title={t("Cluster time: {time}", { time: fullTime(new Date(askedAt!)) })}
+      text={clockUnconfirmed &&
+        t("The clock changed unexpectedly. Expired items won't be deleted until you confirm the time.")}
     >
       {clockUnconfirmed && <ActionButton name={t("Confirm")} run={confirmClock} />}
     </Item>
@@ -92,12 +93,12 @@ function confirmClock(): Promise<unknown> {
   const { askedAt, clockFinding } = cluster.value;
   const theirs = new Date(askedAt!);
   return question({
-    title: t("Is the cluster’s time right?"),
+    title: t("Is the cluster time correct?"),
     lines: [
-      t("Time of the cluster: {time}", { time: fullTime(theirs) }),
-      t("Time of this device: {time}", { time: fullTime(new Date()) }),
+      t("Cluster time: {time}", { time: fullTime(theirs) }),
+      t("Time on this device: {time}", { time: fullTime(new Date()) }),
       clockFinding,
-      t("Trash, closed accounts and unused chunks that have expired by then are deleted permanently."),
+      t("Trash items, closed accounts and unused chunks that have expired by the cluster time will be permanently deleted."),
     ],
     typed: Math.abs(+theirs - Date.now()) > CLOCK_TOLERANCE_MS ? fullTime(theirs) : "",
     button: t("Confirm"),
@@ -108,20 +109,23 @@ function confirmClock(): Promise<unknown> {
 
 export async function reclaim(): Promise<unknown> {
   const { diskBytes, backups = [], untilUs = "0" } = await call("ReclaimSpace", { dryRun: true });
-  if (!diskBytes) return toast(t("There is nothing to free."));
+  if (!diskBytes) return toast(t("There's no space to free up."));
   return question({
-    title: t("Free {size} now?", { size: size(diskBytes) }),
+    title: t("Free up {size} now?", { size: size(diskBytes) }),
     lines: [
-      t("No earlier backup can then bring back permanently deleted files. Other files are not affected."),
+      t("You'll no longer be able to recover permanently deleted files from earlier backups. Other files won't be affected."),
       ...backups.map((each) =>
-        t("The backup of {time} loses {size}.", { time: fullTime(new Date(each.madeAt!)), size: size(each.lostBytes) })
+        t("The backup from {time} will lose {size}.", {
+          time: fullTime(new Date(each.madeAt!)),
+          size: size(each.lostBytes),
+        })
       ),
     ],
-    button: t("Free space"),
+    button: t("Free up space"),
     isLoss: true,
     submit: async () => {
       const done = await call("ReclaimSpace", { untilUs });
-      return t("Freed: {size}. Waiting for nodes: {rest}.", {
+      return t("Freed up: {size}. Waiting for nodes: {rest}.", {
         size: size(Math.max(0, num(done.diskBytes) - num(done.waitingBytes))),
         rest: size(done.waitingBytes),
       });
@@ -133,9 +137,9 @@ function restore(): Promise<unknown> {
   return question({
     title: t("Restore a backup?"),
     lines: [
-      t("The gateway needs the earlier secrets and nodes. It will be read-only, and all sessions and named keys end."),
+      t("The gateway needs the original secrets and nodes. It will be read-only after the restore, everyone will be signed out, and all named keys will be revoked."),
     ],
-    fields: <Field label={t("Backup of the metadata")} name="file" type="file" required />,
+    fields: <Field label={t("Metadata backup")} name="file" type="file" required />,
     button: t("Restore"),
     submit: async ({ file }) => {
       await post("RestoreMetadata", new Blob([file]));
@@ -147,10 +151,10 @@ function restore(): Promise<unknown> {
 export async function restoreNewerState(): Promise<unknown> {
   const found = await call("ReconcileCluster", {});
   return question({
-    title: t("Return to the state on the nodes?"),
+    title: t("Restore the state saved on the nodes?"),
     lines: [
       t("The database will be replaced with the newer state on the nodes, and everyone will be signed out."),
-      t("Of the changes that only this database has, just the payments and revocations are kept."),
+      t("Changes that exist only in this database will be lost, except for payments and revocations."),
     ],
     fields: (
       <Pairs
@@ -160,7 +164,7 @@ export async function restoreNewerState(): Promise<unknown> {
         ]}
       />
     ),
-    button: t("Return to the nodes' state"),
+    button: t("Restore from nodes"),
     isLoss: true,
     submit: () => call("RestoreNewerState", {}),
   });
@@ -169,27 +173,30 @@ export async function restoreNewerState(): Promise<unknown> {
 export async function reconcile(): Promise<unknown> {
   const found = await call("ReconcileCluster", {});
   return question({
-    title: t("Accept writes again?"),
+    title: t("Allow writes again?"),
     lines: found.newerStateAt
       ? [
         t(
-          "The newer files will be deleted from the nodes after {period}. The newer payments and revocations are kept.",
+          "Newer files will be deleted from the nodes after {period}. Newer payments and revocations will be kept.",
           {
             period: duration(num(found.graceS)),
           },
         ),
       ]
       : [
-        t("Data on the nodes that is newer than the backup will be deleted."),
-        t("Links, shares and accounts that were ended after the backup work again. To suspend them: {command}", {
-          command: "cloudgrpc admin restored-access --suspend",
-        }),
+        t("Any data on the nodes that's newer than the backup will be deleted."),
+        t(
+          "Links, shares and accounts that were disabled or removed after the backup will work again. To suspend them, run: {command}",
+          {
+            command: "cloudgrpc admin restored-access --suspend",
+          },
+        ),
       ],
     fields: (
       <>
         <Pairs
           of={[
-            [t("Backup of the metadata"), dated(found.backupMadeAt)],
+            [t("Metadata backup"), dated(found.backupMadeAt)],
             [t("State on the nodes"), found.newerStateAt ? dated(found.newerStateAt) : undefined],
             [t("Nodes to check"), found.nodesWaiting?.join(", ") ?? "0"],
             [t("Payments to check"), cluster.value.hasNoSales ? undefined : count(found.paymentsWaiting)],
@@ -198,10 +205,10 @@ export async function reconcile(): Promise<unknown> {
           ]}
         />
         <Some names={found.files} all={num(found.filesLost)} />
-        <Check name="force" label={t("Even if not everything was checked")} />
+        <Check name="force" label={t("Continue even if some checks are incomplete")} />
       </>
     ),
-    button: t("Accept writes"),
+    button: t("Allow writes"),
     isLoss: true,
     submit: ({ force }) => call("ReconcileCluster", { open: true, force: !!force }),
   });

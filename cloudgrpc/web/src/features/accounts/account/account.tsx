@@ -60,14 +60,14 @@ export function AccountPage(): JSX.Element {
           <p class="hint">
             {t(
               hasNoMail(email)
-                ? "Browsers are signed out automatically after more than a year without use."
-                : "Browsers are signed out automatically after 30 days without use.",
+                ? "Browsers are signed out automatically after more than a year of inactivity."
+                : "Browsers are signed out automatically after 30 days of inactivity.",
             )}
           </p>
           {!isSecureContext && (
             <p class="hint">
               {t(
-                "This address has no https, so signing out cannot clear the browser’s cache. On a shared device, also delete the browsing data.",
+                "This site doesn't use HTTPS, so signing out can't clear your browser's cache. On a shared device, clear your browsing data too.",
               )}
             </p>
           )}
@@ -83,7 +83,7 @@ export function AccountPage(): JSX.Element {
             <History />
           </Disclosure>
         )}
-        <Disclosure icon="download" title={t("Export or close the account")} shouldOpen={!!closesAt}>
+        <Disclosure icon="download" title={t("Export or close account")} shouldOpen={!!closesAt}>
           <Downloads withFiles={!closesAt} />
           {!closesAt && <Close />}
         </Disclosure>
@@ -96,7 +96,7 @@ export function AccountPage(): JSX.Element {
 
 function changeAddress(): void {
   // No code could prove the new address.
-  if (start.hasNoCodes) return toast(t("This drive sends no mail, so ask the operator to change your address."));
+  if (start.hasNoCodes) return toast(t("This server doesn't send email. Ask the admin to change your email address."));
   openDialog((close) => <EmailDialog close={close} />).then(endStep);
 }
 
@@ -139,7 +139,7 @@ function Person(): JSX.Element {
         <LanguageSelect id="language" />
       </div>
       <div class="field full">
-        <span class="label">{t("E-mail address")}</span>
+        <span class="label">{t("Email address")}</span>
         <div class="joined between">
           <span class="address">{email}</span>
           {email && !account.value?.closesAt && (
@@ -275,7 +275,9 @@ function Downloads({ withFiles }: { withFiles: boolean }): JSX.Element {
         {button(t("Export account data"), "/account.json")}
       </div>
       <p class="hint">
-        {t("The export has your data as JSON, such as shares, links and history, without the content of files.")}
+        {t(
+          "The export is a JSON file of your account data, such as shares, links and history. It doesn't include the contents of your files.",
+        )}
       </p>
     </>
   );
@@ -287,7 +289,7 @@ function Closed({ at }: { at: string }): JSX.Element {
       <Icon name="warning" />
       <p>
         <b>{t("This account is closed")}.</b>{" "}
-        {t("Its files will be deleted on {day}. Until then you can open it again.", { day: day(at) })}
+        {t("Your files will be deleted on {day}. You can reopen your account until then.", { day: day(at) })}
       </p>
       <ReopenButton />
     </div>
@@ -303,10 +305,12 @@ function Close(): JSX.Element {
           class="button bad"
           onClick={closeAccount}
         >
-          {t("Close the account")}
+          {t("Close account")}
         </button>
       </div>
-      <p class="hint">{t("You can open it again for some time, usually 30 days. Then your files are deleted.")}</p>
+      <p class="hint">
+        {t("You can reopen your account for a limited time, usually 30 days. After that, your files will be deleted.")}
+      </p>
     </>
   );
 }
@@ -330,22 +334,28 @@ function CloseDialog({ close }: { close: () => void }): JSX.Element {
   return (
     <form onSubmit={submit}>
       <header>
-        <h2>{t("Close the account?")}</h2>
+        <h2>{t("Close your account?")}</h2>
       </header>
       <div class="body">
-        <p>{t("You can open it again for some time, usually 30 days. Then your files are deleted.")}</p>
+        <p>
+          {t(
+            "You can reopen your account for a limited time, usually 30 days. After that, your files will be deleted.",
+          )}
+        </p>
         {paidUntil && Date.parse(paidUntil) > Date.now() && (
           <p>
-            {t("You have paid until {day}. Closing neither stops that time nor pays it back.", { day: day(paidUntil) })}
+            {t("You've paid until {day}. Closing your account won't pause or refund the remaining time.", {
+              day: day(paidUntil),
+            })}
           </p>
         )}
-        <p>{t("Save your files first. A closed account cannot download them.")}</p>
+        <p>{t("Download your files first. You can't download them while your account is closed.")}</p>
         <Downloads withFiles />
         <CodeQuestion email={email} step={step} error={work.error} />
       </div>
       <footer>
         <button type="button" class="button" onClick={close}>{t("Cancel")}</button>
-        <button type="submit" class="button bad" aria-disabled={work.isBusy}>{t("Close the account")}</button>
+        <button type="submit" class="button bad" aria-disabled={work.isBusy}>{t("Close account")}</button>
       </footer>
     </form>
   );

@@ -21,9 +21,15 @@ export function MissingFiles({ missing = [], missingFiles = 0 }: DeviceBackup): 
     <div class="note warn missing">
       <details>
         <summary>
-          {t(plural("{n} file was refused and is still missing", "{n} files were refused and are still missing"), {
-            n: missingFiles,
-          })}
+          {t(
+            plural(
+              "{n} file was rejected and still isn't backed up",
+              "{n} files were rejected and still aren't backed up",
+            ),
+            {
+              n: missingFiles,
+            },
+          )}
         </summary>
         <ul>
           {missing.map(({ name = "", lacksStorage }) => (
@@ -35,7 +41,7 @@ export function MissingFiles({ missing = [], missingFiles = 0 }: DeviceBackup): 
           {missingFiles > missing.length && <li>…</li>}
         </ul>
       </details>
-      {missing.some((one) => one.lacksStorage) && <Link class="button" href="/storage">{t("Make room")}</Link>}
+      {missing.some((one) => one.lacksStorage) && <Link class="button" href="/storage">{t("Free up space")}</Link>}
     </div>
   );
 }

@@ -28,7 +28,7 @@ export function EmailDialog({ close }: { close: () => void }): JSX.Element {
     const [verificationToken, newVerificationToken] = [proofs[present], proofs[newEmail]];
     await withProofs(call("AuthService/ChangeEmail", { newEmail, verificationToken, newVerificationToken }));
     await refreshAccount();
-    toast(t("Your address is now {mail}.", { mail: newEmail }));
+    toast(t("Your email address was changed to {mail}.", { mail: newEmail }));
     close();
   };
   const submit = submitted(({ email = wanted, code }) =>
@@ -45,13 +45,13 @@ export function EmailDialog({ close }: { close: () => void }): JSX.Element {
   return (
     <form onSubmit={submit}>
       <header>
-        <h2>{t("Change your e-mail address")}</h2>
+        <h2>{t("Change your email address")}</h2>
       </header>
       <div class="body" key={asked?.email}>
         {asked
           ? (
             <>
-              <p>{t(isLast ? "Code 2 of 2: your new address" : "Code 1 of 2: your present address")}</p>
+              <p>{t(isLast ? "Code 2 of 2: your new email address" : "Code 1 of 2: your current email address")}</p>
               <CodeQuestion email={asked.email} step={asked} error={work.error} />
             </>
           )
@@ -60,7 +60,7 @@ export function EmailDialog({ close }: { close: () => void }): JSX.Element {
       <footer>
         <button type="button" class="button" onClick={close}>{t("Cancel")}</button>
         <button type="submit" class="button main" aria-disabled={work.isBusy}>
-          {t(isLast ? "Change the address" : "Continue")}
+          {t(isLast ? "Change email" : "Continue")}
         </button>
       </footer>
     </form>
@@ -69,14 +69,16 @@ export function EmailDialog({ close }: { close: () => void }): JSX.Element {
 
 function AddressStep({ present, wanted, error }: { present: string; wanted: string; error: unknown }): JSX.Element {
   const check = ({ currentTarget: input }: TargetedInputEvent<HTMLInputElement>) =>
-    input.setCustomValidity(stored(input.value) === present ? t("This is your own address.") : "");
+    input.setCustomValidity(stored(input.value) === present ? t("That's already your email address.") : "");
   return (
     <>
       <p>
-        {t("You get one code at each address. Your files, links and shares stay. Your other devices are signed out.")}
+        {t(
+          "We'll send a code to both your current and new email addresses. You'll keep your files, links and shares. Your other devices will be signed out.",
+        )}
       </p>
       <div class="field">
-        <label for="new-mail">{t("New e-mail address")}</label>
+        <label for="new-mail">{t("New email address")}</label>
         <input
           ref={focus}
           class="input"

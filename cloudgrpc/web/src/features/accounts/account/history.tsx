@@ -32,7 +32,7 @@ export function History(): JSX.Element {
         <>
           {entries.length
             ? <dl class="facts history">{entries.map((entry, row) => <Row key={row} {...entry} />)}</dl>
-            : <p class="hint">{t("Nothing has happened lately.")}</p>}
+            : <p class="hint">{t("No recent activity.")}</p>}
           {nextPageToken && (
             <div class="buttons">
               <button
@@ -63,7 +63,7 @@ function Row({ eventType = "", timestamp = "", message = "", details = "{}", byE
           <small>{[deviceName(facts.client), facts.from].filter(Boolean).join(" · ")}</small>
         )}
         {byEmail && byEmail !== account.value?.email && (
-          <small>{byEmail === "operator" ? t("by an operator") : t("by {who}", { who: byEmail })}</small>
+          <small>{byEmail === "operator" ? t("by an admin") : t("by {who}", { who: byEmail })}</small>
         )}
       </dd>
     </>

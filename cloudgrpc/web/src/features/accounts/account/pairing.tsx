@@ -30,11 +30,20 @@ function PairingDialog(
         <h2>{t("Sign in on another device")}</h2>
       </header>
       <div class="body pairing" tabIndex={0}>
-        <p>{t("Scan this QR code with the other device’s camera.")}</p>
+        <p>{t("Scan this QR code with your other device's camera.")}</p>
         <QrCode squares={squares} label={t("QR code")} />
-        <p>{t("Or open {address} there, and enter “{name}”, then this code:", { address: location.origin, name })}</p>
+        <p>
+          {t("Or go to {address} on that device and enter “{name}”, followed by this code:", {
+            address: location.origin,
+            name,
+          })}
+        </p>
         <code>{code}</code>
-        <p class="hint">{t("It works once, for 10 minutes. Give it to nobody, because it opens your files.")}</p>
+        <p class="hint">
+          {t(
+            "This code works once and expires in 10 minutes. It gives access to your files, so don't share it with anyone.",
+          )}
+        </p>
       </div>
       <footer>
         <button type="button" class="button main" onClick={close}>{t("Close")}</button>
@@ -51,7 +60,7 @@ export async function confirmIfLastDevice(): Promise<boolean> {
   return await ask({
     title: t("Sign out of your last device?"),
     text: t(
-      "No code can be mailed to you. To come back, you will need a link from the operator, unless you first sign in on another device.",
+      "We can't email you a sign-in code. Unless you sign in on another device first, you'll need a link from the admin to get back in.",
     ),
     button: t("Sign out"),
   });

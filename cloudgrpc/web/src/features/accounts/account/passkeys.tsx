@@ -23,18 +23,20 @@ export function Passkeys(): JSX.Element | null {
   });
   const work = useWork();
   const remove = async (passkeyId = "") => {
-    const text = t("It no longer opens your account. Other devices that signed in with it are signed out.");
-    if (!await ask({ title: t("Remove this way to sign in?"), text, button: t("Remove") })) return;
+    const text = t(
+      "You won't be able to sign in with this passkey any more. Other devices that signed in with it will be signed out.",
+    );
+    if (!await ask({ title: t("Remove this passkey?"), text, button: t("Remove") })) return;
     await call("AuthService/RemovePasskey", { passkeyId }).finally(listed.reload);
   };
   if (isSecureContext && !canUsePasskeys() && !listed.data?.length) return null;
   return (
-    <Disclosure icon="key" title={t("Fingerprint or screen lock")}>
+    <Disclosure icon="key" title={t("Passkeys")}>
       <p class="hint">
         {t(
           isSecureContext
-            ? "Sign in without waiting for a mail. Your device may call this a passkey. Signing a device out from here turns it off there."
-            : "Browsers allow this only at an address that begins with https. The same holds for installing this page, and for using it offline.",
+            ? "Sign in with your fingerprint or screen lock instead of waiting for an email. If you sign a device out from here, its passkey will stop working."
+            : "Browsers only allow passkeys on sites that use HTTPS. You also need HTTPS to install the web app or use it offline.",
         )}
       </p>
       <Shown of={listed}>
@@ -48,7 +50,7 @@ export function Passkeys(): JSX.Element | null {
                   <small>
                     {t("Added on {day}", { day: day(createdAt ?? "") })}
                     {host !== start.passkeyHost
-                      ? ` · ${t("Works only at {host}", { host })}`
+                      ? ` · ${t("Only works on {host}", { host })}`
                       : lastUsedAt && ` · ${t("Last used {when}", { when: when(lastUsedAt) })}`}
                   </small>
                 </div>
@@ -69,7 +71,7 @@ export function Passkeys(): JSX.Element | null {
         <div class="buttons">
           <button type="button" class="button" onClick={() => work.run(() => addPasskey().finally(listed.reload))}>
             <Icon name="plus" />
-            {t("Turn on for this device")}
+            {t("Add a passkey on this device")}
           </button>
         </div>
       )}

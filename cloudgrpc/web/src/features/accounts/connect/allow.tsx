@@ -30,7 +30,7 @@ export function Allow({ token }: { token: string }): JSX.Element {
     return (
       <Empty icon="clock">
         <h1>{errorText(asked.error)}</h1>
-        <p>{t("Start signing in again in the app.")}</p>
+        <p>{t("Go back to the app and sign in again.")}</p>
       </Empty>
     );
   }
@@ -38,8 +38,8 @@ export function Allow({ token }: { token: string }): JSX.Element {
     return (
       <div role="status">
         <Empty icon="check">
-          <h1>{t("The device is allowed")}</h1>
-          <p>{t("Go back to the app. You can sign the device out at any time under Account.")}</p>
+          <h1>{t("Device allowed")}</h1>
+          <p>{t("You can now go back to the app. To sign this device out at any time, go to Account.")}</p>
           <Link class="button" href="/account">{t("Devices")}</Link>
         </Empty>
         {PHONE_NAME.test(asked.data?.name ?? "") && <PhoneCautions name={asked.data?.name ?? ""} />}
@@ -64,19 +64,25 @@ export function Allow({ token }: { token: string }): JSX.Element {
             </li>
           </ul>
           <p class="address">
-            {t("It can then read, change, delete and share all files of {mail}.", { mail: account.value?.email ?? "" })}
+            {t("It will be able to view, edit, delete and share all files in the account {mail}.", {
+              mail: account.value?.email ?? "",
+            })}
           </p>
           <div class="note warn">
             <Icon name="warning" />
             <p>
-              <b>{t("Did somebody send you this link? Then refuse: they would get your files.")}</b>{" "}
-              {t("Allow it only if you have just started signing in yourself, in the app.")}
-              {!isSamePeer && ` ${t("The device is on another network than this browser.")}`}
+              <b>
+                {t(
+                  "If someone sent you this link, choose Deny. Allowing the device would give them access to your files.",
+                )}
+              </b>{" "}
+              {t("Only allow this device if you've just started signing in to the app yourself.")}
+              {!isSamePeer && ` ${t("The device is on a different network from this browser.")}`}
             </p>
           </div>
           <FieldError id="allow-error" error={work.error} />
           <div class="buttons">
-            <Link class="button" href="/">{t("Refuse")}</Link>
+            <Link class="button" href="/">{t("Deny")}</Link>
             <button type="button" class="button main" aria-disabled={work.isBusy} onClick={allow}>{t("Allow")}</button>
           </div>
         </section>

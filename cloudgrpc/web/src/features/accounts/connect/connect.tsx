@@ -46,7 +46,7 @@ export function ConnectPage(): JSX.Element {
       {!start.appColor
         ? (
           <Empty icon="info">
-            <h1>{t("This drive does not offer apps.")}</h1>
+            <h1>{t("This server doesn't support apps.")}</h1>
           </Empty>
         )
         : token
@@ -67,10 +67,10 @@ function Steps(): JSX.Element {
         <svg class="app-color" aria-hidden="true">
           <rect width="100%" height="100%" fill={start.appColor} />
         </svg>
-        <p>{t("Keep a folder of your computer in sync with {site}, or back up your phone.", { site: siteName })}</p>
+        <p>{t("Sync a folder on your computer with {site}, or back up your phone.", { site: siteName })}</p>
       </div>
       <div class="options">
-        <Option label={t("System")}>
+        <Option label={t("Platform")}>
           {(id) => (
             <select class="input" id={id} value={name} onChange={(event) => setName(event.currentTarget.value)}>
               {names.map((one) => <option key={one}>{one}</option>)}
@@ -88,35 +88,37 @@ function Steps(): JSX.Element {
           ))}
         </li>
         <li>
-          {t("Open it, choose “Log in”, and enter this address:")}
-          <Copyable label={t("Address of the server")} text={location.origin} />
+          {t("Open the app, choose “Log in” and enter this address:")}
+          <Copyable label={t("Server address")} text={location.origin} />
         </li>
         <li>
           {t(
             start.hasNoCodes
-              ? "Your browser opens. Allow the device. If you are not signed in there, get a code here, under Account."
-              : "Your browser opens. Sign in with your e-mail address, and allow the device.",
+              ? "When your browser opens, allow the device. If you aren't signed in on that browser, get a sign-in code here under Account."
+              : "When your browser opens, sign in with your email address and allow the device.",
           )}
         </li>
         <li>
           {isPhone
             ? t(
               start.isAtHome
-                ? "To back up your photos, turn on Auto upload in the app’s settings."
-                : "To back up your photos, turn on Auto upload in the app’s settings. It can wait for Wi-Fi.",
+                ? "To back up your photos, turn on Auto upload in the app's settings."
+                : "To back up your photos, turn on Auto upload in the app's settings. You can set it to upload only on Wi-Fi.",
             )
-            : t("Choose the folder to sync. What you delete in it is also deleted here, and goes to the trash.")}
+            : t(
+              "Choose a folder to sync. Anything you delete from it will also be deleted here and moved to the trash.",
+            )}
         </li>
       </ol>
       {isPhone && (
         <>
           <PhoneCautions name={name} />
-          <p>{t("Instead of steps 2 and 3, tap the QR symbol beside the app’s address field and scan a code.")}</p>
+          <p>{t("To skip steps 2 and 3, tap the QR icon next to the app's address field and scan a QR code.")}</p>
           <PhoneCode key={name} name={name} />
         </>
       )}
       <p class="hint">
-        {t("{site} works with Nextcloud’s apps, and is not affiliated with Nextcloud.", { site: siteName })}
+        {t("{site} works with Nextcloud apps but isn't affiliated with Nextcloud.", { site: siteName })}
       </p>
     </section>
   );

@@ -17,8 +17,8 @@ export function PhoneCautions({ name }: { name: string }): JSX.Element {
           <Icon name="warning" />
           <p>
             {t(
-              "Turn off “Most Compatible” in the app’s settings, under Advanced. Otherwise it uploads your HEIC and RAW photos as JPEG copies.",
-            )} {t("Don’t swipe the app away: it stops uploading until you open it again.")}
+              "In the app's settings, go to Advanced and turn off “Most Compatible”. Otherwise, your HEIC and RAW photos will be uploaded as JPEG copies.",
+            )} {t("Don't swipe the app closed, or uploads will stop until you open it again.")}
           </p>
         </div>
       )}
@@ -27,7 +27,7 @@ export function PhoneCautions({ name }: { name: string }): JSX.Element {
           <Icon name="warning" />
           <p>
             {t(
-              "The app can permanently skip photos that you take away from home. Let it upload only while charging, and charge at home. Once a month, send the missing ones with:",
+              "The app may permanently skip photos taken while you're away from home. Set it to upload only while charging, and charge your phone at home. Once a month, upload any missing photos here:",
             )} <Link href="/backup">{t("Back up this phone")}</Link>
           </p>
         </div>
@@ -36,7 +36,7 @@ export function PhoneCautions({ name }: { name: string }): JSX.Element {
         <Icon name="warning" />
         <p>
           {t(
-            "Let the app keep your originals. It can delete them after the upload, without the checks of “Free up my phone”.",
+            "Set the app to keep your originals. It can delete them after uploading, but it doesn't run the safety checks that “Free up my phone” does.",
           )}
         </p>
       </div>
@@ -45,8 +45,8 @@ export function PhoneCautions({ name }: { name: string }): JSX.Element {
         <p>
           {t(
             start.hasNoCodes
-              ? "The app shows notices only when you open it. Open it now and then, to see whether the backup runs."
-              : "The app shows notices only when you open it. If your backup stops, you get an e-mail.",
+              ? "The app only shows notifications when you open it. Open it from time to time to check that your backup is running."
+              : "The app only shows notifications when you open it. We'll email you if your backup stops.",
           )}
         </p>
       </div>

@@ -48,7 +48,7 @@ export function PhoneCode({ name }: { name: string }): JSX.Element {
       <>
         <div class="note" role="status">
           <Icon name="check" />
-          <p>{t("The phone is connected.")}</p>
+          <p>{t("Your phone is connected.")}</p>
         </div>
         <AutoFreeOffer />
       </>
@@ -63,7 +63,7 @@ export function PhoneCode({ name }: { name: string }): JSX.Element {
           aria-disabled={work.isBusy}
           onClick={() => work.run(async () => setCode(await newCode(name)))}
         >
-          {t("Show a QR code")}
+          {t("Show QR code")}
         </button>
         <FieldError id="qr-error" error={work.error} />
       </div>
@@ -72,7 +72,9 @@ export function PhoneCode({ name }: { name: string }): JSX.Element {
   return (
     <>
       <QrCode squares={code.squares} label={t("QR code")} />
-      <p class="hint">{t("Whoever scans this code gets your files. Unused, it ends after 30 minutes.")}</p>
+      <p class="hint">
+        {t("Anyone who scans this code can access your files. It expires in 30 minutes if it isn't used.")}
+      </p>
       {navigator.userAgent.includes("Android") && <a href={code.link}>{t("Open the app on this phone")}</a>}
     </>
   );

@@ -5,7 +5,7 @@ import { t } from "../../../lib/language.ts";
 import { Option } from "../../../ui/options.tsx";
 import { Copyable } from "../../../ui/copyable.tsx";
 
-const inApp = (app: string) => () => t("In an app with WebDAV, such as {app}, add a WebDAV server.", { app });
+const inApp = (app: string) => () => t("In an app that supports WebDAV, such as {app}, add a WebDAV server.", { app });
 const SYSTEMS: Record<string, [agent: RegExp, firstStep: () => string]> = {
   Windows: [/Windows/, () => t("In File Explorer, right-click This PC and choose Map network drive.")],
   macOS: [/Macintosh/, () => t("In the Finder, choose Go, then Connect to Server.")],
@@ -20,8 +20,8 @@ export function Connecting(): JSX.Element {
   const address = `${location.origin}/dav/`;
   return (
     <details class="connecting">
-      <summary>{t("Open the drive in a file manager")}</summary>
-      <Option label={t("System")}>
+      <summary>{t("Open your drive in a file manager")}</summary>
+      <Option label={t("Platform")}>
         {(id) => (
           <select
             class="input"
@@ -39,10 +39,10 @@ export function Connecting(): JSX.Element {
           {t("Enter this address:")}
           <Copyable label={t("WebDAV address")} text={system === "Linux" ? address.replace("http", "dav") : address} />
         </li>
-        <li>{t("Give your e-mail address as the user name, and the key as the password.")}</li>
+        <li>{t("Enter your email address as the username and the access key as the password.")}</li>
       </ol>
       {system === "Windows" && location.protocol !== "https:" && (
-        <p class="hint">{t("Windows needs HTTPS for this, which this drive does not use.")}</p>
+        <p class="hint">{t("Windows requires HTTPS for WebDAV, but this server doesn't use HTTPS.")}</p>
       )}
     </details>
   );

@@ -21,13 +21,13 @@ function askAboutLinks(n: number): Promise<boolean | undefined> {
   return openDialog<boolean>((close) => (
     <form onSubmit={submitted(({ links }) => close(!!links))}>
       <header>
-        <h2>{t("End its links too?")}</h2>
+        <h2>{t("Disable its links too?")}</h2>
       </header>
       <div class="body">
-        <p>{t("If the device was lost or is not yours, its links may give your files away.")}</p>
+        <p>{t("If the device is lost or isn't yours, the links it created could expose your files.")}</p>
         <label class="check">
           <input type="checkbox" name="links" defaultChecked />
-          {t("End the links that it created ({n})", { n })}
+          {t("Disable the links it created ({n})", { n })}
         </label>
       </div>
       <footer>

@@ -17,8 +17,8 @@ import { KeyFields, KeyList, optionsOf, showKey } from "./parts.tsx";
 export function AccessKeys(): JSX.Element {
   const listed = useFresh(() => call("AuthService/ListAccessKeys", {}));
   const end = async ({ keyId, name = "" }: AccessKeyInfo) => {
-    const text = t("Programs that use it stop at once. The files stay.");
-    if (!await ask({ title: t("End the key {name}?", { name }), text, button: t("End the key") })) return;
+    const text = t("Apps that use this key will lose access immediately. Your files won't be deleted.");
+    if (!await ask({ title: t("Revoke the key {name}?", { name }), text, button: t("Revoke key") })) return;
     await endKeys([{ keyId }]).catch((error) => toast(errorText(error)));
     await listed.reload();
   };
@@ -26,15 +26,17 @@ export function AccessKeys(): JSX.Element {
     <button
       type="button"
       class="button plain"
-      aria-label={`${t("End the key")}: ${key.name}`}
+      aria-label={`${t("Revoke key")}: ${key.name}`}
       onClick={() => end(key)}
     >
-      {t("End the key")}
+      {t("Revoke key")}
     </button>
   );
   return (
     <Disclosure icon="laptop" title={t("Access keys")}>
-      <p class="hint">{t("A key lets a file manager or a backup program use your files, but not your account.")}</p>
+      <p class="hint">
+        {t("An access key lets a file manager or backup app access your files, but not manage your account.")}
+      </p>
       <Shown of={listed}>
         {({ keys }) => <KeyList keys={keys?.filter((key) => !key.forDevice)} button={button} />}
       </Shown>
@@ -77,7 +79,7 @@ function NewKey({ close, reload }: { close: () => void; reload: () => unknown })
       </div>
       <footer>
         <button type="button" class="button" onClick={() => close()}>{t("Cancel")}</button>
-        <button type="submit" class="button main" aria-disabled={work.isBusy}>{t("Create the key")}</button>
+        <button type="submit" class="button main" aria-disabled={work.isBusy}>{t("Create key")}</button>
       </footer>
     </form>
   );

@@ -23,7 +23,7 @@ export function KeyList(
             <b>{withoutMarks(key.name ?? "")}</b>
             <small class="mail">{termsOf(key)}</small>
             <small class="mail">
-              {key.lastUsedAt ? t("Last use: {when}", { when: when(key.lastUsedAt) }) : t("Never used")}
+              {key.lastUsedAt ? t("Last used {when}", { when: when(key.lastUsedAt) }) : t("Never used")}
               {key.peer && ` · ${withoutMarks(key.peer)}`}
             </small>
           </div>
@@ -36,11 +36,11 @@ export function KeyList(
 
 function termsOf({ folder, readOnly, forBackups, until, state, byOperator }: AccessKeyInfo): string {
   return [
-    folder === "/" ? t("All files") : folder ? withoutMarks(folder) : t("Its folder was deleted"),
-    t(readOnly ? "only read" : "read and write"),
+    folder === "/" ? t("All files") : folder ? withoutMarks(folder) : t("Folder deleted"),
+    t(readOnly ? "read-only" : "read and write"),
     forBackups && t("deletes permanently"),
-    until && t(state === "expired" ? "expired on {day}" : "ends on {day}", { day: day(until) }),
-    byOperator && t("made by an operator"),
+    until && t(state === "expired" ? "expired on {day}" : "expires on {day}", { day: day(until) }),
+    byOperator && t("created by an admin"),
   ].filter(Boolean).join(" · ");
 }
 
@@ -51,7 +51,7 @@ export function KeyFields({ folders = [] }: { folders?: string[] }): JSX.Element
   return (
     <>
       <div class="field">
-        <label for="key-name">{t("What is it for?")}</label>
+        <label for="key-name">{t("What's this key for?")}</label>
         <input
           class="input"
           id="key-name"
@@ -63,7 +63,7 @@ export function KeyFields({ folders = [] }: { folders?: string[] }): JSX.Element
         />
       </div>
       <div class="field">
-        <label for="key-folder">{t("Only this folder")}</label>
+        <label for="key-folder">{t("Limit to folder")}</label>
         <input
           class="input"
           id="key-folder"
@@ -74,11 +74,13 @@ export function KeyFields({ folders = [] }: { folders?: string[] }): JSX.Element
           aria-describedby="key-folder-hint"
         />
         <datalist id="key-folders">{folders.map((path) => <option key={path} value={path} />)}</datalist>
-        <p class="hint" id="key-folder-hint">{t("A path such as /Backup. Leave it empty for all files.")}</p>
+        <p class="hint" id="key-folder-hint">
+          {t("Enter a path such as /Backup, or leave blank to allow access to all files.")}
+        </p>
       </div>
       <div class="options">
-        {/* Translators: The choices are “only read” and “read and write”. */}
-        <Option label={t("The key can")}>
+        {/* Translators: The choices are “read-only” and “read and write”. */}
+        <Option label={t("Access")}>
           {(id) => (
             <select
               class="input"
@@ -87,7 +89,7 @@ export function KeyFields({ folders = [] }: { folders?: string[] }): JSX.Element
               onChange={(event) => setAccess(event.currentTarget.value)}
             >
               <option value="write">{t("read and write")}</option>
-              <option value="read">{t("only read")}</option>
+              <option value="read">{t("read-only")}</option>
             </select>
           )}
         </Option>
@@ -98,11 +100,11 @@ export function KeyFields({ folders = [] }: { folders?: string[] }): JSX.Element
         <div>
           <label class="check">
             <input type="checkbox" name="backups" aria-describedby="key-backups-hint" />
-            {t("For a backup program")}
+            {t("Use with a backup app")}
           </label>
           <p class="hint" id="key-backups-hint">
             {t(
-              "What it deletes or replaces is gone at once, and does not fill your storage. Only for programs that keep their own history, such as restic.",
+              "Files that this key deletes or replaces are permanently removed straight away, so they don't use your storage. Only use this for apps that keep their own history, such as restic.",
             )}
           </p>
         </div>
@@ -119,11 +121,11 @@ export function showKey(key = "", below?: ComponentChildren): void {
   openDialog((close) => (
     <>
       <header>
-        <h2>{t("Your new key")}</h2>
+        <h2>{t("Your new access key")}</h2>
       </header>
       <div class="body">
-        <p>{t("Copy it now. It is shown only once.")}</p>
-        <Copyable label={t("Key")} text={key} />
+        <p>{t("Copy this key now. You won't be able to see it again.")}</p>
+        <Copyable label={t("Access key")} text={key} />
         {below}
       </div>
       <footer>

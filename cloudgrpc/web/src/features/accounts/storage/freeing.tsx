@@ -19,7 +19,7 @@ export function DeleteOlder({ reload }: { reload: () => unknown }): JSX.Element 
   return (
     <div class="buttons">
       <button type="button" class="button" aria-disabled={work.isBusy} onClick={remove}>
-        {t("Delete older versions")}
+        {t("Delete previous versions")}
       </button>
     </div>
   );
@@ -29,9 +29,9 @@ async function deletePreviousVersions(): Promise<void> {
   const { losses: [loss] = [] } = await call("HistoryService/PreviewDeletion", { olderVersionsOf: "" });
   if (!loss.versions) return;
   const text = `${t("Each file keeps its current content.")} ${lossText([loss])}`;
-  if (!await ask({ title: t("Delete all older versions?"), text, button: t("Delete permanently") })) return;
+  if (!await ask({ title: t("Delete all previous versions?"), text, button: t("Delete permanently") })) return;
   const { bytes } = await call("HistoryService/DeleteOlderVersions", { ifMatch: loss.changeToken });
-  toast(t("{size} are free again.", { size: size(bytes) }));
+  toast(t("Freed up {size}.", { size: size(bytes) }));
 }
 
 export async function setAutoFree(enabled: boolean): Promise<void> {
@@ -45,7 +45,9 @@ export async function setAutoFree(enabled: boolean): Promise<void> {
 export function AutoFreeOffer(): JSX.Element {
   return (
     <section>
-      <p>{t("Deleted files and older versions use your storage, too, and can stop a backup.")}</p>
+      <p>
+        {t("Deleted files and previous versions also count towards your storage, which can cause a backup to stop.")}
+      </p>
       <AutoFree />
     </section>
   );
@@ -65,11 +67,11 @@ export function AutoFree(): JSX.Element {
           aria-describedby="auto-free-hint"
           onChange={(event) => choose(event.currentTarget)}
         />
-        {t("Make room automatically")}
+        {t("Free up space automatically")}
       </label>
       <p class="hint" id="auto-free-hint">
         {t(
-          "When a file of yours does not fit, the oldest items in the trash and the oldest versions are deleted permanently, until it does.",
+          "When there isn't enough space for one of your files, the oldest items in the trash and the oldest previous versions will be permanently deleted until it fits.",
         )}
       </p>
     </div>

@@ -76,7 +76,7 @@ function Used({ usage, reload }: { usage: Usage; reload: () => unknown }): JSX.E
       </ul>
       {kinds.length > 0 && <CleanupLink />}
       {/* Translators: The trash and older versions follow, as parts of the used storage. */}
-      <h2>{t("Part of this")}</h2>
+      <h2>{t("Included in this total")}</h2>
       <ul class="legend">
         <li>
           <Icon name="trash" class="other" />
@@ -85,7 +85,7 @@ function Used({ usage, reload }: { usage: Usage; reload: () => unknown }): JSX.E
         </li>
         <li>
           <Icon name="clock" class="other" />
-          {t("Older versions")}
+          {t("Previous versions")}
           <span class="num">{size(usage.versionBytes)}</span>
         </li>
         {Number(usage.reservedBytes ?? 0) > 0 && (
@@ -111,10 +111,13 @@ function WayOut(): JSX.Element | null {
   const words = [
     found?.text,
     isFreeingEnough
-      ? t("It is enough to delete the oldest items in the trash and the oldest versions permanently, when needed.")
-      : neededBytes && t("Your files and your next photos need {size} more.", { size: size(neededBytes) }),
-    !buy && !isFreeingEnough && neededBytes && t("Empty the trash or delete files to make room."),
-    hasNoShop.value && !isFreeingEnough && t("The operator can give you more storage."),
+      ? t(
+        "You can free up enough space by permanently deleting the oldest items in the trash and the oldest previous versions as needed.",
+      )
+      : neededBytes &&
+        t("You need {size} more storage for your files and upcoming photos.", { size: size(neededBytes) }),
+    !buy && !isFreeingEnough && neededBytes && t("Empty the trash or delete files to free up space."),
+    hasNoShop.value && !isFreeingEnough && t("The admin can give you more storage."),
   ];
   return (
     <>
@@ -124,7 +127,7 @@ function WayOut(): JSX.Element | null {
         {isFreeingEnough
           ? (
             <button type="button" class="button main" onClick={() => setAutoFree(true)}>
-              {t("Make room automatically")}
+              {t("Free up space automatically")}
             </button>
           )
           : buy}

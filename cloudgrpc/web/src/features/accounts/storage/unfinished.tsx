@@ -15,7 +15,9 @@ export function UnfinishedUploads({ onChange }: { onChange: () => void }): JSX.E
   const uploads = useFresh(inOwnDrive);
   const discard = async ({ uploadId, filename = "" }: UploadStatus) => {
     const title = t("Discard the upload of {name}?", { name: withoutMarks(filename) });
-    if (!await ask({ title, text: t("What has arrived so far is lost."), button: t("Discard") })) return;
+    if (!await ask({ title, text: t("The part that's been uploaded so far will be lost."), button: t("Discard") })) {
+      return;
+    }
     await call("UploadService/CancelUpload", { uploadId }).catch((error) => toast(errorText(error)));
     await uploads.reload();
     onChange();
@@ -23,7 +25,7 @@ export function UnfinishedUploads({ onChange }: { onChange: () => void }): JSX.E
   return (
     <section>
       <h2>{t("Unfinished uploads")}</h2>
-      <p class="hint">{t("Each takes its full size until it is finished or discarded.")}</p>
+      <p class="hint">{t("Each upload's full size counts towards your storage until it's finished or discarded.")}</p>
       <Shown of={uploads}>
         {(found) => (
           <ul class="items">
@@ -54,7 +56,7 @@ export function UnfinishedUploads({ onChange }: { onChange: () => void }): JSX.E
 }
 
 function senderOf({ senderEmail, isThroughLink }: UploadStatus): string {
-  if (isThroughLink) return t("through a link");
+  if (isThroughLink) return t("via a link");
   return senderEmail ? t("from {email}", { email: senderEmail }) : t("from you");
 }
 

@@ -42,8 +42,8 @@ function Step({ current }: { current: Import | undefined }): JSX.Element {
     case "comparing":
       return (
         <>
-          <p>{t("Comparing with your drive")}</p>
-          <Progress name={t("Comparing with your drive")} share={current.doneShare} />
+          <p>{t("Comparing with your drive…")}</p>
+          <Progress name={t("Comparing with your drive…")} share={current.doneShare} />
           <Choices />
         </>
       );
@@ -60,8 +60,10 @@ function Step({ current }: { current: Import | undefined }): JSX.Element {
       return (
         <>
           <Progress name={t("Import")} share={current.endedCount / (current.plan.uploads.length || 1)} />
-          <p>{t("Keep this page open. The albums are made when all uploads have ended.")}</p>
-          <p class="hint">{t("If the import is interrupted, choose the same folder again. Nothing is sent twice.")}</p>
+          <p>{t("Keep this page open. Your albums will be created once all uploads have finished.")}</p>
+          <p class="hint">
+            {t("If the import is interrupted, choose the same folder again. Nothing will be uploaded twice.")}
+          </p>
         </>
       );
     case "done":
@@ -72,23 +74,25 @@ function Step({ current }: { current: Import | undefined }): JSX.Element {
 function Start(): JSX.Element {
   return (
     <>
-      <p>{t("Export your photos at takeout.google.com, and unpack all its archives into one folder.")}</p>
+      <p>{t("Export your photos at takeout.google.com, then extract all the archives into one folder.")}</p>
       <p>
-        {t("Each photo is sent once, to the folder “{folder}”. Your albums become albums here.", { folder: FOLDER })}
+        {t("Each photo will be uploaded once to the “{folder}” folder, and your albums will be recreated here.", {
+          folder: FOLDER,
+        })}
       </p>
       {canChooseFolder()
         ? (
           <div class="buttons">
-            <Button icon="folder" isMain onClick={chooseTakeout}>{t("Choose the Takeout folder")}</Button>
+            <Button icon="folder" isMain onClick={chooseTakeout}>{t("Choose Takeout folder")}</Button>
           </div>
         )
-        : <Note icon="info">{t("This browser cannot choose a folder. Use a computer.")}</Note>}
+        : <Note icon="info">{t("This browser doesn't support choosing folders. Use a computer instead.")}</Note>}
     </>
   );
 }
 
 async function chooseTakeout(): Promise<void> {
-  const read = await chooseFolder().catch(() => void toast(t("This folder could not be read. Choose it again.")));
+  const read = await chooseFolder().catch(() => void toast(t("Couldn't read this folder. Choose it again.")));
   if (read) await planImport(read.items);
 }
 
@@ -110,12 +114,14 @@ function Ready({ plan }: { plan: Plan }): JSX.Element {
         )}
         {repeatCount > 0 && (
           <Note icon="copy">
-            {t(plural("{n} repeat is not sent again.", "{n} repeats are not sent again."), { n: repeatCount })}
+            {t(plural("{n} duplicate will be skipped.", "{n} duplicates will be skipped."), { n: repeatCount })}
           </Note>
         )}
         {otherPaths.length > 0 && (
           <Note icon="k-other" paths={otherPaths}>
-            {t(plural("{n} other file is sent too.", "{n} other files are sent too."), { n: otherPaths.length })}
+            {t(plural("{n} other file will also be uploaded.", "{n} other files will also be uploaded."), {
+              n: otherPaths.length,
+            })}
           </Note>
         )}
         <Exceptions plan={plan} sendOriginals={() => includeOriginals(plan)} />
@@ -135,7 +141,7 @@ function Choices({ plan }: { plan?: Plan }): JSX.Element {
   return (
     <div class="buttons">
       {plan && <Button isMain onClick={() => startImport(plan)}>{t("Import")}</Button>}
-      {upload && <Button onClick={uploadInstead}>{t("Upload the folder as it is")}</Button>}
+      {upload && <Button onClick={uploadInstead}>{t("Upload folder as is")}</Button>}
       <Button onClick={cancelImport}>{t("Cancel")}</Button>
     </div>
   );
@@ -153,13 +159,13 @@ function Done({ plan, albumCount, failures }: Extract<Import, { step: "done" }>)
         </Note>
         {unsentPaths.length > 0 && (
           <Note kind="warn" icon="warning" paths={unsentPaths}>
-            {t(plural("{n} was not sent.", "{n} were not sent."), { n: unsentPaths.length })}
+            {t(plural("{n} item wasn't uploaded.", "{n} items weren't uploaded."), { n: unsentPaths.length })}
           </Note>
         )}
         {failures.map(({ title, error }, at) => (
           <Note key={at} kind="warn" icon="warning">
-            {t("The album “{name}” is not complete.", { name: title })}{" "}
-            {error ? errorText(error) : t("It has a link, so add its new photos yourself.")}
+            {t("The album “{name}” is incomplete.", { name: title })}{" "}
+            {error ? errorText(error) : t("It's shared with a link, so you'll need to add the new photos yourself.")}
           </Note>
         ))}
         <Exceptions plan={plan} />
@@ -185,8 +191,8 @@ function Exceptions({ plan, sendOriginals }: { plan: Plan; sendOriginals?: () =>
         <Note kind="warn" icon="hidden" paths={pathsOf(locked)}>
           {t(
             plural(
-              "{n} locked photo is kept hidden, in “{folder}”. That folder has no lock here.",
-              "{n} locked photos are kept hidden, in “{folder}”. That folder has no lock here.",
+              "{n} locked photo is hidden and stored in “{folder}”. That folder isn't locked here.",
+              "{n} locked photos are hidden and stored in “{folder}”. That folder isn't locked here.",
             ),
             { n: locked.length, folder: LOCKED_FOLDER },
           )}
@@ -201,17 +207,23 @@ function Exceptions({ plan, sendOriginals }: { plan: Plan; sendOriginals?: () =>
       )}
       {trashed.length > 0 && (
         <Note icon="trash" paths={pathsOf(trashed)}>
-          {t(plural("{n} from Google’s trash is left out.", "{n} from Google’s trash are left out."), {
-            n: trashed.length,
-          })}
+          {t(
+            plural(
+              "{n} item from your Google Photos trash isn't included.",
+              "{n} items from your Google Photos trash aren't included.",
+            ),
+            {
+              n: trashed.length,
+            },
+          )}
         </Note>
       )}
       {unreadable.length > 0 && (
         <Note kind="warn" icon="warning" paths={pathsOf(unreadable)}>
           {t(
             plural(
-              "{n} of Google’s files cannot be read, so a date or an album may be missing.",
-              "{n} of Google’s files cannot be read, so a date or an album may be missing.",
+              "{n} of Google's files couldn't be read, so some dates or albums may be missing.",
+              "{n} of Google's files couldn't be read, so some dates or albums may be missing.",
             ),
             { n: unreadable.length },
           )}

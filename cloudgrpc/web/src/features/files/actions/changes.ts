@@ -63,7 +63,7 @@ export async function remove(entries: Entry[]): Promise<void> {
 export async function reportTrashed(outcome: Outcome): Promise<void> {
   const { done } = outcome;
   const words = done.length === 1
-    ? t("“{name}” is in the trash.", { name: done[0].name })
-    : t(plural("{n} item is in the trash.", "{n} items are in the trash."), { n: done.length });
+    ? t("“{name}” moved to trash.", { name: done[0].name })
+    : t(plural("{n} item moved to trash.", "{n} items moved to trash."), { n: done.length });
   await report(outcome, words, ({ id }) => call("HistoryService/RestoreFile", { fileId: id, makeRoom: true }));
 }

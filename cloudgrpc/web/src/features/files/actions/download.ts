@@ -18,7 +18,9 @@ export async function download(chosen: Entry[]): Promise<void> {
   } catch (error) {
     return toast(errorText(error));
   }
-  if (!isSecureContext) toast(t("Without https, the browser may hold the download until you choose Keep."));
+  if (!isSecureContext) {
+    toast(t("This site doesn't use HTTPS, so your browser may block the download until you choose Keep."));
+  }
   if (entries.length === 1 && !first.isFolder) return follow(`${contentUrl(first)}&download=1`);
   const { id, entries: listed } = listing.value;
   const isWholeFolder = id !== undefined && entries.length > IDS_IN_ADDRESS && entries.length === listed.length;
@@ -26,7 +28,7 @@ export async function download(chosen: Entry[]): Promise<void> {
   if (entries.length > 1) {
     fields.push(["name", listing.value.months ? t("Photos") : nameOf(listing.value).replaceAll("/", "-")]);
   }
-  if (isSecureContext) toast(t("Preparing the download"));
+  if (isSecureContext) toast(t("Preparing download…"));
   if (fields.length <= IDS_IN_ADDRESS) follow(`/zip?${new URLSearchParams(fields)}`);
   else post("/zip", fields);
 }
@@ -44,7 +46,8 @@ function post(action: string, fields: string[][]): void {
   }
   document.body.append(frame, form);
   frame.onload = () =>
-    frame.contentDocument || toast(t("The download did not start. Select fewer files, or their folder."));
+    frame.contentDocument ||
+    toast(t("The download didn't start. Select fewer files, or download their folder instead."));
   form.submit();
   form.remove();
 }

@@ -49,7 +49,7 @@ export async function report<T>({ done, failed }: Outcome<T>, success: string, u
   if (words) {
     toast(
       words,
-      undo && done.length ? async () => report(await forEach(done, undo), t("Undone.")) : undefined,
+      undo && done.length ? async () => report(await forEach(done, undo), t("Action undone.")) : undefined,
     );
   }
   refreshStorage().catch(() => {});

@@ -80,7 +80,7 @@ export function offeredFor(entries: Entry[]): Action[][] {
       ...sharingOf(entries),
       favouriteOf(entries),
       one && isInList && !isFolderList(listing.value.path) &&
-      { icon: "folder", text: t("Open its folder"), run: () => go(pathTo(one.parent.names, one.parent.base)) },
+      { icon: "folder", text: t("Show in folder"), run: () => go(pathTo(one.parent.names, one.parent.base)) },
     ],
     [
       one && mayChange &&
@@ -89,7 +89,7 @@ export function offeredFor(entries: Entry[]): Action[][] {
       { icon: "move", text: t("Move"), bar: isInFolders ? "all" : "wide", isCommon: isInFolders, run: move },
       { icon: "copy", text: t("Copy"), bar: "wide", run: copy },
       mayChange && entries.every(({ media, kind }) => media && kind !== "pdf") &&
-      { icon: "clock", text: t("Change the date"), run: () => withLater<Later>((later) => later.changeDate(entries)) },
+      { icon: "clock", text: t("Change date"), run: () => withLater<Later>((later) => later.changeDate(entries)) },
       entries.every(canBeHidden) && hidingOf(entries),
       one && !one.isFolder && isInList &&
       {
@@ -97,7 +97,7 @@ export function offeredFor(entries: Entry[]): Action[][] {
         text: t("Details and versions"),
         run: () => go(`${addressOf(one, listing.value.path)}&details=1`),
       },
-      place === "photos" && { icon: "check", text: t("Select the whole day"), run: () => selectDays(entries) },
+      place === "photos" && { icon: "check", text: t("Select whole day"), run: () => selectDays(entries) },
       isInList && { icon: "check", text: t("Select all"), run: selectAll },
     ],
     [

@@ -16,7 +16,7 @@ export async function moveTo(entries: Entry[], folder: Destination): Promise<voi
   const put = (fileId: string, targetFolderId: string, newName: string) =>
     call("FileService/MoveFile", { fileId, targetFolderId, newName });
   const elsewhere = entries.filter(({ parentId }) => parentId !== folder.id);
-  if (!elsewhere.length) return toast(t("This is in “{folder}” already.", { folder: folder.name }));
+  if (!elsewhere.length) return toast(t("Already in “{folder}”.", { folder: folder.name }));
   const outcome = await place(elsewhere, folder.id, ({ id }, name) => put(id, folder.id, name), t("Move"), [
     "both",
     "skip",

@@ -55,7 +55,7 @@ export function FolderPage({ addFiles }: { addFiles: () => void }): JSX.Element 
           {permission === "own" && !error && (
             <IconButton
               icon="more"
-              name={t("More for this folder")}
+              name={t("Folder options")}
               aria-haspopup="menu"
               onClick={(event) => openFolderMenu(event.currentTarget)}
             />
@@ -96,7 +96,7 @@ function openFolderMenu(beside: Element): void {
   const rewind = () => withLater<Later>(({ showRewind }) => showRewind(id, names.at(-1)));
   // An unused drive has no buttons for these places above its welcome, so the menu leads to them.
   const places = isDriveUnused() ? NEARBY : [];
-  openMenu(beside, t("More for this folder"), [
+  openMenu(beside, t("Folder options"), [
     places.map(({ href, icon, name }) => ({ icon, text: translate(name), run: () => go(href) })),
     [{ icon: "clock", text: t("Rewind…"), run: rewind }],
   ]);
@@ -113,7 +113,7 @@ function SideFiles(): JSX.Element | null {
   return (
     <div class="buttons">
       <button type="button" class="button plain" onClick={show}>
-        {t(plural("Show {n} side file (.json, .xmp)", "Show {n} side files (.json, .xmp)"), { n: sideFileCount })}
+        {t(plural("Show {n} sidecar file (.json, .xmp)", "Show {n} sidecar files (.json, .xmp)"), { n: sideFileCount })}
       </button>
     </div>
   );
@@ -126,15 +126,15 @@ function Shares(): JSX.Element | null {
     return (
       <div class="note">
         <Icon name="people" />
-        <p>{t("Somebody wants to share files with you.")}</p>
-        <Link class="button" href="/shared">{t("Answer requests")}</Link>
+        <p>{t("Someone wants to share files with you.")}</p>
+        <Link class="button" href="/shared">{t("View requests")}</Link>
       </div>
     );
   }
   return (
     <section class="received" aria-labelledby="received">
       <h2 id="received">{t("Shared with you")}</h2>
-      <Link href="/shared">{t(hasWaitingShares ? "Answer requests" : "Show all")}</Link>
+      <Link href="/shared">{t(hasWaitingShares ? "View requests" : "Show all")}</Link>
       <ul>
         {shares.slice(0, MAX_SHARES).map((share) => (
           <li key={share.shareToken}>
@@ -159,7 +159,7 @@ function Crumbs(): JSX.Element {
   const above = here.names.map((_, depth) => ({ ...here, names: here.names.slice(0, depth) }));
   if (here.top) above.unshift({ ...here, base: "/shared", names: [], top: "" });
   return (
-    <nav class="crumbs" aria-label={t("Where you are")}>
+    <nav class="crumbs" aria-label={t("Folder path")}>
       <ol>
         {above.slice(-MAX_CRUMBS).map((folder) => (
           <li key={pathTo(folder.names, folder.base)}>
@@ -192,9 +192,12 @@ function Welcome({ addFiles }: { addFiles: () => void }): JSX.Element {
     <Empty icon="photos">
       <h2>{t("Welcome")}</h2>
       <p>
-        {!!quota && t(isFree ? "You have {size} for free." : "You have {size}.", { size: size(quota) })} {t(
-          HAS_MOUSE ? "Drop files here, paste them, or choose them." : "Your photos stay here if you lose your phone.",
-        )}
+        {!!quota &&
+          t(isFree ? "You have {size} of free storage." : "You have {size} of storage.", { size: size(quota) })} {t(
+            HAS_MOUSE
+              ? "Drop or paste files here, or choose files to upload."
+              : "Your photos stay safe here, even if you lose your phone.",
+          )}
       </p>
       <div class="buttons">
         {!HAS_MOUSE && <Link class="button main" href="/backup">{t("Back up this phone")}</Link>}
@@ -211,10 +214,14 @@ function EmptyFolder({ addFiles }: { addFiles: () => void }): JSX.Element | null
   return (
     <Empty icon="folder">
       <h2>{t("This folder is empty")}</h2>
-      {listing.value.permission === "read" ? <p>{t("You can read this folder, but not change it.")}</p> : (
+      {listing.value.permission === "read" ? <p>{t("You can view this folder, but you can't edit it.")}</p> : (
         <>
           <p>
-            {t(HAS_MOUSE ? "Drop files here, paste them, or choose them." : "Add photos and files from this phone.")}
+            {t(
+              HAS_MOUSE
+                ? "Drop or paste files here, or choose files to upload."
+                : "Add photos and files from this phone.",
+            )}
           </p>
           <div class="buttons">
             <button type="button" class="button main" onClick={addFiles}>
@@ -233,7 +240,7 @@ function NotOpened({ error }: { error: unknown }): JSX.Element {
   return (
     <div role="alert">
       <Empty icon="warning">
-        <h2>{t("This folder did not open")}</h2>
+        <h2>{t("Couldn't open this folder")}</h2>
         <p>{errorText(error)}</p>
         {isError(error, "not_found")
           ? <Link class="button main" href="/">{t("Open my files")}</Link>

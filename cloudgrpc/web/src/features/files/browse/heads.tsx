@@ -10,7 +10,7 @@ import { isByDate, listing, picked, shownIds } from "./listing.ts";
 import { all, none, selection } from "./selection.ts";
 import { clicked, type Column } from "./sorting.ts";
 
-const COLUMNS: [Column, Message][] = [["name", msg("Name")], ["changed", msg("Changed")], ["size", msg("Size")]];
+const COLUMNS: [Column, Message][] = [["name", msg("Name")], ["changed", msg("Modified")], ["size", msg("Size")]];
 const ORDERS: [Column, isDown: boolean, Message][] = [
   ["name", false, msg("A to Z")],
   ["name", true, msg("Z to A")],
@@ -39,7 +39,7 @@ export function LayoutButtons(): JSX.Element | null {
             key={grid}
             type="button"
             class="button"
-            aria-label={t(grid ? "As pictures" : "As a list")}
+            aria-label={t(grid ? "Grid view" : "List view")}
             aria-current={isGrid.value === grid || undefined}
             onClick={() => isGrid.value = grid}
           >
@@ -113,7 +113,7 @@ export function SelectionBar(): JSX.Element | null {
       <button
         type="button"
         class="button plain end"
-        aria-label={t("End the selection")}
+        aria-label={t("Clear selection")}
         onClick={() => selection.value = none(selection.value)}
       >
         <Icon name="close" />

@@ -50,7 +50,7 @@ export function Item({ entry, number, isTile, isPicked, isCurrent, isRenamed }: 
   );
   const more = (
     <div class="actions" role="gridcell">
-      <IconButton icon="more" name={t("More for {name}", { name })} aria-haspopup="menu" tabIndex={-1} />
+      <IconButton icon="more" name={t("More options for {name}", { name })} aria-haspopup="menu" tabIndex={-1} />
     </div>
   );
   const row = {

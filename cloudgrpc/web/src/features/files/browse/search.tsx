@@ -13,11 +13,11 @@ import { listing, refresh } from "./listing.ts";
 export function SearchPage({ children }: { children?: ComponentChildren }): JSX.Element {
   const nothing = (
     <Empty icon="search">
-      <h2>{t("Nothing found for “{words}”", { words: address.value.query.get("q") ?? "" })}</h2>
-      <p>{t("You can search for names, albums, captions, people, a day, or “videos”.")}</p>
+      <h2>{t("No results for “{words}”", { words: address.value.query.get("q") ?? "" })}</h2>
+      <p>{t("Try searching for a name, album, caption, person or date, or for “videos”.")}</p>
       <Link class="button" href="/trash">
         <Icon name="trash" />
-        {t("Look in the trash")}
+        {t("Search the trash")}
       </Link>
     </Empty>
   );
@@ -28,7 +28,7 @@ export function RecentPage(): JSX.Element {
   const nothing = (
     <Empty icon="clock">
       <h2>{t("No files yet")}</h2>
-      <p>{t("The files that you added or changed last appear here.")}</p>
+      <p>{t("Files you've recently added or edited will appear here.")}</p>
     </Empty>
   );
   return <Found name={t("Recent")} empty={nothing} />;
@@ -38,7 +38,7 @@ export function FavouritesPage(): JSX.Element {
   const nothing = (
     <Empty icon="star">
       <h2>{t("No favourites yet")}</h2>
-      <p>{t("Choose “Add to favourites” for any file or folder to find it here.")}</p>
+      <p>{t("Choose “Add to favourites” on any file or folder to see it here.")}</p>
     </Empty>
   );
   return <Found name={t("Favourites")} empty={nothing} />;

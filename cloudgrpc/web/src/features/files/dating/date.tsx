@@ -20,9 +20,11 @@ function setDate({ id }: Entry, takenAt = ""): Promise<unknown> {
 }
 
 function hintOf(count: number, isShifting: boolean): string {
-  if (count === 1) return t("The file stays as it is.");
-  if (!isShifting) return t("The photos keep their times of day. The files stay as they are.");
-  return t("Enter when the earliest photo was taken. The others shift with it, and the files stay as they are.");
+  if (count === 1) return t("The file itself won't be changed.");
+  if (!isShifting) return t("Each photo will keep its time of day. The files themselves won't be changed.");
+  return t(
+    "Enter when the earliest photo was taken. The others will shift by the same amount. The files themselves won't be changed.",
+  );
 }
 
 function DateForm({ entries, close }: { entries: Entry[]; close: () => void }): JSX.Element {
@@ -37,7 +39,7 @@ function DateForm({ entries, close }: { entries: Entry[]; close: () => void }): 
       const outcome = await forEach(entries, (entry) => setDate(entry, dateOf(entry)));
       if (!outcome.done.length) throw outcome.failed[0].error;
       close();
-      await report(outcome, t("The date is changed."), (entry) => setDate(entry, entry.media?.takenAt));
+      await report(outcome, t("Date changed."), (entry) => setDate(entry, entry.media?.takenAt));
     });
   const typed = (fields: Record<string, string>) =>
     save(({ media }) => {
@@ -47,11 +49,11 @@ function DateForm({ entries, close }: { entries: Entry[]; close: () => void }): 
   return (
     <form onSubmit={submitted(typed)}>
       <header>
-        <h2>{t("Change the date")}</h2>
+        <h2>{t("Change date")}</h2>
       </header>
       <div class="body">
         <div class="field">
-          <label for="taken-day">{t("Day")}</label>
+          <label for="taken-day">{t("Date")}</label>
           <input
             class="input"
             id="taken-day"
@@ -74,11 +76,11 @@ function DateForm({ entries, close }: { entries: Entry[]; close: () => void }): 
         {spansDays && (
           <label class="check">
             <input type="checkbox" checked={!isShifting} onChange={() => setShifting(!isShifting)} />
-            {t("Put them all on this day")}
+            {t("Set all photos to this date")}
           </label>
         )}
         <p class="hint">{hintOf(entries.length, isShifting)}</p>
-        <button type="button" class="button plain" onClick={() => save(() => "")}>{t("Use the original date")}</button>
+        <button type="button" class="button plain" onClick={() => save(() => "")}>{t("Use original date")}</button>
       </div>
       <footer>
         <button type="button" class="button" onClick={close}>{t("Cancel")}</button>

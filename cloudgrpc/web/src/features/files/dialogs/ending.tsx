@@ -12,10 +12,10 @@ export async function confirmEnding(entry: Entry, name: string): Promise<string 
   return await openDialog<string>((close) => (
     <form onSubmit={submitted(() => close(name + ending))}>
       <header>
-        <h2>{t("Keep the ending “{ending}”?", { ending })}</h2>
+        <h2>{t("Keep the “{ending}” file extension?", { ending })}</h2>
       </header>
       <div class="body">
-        <p>{t("Without it, phones and computers may no longer open this file.")}</p>
+        <p>{t("Without it, phones and computers may not be able to open this file.")}</p>
       </div>
       <footer>
         <button type="button" class="button" onClick={() => close(name)}>{t("Rename anyway")}</button>

@@ -54,10 +54,10 @@ function Names(
   const [each, setEach] = useState(new Map<string, NameChoice>());
   const names = [...taken.keys()];
   const texts: Record<NameChoice, [title: string, hint: string]> = {
-    version: [t("Keep as new versions"), t("The old content stays under “Details and versions”.")],
+    version: [t("Save as new versions"), t("You'll find the previous versions under “Details and versions”.")],
     both: [
       t("Keep both"),
-      t(names.length > 1 ? "The new ones get a number, as in “{name}”." : "The new one is called “{name}”.", {
+      t(names.length > 1 ? "The new items will be numbered, like “{name}”." : "The new item will be named “{name}”.", {
         name: freeName,
       }),
     ],
@@ -68,8 +68,11 @@ function Names(
       <header>
         <h2>
           {all > 1
-            ? t(plural("{n} of {all} names exists here", "{n} of {all} names exist here"), { n: taken.size, all })
-            : t("“{name}” exists here already.", { name: names[0] })}
+            ? t(plural("{n} of {all} names is already used here", "{n} of {all} names are already used here"), {
+              n: taken.size,
+              all,
+            })
+            : t("“{name}” already exists here.", { name: names[0] })}
         </h2>
         <button type="button" class="button plain" aria-label={t("Close")} onClick={() => close()}>
           <Icon name="close" />
@@ -78,7 +81,7 @@ function Names(
       <div class="body">
         {all > 1 ? <ByOthers taken={taken} /> : <Author of={taken.get(names[0])!} />}
         <fieldset class="choices">
-          <legend class="sr">{t("What should happen to them?")}</legend>
+          <legend class="sr">{t("What do you want to do with these items?")}</legend>
           {choices.map((choice, number) => (
             <label key={choice} class="choice">
               <input type="radio" name="choice" value={choice} defaultChecked={!number} />
@@ -110,10 +113,10 @@ function isByOther({ madeBy }: Existing): boolean {
 function lastChange(existing: Existing): string {
   const { madeBy: who = "", storedAt } = existing;
   const sentence = isByOther(existing)
-    ? msg("Changed by {who}: {time}")
+    ? msg("Modified by {who}: {time}")
     : who
-    ? msg("Changed by you: {time}")
-    : msg("Changed: {time}");
+    ? msg("Modified by you: {time}")
+    : msg("Modified: {time}");
   return storedAt ? translate(sentence, { who, time: moment(new Date(storedAt)) }) : "";
 }
 
@@ -127,7 +130,7 @@ function ByOthers({ taken }: { taken: Map<string, Existing> }): JSX.Element | nu
   const at = ({ storedAt = "" }: Existing) => Date.parse(storedAt);
   const others = [...taken].filter(([, one]) => isByOther(one)).sort(([, a], [, b]) => at(b) - at(a));
   const lines = others.slice(0, MAX_NOTED).map(([name, one]) => `${withoutMarks(name)} · ${lastChange(one)}`);
-  if (others.length > MAX_NOTED) lines.push(t("Others changed {n} of these files.", { n: others.length }));
+  if (others.length > MAX_NOTED) lines.push(t("Other people modified {n} of these files.", { n: others.length }));
   return lines.length ? <Warning lines={lines} /> : null;
 }
 
@@ -165,7 +168,7 @@ function EachName(
             <small class="author">{lastChange(existing)}</small>
           </div>
           <select class="input role" aria-label={name} onChange={(event) => choose(name, event.currentTarget.value)}>
-            <option value="">{t("as above")}</option>
+            <option value="">{t("Same as above")}</option>
             {choices.map((choice) => <option key={choice} value={choice}>{translate(FOR_ONE[choice])}</option>)}
           </select>
         </li>

@@ -20,11 +20,11 @@ import { type Draft, isUnsaved, keepDraft, openDraft, type Refusal } from "./dra
 import { save } from "./saving.tsx";
 
 const REFUSALS = {
-  "read-only": msg("You can read this file, but not change it."),
-  "large": msg("Only texts of up to {size} can be edited here. Download this one."),
-  "no text": msg("This file is no text, so it cannot be edited here."),
+  "read-only": msg("You can view this file, but you can't edit it."),
+  "large": msg("You can only edit text files up to {size} here. Download this file to edit it."),
+  "no text": msg("This isn't a text file, so you can't edit it here."),
   "encoding": msg(
-    "Saving here would damage this file, because its encoding is faulty or cannot be written. Download it.",
+    "Saving this file here would damage it because its encoding is invalid or isn't supported for saving. Download it instead.",
   ),
 } as const satisfies Record<Refusal, Message>;
 
@@ -80,7 +80,7 @@ function Editor({ opened, list }: { opened: Draft; list: string }): JSX.Element 
       // The person may have typed on meanwhile.
       await keepDraft({ ...newest.current, ...done, key: outcome.id, name: outcome.name, version: outcome.version });
       await change({ text: sent.saved, unanswered: [] });
-      toast(t("Your text is saved as “{name}”.", { name: outcome.name }));
+      toast(t("Your text was saved as “{name}”.", { name: outcome.name }));
       if (address.value.parts[0] === sent.key) go(editorAddress(outcome.id, list), { replace: true });
     });
   const discard = async () => {
@@ -94,7 +94,9 @@ function Editor({ opened, list }: { opened: Draft; list: string }): JSX.Element 
     store();
   };
   const hasChanges = isUnsaved(draft);
-  const unsaved = t(isKept ? "Not saved yet. This device keeps your text." : "Not saved yet. Do not leave this page.");
+  const unsaved = t(
+    isKept ? "Not saved yet. A draft is stored on this device." : "Not saved yet. Don't leave this page.",
+  );
   return (
     <main class="editor" id="main" onKeyDown={pressed}>
       <header>
@@ -108,17 +110,17 @@ function Editor({ opened, list }: { opened: Draft; list: string }): JSX.Element 
       </header>
       <div class="state">
         <p role="status" class="quiet small">
-          {work.isBusy ? t("Saving") : hasChanges ? unsaved : t("Saved as version {n}", { n: draft.version })}
+          {work.isBusy ? t("Saving…") : hasChanges ? unsaved : t("Saved as version {n}", { n: draft.version })}
         </p>
         {hasChanges && !work.isBusy && (
           <button type="button" class="button plain" onClick={discard}>{t("Discard")}</button>
         )}
       </div>
       <div role="alert">
-        {!!work.error && <p class="note bad">{t("Your text was not saved.")} {errorText(work.error)}</p>}
+        {!!work.error && <p class="note bad">{t("Your changes weren't saved.")} {errorText(work.error)}</p>}
         {draft.form.isMixed && (
           <p class="note warn">
-            {t("This file has several kinds of line endings. Saving makes them all the most frequent kind.")}
+            {t("This file has mixed line endings. Saving will convert them all to the type it uses most.")}
           </p>
         )}
       </div>

@@ -31,9 +31,9 @@ export async function save(
   } catch (error) {
     if (!isError(error, "not_found") && !isError(error, "read_only_share")) throw error;
     const text = t(
-      "It was deleted, or you may no longer change it. Your text can become a new file in your own files.",
+      "The file was deleted, or you no longer have permission to edit it. You can save your text as a new file in your drive.",
     );
-    const isWanted = await ask({ title: t("This file cannot be saved"), text, button: t("Save as a new file") });
+    const isWanted = await ask({ title: t("Can't save this file"), text, button: t("Save as new file") });
     return isWanted ? saveCopy(draft, "") : undefined;
   }
 }
@@ -44,10 +44,13 @@ async function formFor({ text, form }: Draft): Promise<Draft["form"] | undefined
   const letter = [...new Set(text)].find((one) => !encode(one, form)) ?? "";
   const isAgreed = await ask({
     title: t("Save as UTF-8?"),
-    text: t("The file’s encoding, {encoding}, has no “{letter}”. Old programs may show the accents of UTF-8 wrongly.", {
-      encoding: form.encoding,
-      letter,
-    }),
+    text: t(
+      "This file's encoding ({encoding}) doesn't support “{letter}”. Older apps may not display accented characters correctly in UTF-8.",
+      {
+        encoding: form.encoding,
+        letter,
+      },
+    ),
     button: t("Save as UTF-8"),
   });
   // Without the mark, Excel and old Notepads would go on reading the old encoding.
@@ -61,13 +64,13 @@ async function askAboutConflict({ id, version }: Entry): Promise<"copy" | "versi
   return openDialog((close) => (
     <form>
       <header>
-        <h2>{t("This file was changed meanwhile")}</h2>
+        <h2>{t("This file changed while you were editing")}</h2>
       </header>
       <div class="body">
-        <p>{t(who ? "{who} has saved version {n}: {when}." : "Version {n} was saved: {when}.", facts)}</p>
+        <p>{t(who ? "{who} saved version {n} ({when})." : "Version {n} was saved ({when}).", facts)}</p>
         <p>
           {t(
-            "“Keep both” makes your text a new file. If you replace that version, it stays under “Details and versions”.",
+            "Choose “Keep both” to save your text as a new file. If you replace that version, you can still find it under “Details and versions”.",
           )}
         </p>
       </div>

@@ -19,6 +19,6 @@ export async function setHidden(entries: Entry[], isHidden: boolean): Promise<vo
   if (!outcome.failed.length) selection.value = { ...NOTHING, current: selection.value.current };
   // An undone slip is no choice to show the photo, which a later import would respect.
   const undo = (fileIds: string[]) => call("FileService/SetHidden", { fileIds, isHidden: true, removesMark: isHidden });
-  if (isHidden) return report(outcome, t("Hidden from Photos, but not locked: Files still shows it."), undo);
-  await report(outcome, t(isAnyInHiddenFolder ? "A folder above it is still hidden." : "Shown in Photos again."), undo);
+  if (isHidden) return report(outcome, t("Hidden from Photos, but not locked. Still visible in Files."), undo);
+  await report(outcome, t(isAnyInHiddenFolder ? "A parent folder is still hidden." : "Now visible in Photos."), undo);
 }

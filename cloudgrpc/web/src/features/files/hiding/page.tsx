@@ -11,14 +11,16 @@ import { Found } from "../browse/search.tsx";
 export function HiddenPage(): JSX.Element {
   const nothing = (
     <Empty icon="hidden">
-      <h2>{t("Nothing is hidden")}</h2>
-      <p>{t("Choose “Hide from Photos” for any photo or folder.")}</p>
+      <h2>{t("No hidden items")}</h2>
+      <p>{t("To hide a photo or folder, choose “Hide from Photos”.")}</p>
     </Empty>
   );
   return (
     <Found name={t("Hidden from Photos")} empty={nothing}>
       <p class="hint">
-        {t("Hiding is no lock. These still show in Files, albums and apps, and to anybody you share them with.")}
+        {t(
+          "Hidden items aren't locked. They're still visible in Files, albums and apps, and to anyone you share them with.",
+        )}
       </p>
       <label class="check">
         <input

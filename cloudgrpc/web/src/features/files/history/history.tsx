@@ -14,7 +14,7 @@ import { FieldError, Icon, IconButton } from "../../../ui/parts.tsx";
 const PAGE = 50;
 const ACTIONS: Record<FolderChange, [icon: string, Message]> = {
   added: ["plus", msg("Added: {path}")],
-  changed: ["upload", msg("Changed: {path}")],
+  changed: ["upload", msg("Modified: {path}")],
   renamed: ["rename", msg("Renamed: {before} → {path}")],
   moved: ["move", msg("Moved: {before} → {path}")],
   moved_in: ["move", msg("Moved in: {path}")],
@@ -32,7 +32,7 @@ export function showHistory(folderId: string, name: string): Promise<unknown> {
   return openDialog((close) => (
     <>
       <header>
-        <h2>{t("History of “{name}”", { name })}</h2>
+        <h2>{t("History for “{name}”", { name })}</h2>
         <IconButton icon="close" name={t("Close")} onClick={() => close()} />
       </header>
       <div class="body" tabIndex={0}>
@@ -58,7 +58,7 @@ function History({ folderId }: { folderId: string }): JSX.Element {
         <>
           {entries.length
             ? <ul class="items folder-history">{entries.map((entry, row) => <Row key={row} {...entry} />)}</ul>
-            : <p class="hint">{t("Nothing has changed here lately.")}</p>}
+            : <p class="hint">{t("No recent changes.")}</p>}
           {next && (
             <button type="button" class="button" aria-disabled={work.isBusy} onClick={more}>{t("Show more")}</button>
           )}
@@ -72,7 +72,7 @@ function History({ folderId }: { folderId: string }): JSX.Element {
 function Row({ eventType, details = "{}", timestamp = "", byEmail }: HistoryEntry): JSX.Element {
   const facts = JSON.parse(details);
   const [icon, sentence] = ACTIONS[facts.action as FolderChange] ?? ACTIONS.changed;
-  const nobody = t(eventType === "link.received" ? "a visitor of a link" : "a deleted account");
+  const nobody = t(eventType === "link.received" ? "a link visitor" : "a deleted account");
   return (
     <li>
       <Icon name={icon} />

@@ -15,12 +15,12 @@ import { readOffice } from "./reading.ts";
 const UNASKED_BYTES = 1 << 20; // data is costly, and people step through the files of a folder
 const MAX_BYTES = 50 << 20;
 const REFUSALS = {
-  protected: msg("This file has a password. Download it, and open it in an office program."),
+  protected: msg("This file is password-protected. Download it and open it in an office app."),
   old: msg(
-    "This file has the format of Office 2003. Download it, or save it as .docx, .xlsx or .pptx to read it here.",
+    "This file is in Office 2003 format. Download it, or save it as .docx, .xlsx or .pptx to preview it here.",
   ),
-  large: msg("This file is too large to be shown here. Download it."),
-  damaged: msg("This file cannot be read here. It may be damaged, or not what its name says."),
+  large: msg("This file is too large to preview. Download it instead."),
+  damaged: msg("This file can't be previewed. It may be damaged or have the wrong file extension."),
 } as const satisfies Record<Refusal, Message>;
 
 interface Props {
@@ -37,7 +37,7 @@ export function Office({ entry, reader }: Props): JSX.Element {
   return (
     <WithIcon entry={entry}>
       <button type="button" class="button main" onClick={() => setWanted(true)}>
-        {t("Read here, {size}", { size: size(entry.size) })}
+        {t("Preview ({size})", { size: size(entry.size) })}
       </button>
     </WithIcon>
   );
@@ -78,16 +78,16 @@ function Pages({ entry, reader, pages }: Props & { pages: Page[] }): JSX.Element
           ))}
         </div>
       )}
-      {isCut && <p class="note">{t("This is only the beginning. Download the file to read all of it.")}</p>}
+      {isCut && <p class="note">{t("This preview shows only the beginning. Download the file to see the rest.")}</p>}
       <article key={at} tabIndex={0} dir="auto" aria-label={entry.name}>
-        {trees.length ? content : <p>{t("There is no text here.")}</p>}
+        {trees.length ? content : <p>{t("No text to show.")}</p>}
         <p class="quiet small">
           {reader === "sheets"
-            ? t("Up to {rows} rows and {columns} columns are shown, without charts and pictures.", {
+            ? t("This preview shows up to {rows} rows and {columns} columns, without charts or images.", {
               rows: MAX_ROWS,
               columns: MAX_COLUMNS,
             })
-            : t("Text, tables and pictures are shown. Download the file for its charts and layout.")}
+            : t("This preview shows text, tables and images. Download the file to see its charts and layout.")}
         </p>
       </article>
     </div>

@@ -19,7 +19,7 @@ export async function readOffice(entry: Entry, reader: Reader, signal: AbortSign
   });
   let timer = 0;
   const ask = async (): Promise<Reading> => {
-    const wording = { language: language.value, pictureMark: t("[picture]"), equationMark: t("[equation]") };
+    const wording = { language: language.value, pictureMark: t("[image]"), equationMark: t("[equation]") };
     const question: Question = { bytes: await bytesAt(contentUrl(entry), { signal }), wording };
     worker.postMessage(question, [question.bytes.buffer]);
     return new Promise((resolve) => timer = setTimeout(() => resolve({ refusal: "large" }), PATIENCE_MS));

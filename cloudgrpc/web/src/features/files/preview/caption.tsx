@@ -58,7 +58,7 @@ function CaptionForm({ caption, close }: { caption: PhotoCaption; close: () => v
   return (
     <form onSubmit={submitted(save)}>
       <header>
-        <h2>{t("Edit the caption")}</h2>
+        <h2>{t("Edit caption")}</h2>
       </header>
       <div class="body">
         <div class="field">
@@ -73,7 +73,7 @@ function CaptionForm({ caption, close }: { caption: PhotoCaption; close: () => v
           />
         </div>
         <div class="field">
-          <label for="caption-people">{t("People, separated by commas")}</label>
+          <label for="caption-people">{t("People (separate names with commas)")}</label>
           <input
             class="input"
             id="caption-people"

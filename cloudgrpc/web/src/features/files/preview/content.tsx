@@ -37,9 +37,9 @@ export function Content({ entry, onPlayed }: { entry: Entry; onPlayed?: () => vo
     const unasked = (ask: () => void) =>
       !isOnline.value ? <Failed error={lostLine()} retry={ask} /> : (
         <WithIcon entry={entry}>
-          <p>{t("This picture has no preview.")}</p>
+          <p>{t("No preview is available for this image.")}</p>
           <button type="button" class="button main" onClick={ask}>
-            {t("Original, {size}", { size: size(entry.size) })}
+            {t("View original ({size})", { size: size(entry.size) })}
           </button>
         </WithIcon>
       );
@@ -60,7 +60,7 @@ export function Content({ entry, onPlayed }: { entry: Entry; onPlayed?: () => vo
   }
   return (
     <WithIcon entry={entry}>
-      <a class="button main" href={src} target="_blank">{t("Open the PDF")}</a>
+      <a class="button main" href={src} target="_blank">{t("Open PDF")}</a>
     </WithIcon>
   );
 }
@@ -86,13 +86,13 @@ function Text({ entry, isMarkdown }: { entry: Entry; isMarkdown: boolean }): JSX
             <article class="reading" tabIndex={0} dir="auto" aria-label={entry.name}>
               {draft && (
                 <p class="note">
-                  {t("This device has changes that you have not saved.")}
+                  {t("You have unsaved changes on this device.")}
                   <Link href={editorAddress(entry.id, listing.value.path)}>{t("Continue editing")}</Link>
                 </p>
               )}
               {isCut && (
                 <p class="quiet small">
-                  {t("These are the first {size}. Download the file to read all of it.", { size: size(TEXT_BYTES) })}
+                  {t("Showing the first {size}. Download the file to see the rest.", { size: size(TEXT_BYTES) })}
                 </p>
               )}
               {trees

@@ -35,14 +35,14 @@ export function Details({ children, ...props }: Props & { children: ComponentChi
       <h2>{t("Details")}</h2>
       <dl class="facts">
         {media && kind !== "pdf" && <Fact name={t("Date")}>{takenAt(media)}</Fact>}
-        {!!media?.width && kind !== "pdf" && <Fact name={t("Pixels")}>{media.width} × {media.height}</Fact>}
+        {!!media?.width && kind !== "pdf" && <Fact name={t("Dimensions")}>{media.width} × {media.height}</Fact>}
         {/* Translators: This is the duration of a video. */}
-        {!!media?.durationS && <Fact name={t("Length")}>{countdown(Math.round(media.durationS))}</Fact>}
+        {!!media?.durationS && <Fact name={t("Duration")}>{countdown(Math.round(media.durationS))}</Fact>}
         <Fact name={t("Size")}>{size(bytes)}</Fact>
-        <Fact name={t("Changed")}>{moment(modifiedAt)}</Fact>
+        <Fact name={t("Modified")}>{moment(modifiedAt)}</Fact>
         {linkTarget && (
           // Translators: The target of a symbolic link follows.
-          <Fact name={t("Link to")}>
+          <Fact name={t("Link target")}>
             <bdi>{withoutMarks(linkTarget)}</bdi>
           </Fact>
         )}
@@ -89,12 +89,12 @@ function Versions({ entry, viewed, back, changed }: Props): JSX.Element {
     });
   const restore = async (n: number, isUnpublished = false) => {
     const question = {
-      title: t("Show version {n} to others?", { n }),
-      text: t("People with a link or share of this file have never seen this version."),
+      title: t("Let others see version {n}?", { n }),
+      text: t("People who have access to this file through a link or share haven't seen this version before."),
       button: t("Restore and show"),
     };
     if (isUnpublished && !await ask(question)) return;
-    change("RestoreVersion", n, t("Version {n} is the current one again.", { n }));
+    change("RestoreVersion", n, t("Version {n} restored.", { n }));
   };
   const remove = async (n: number) => {
     const { fileSize, changeToken } = loaded.data?.versions?.find(({ version }) => version === n) ?? {};
@@ -103,7 +103,7 @@ function Versions({ entry, viewed, back, changed }: Props): JSX.Element {
       text: lossText([{ versions: 1, bytes: fileSize }]),
       button: t("Delete permanently"),
     };
-    if (await ask(question)) change("DeleteVersion", n, t("Version {n} is deleted.", { n }), changeToken);
+    if (await ask(question)) change("DeleteVersion", n, t("Version {n} deleted.", { n }), changeToken);
   };
   return (
     <Shown of={loaded}>
@@ -116,7 +116,7 @@ function Versions({ entry, viewed, back, changed }: Props): JSX.Element {
                 <small>
                   {t("Version {n}", { n })} · {size(fileSize)}
                   {isNewest && ` · ${t("current")}`}
-                  {isExtra && ` · ${t("kept while storage is free")}`}
+                  {isExtra && ` · ${t("kept while there's space")}`}
                 </small>
               </div>
               <span class="buttons">

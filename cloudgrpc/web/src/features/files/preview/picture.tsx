@@ -134,7 +134,7 @@ export function Picture({ entry, unasked, onError }: Props): JSX.Element {
           aria-disabled={isAsked}
           onClick={() => setAsked(true)}
         >
-          {t(isAsked ? "Loading the original, {size}" : "Original, {size}", { size: size(entry.size) })}
+          {t(isAsked ? "Loading original ({size})…" : "View original ({size})", { size: size(entry.size) })}
         </button>
       )}
     </>

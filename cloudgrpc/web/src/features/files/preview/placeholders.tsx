@@ -21,7 +21,7 @@ export function WithIcon({ entry, children }: { entry: Entry; children: Componen
 export function NoPreview({ entry, words }: { entry: Entry; words?: string }): JSX.Element {
   return (
     <WithIcon entry={entry}>
-      <p>{words ?? t("This kind of file has no preview. Download it.")}</p>
+      <p>{words ?? t("This type of file can't be previewed. Download it instead.")}</p>
       <button type="button" class="button main" onClick={() => download([entry])}>
         <Icon name="download" />
         {t("Download")}

@@ -113,7 +113,7 @@ export function PreviewPage(): JSX.Element {
           class="button plain"
           href={back}
           onClick={close}
-          aria-label={t(isOfPhotos ? "Back to the photos" : "Back to the folder")}
+          aria-label={t(isOfPhotos ? "Back to photos" : "Back to folder")}
         >
           <Icon name="back" class="turns" />
         </Link>
@@ -169,7 +169,7 @@ export function PreviewPage(): JSX.Element {
               class="button"
               onClick={() => editCaption(caption).then(reloadCaption)}
             >
-              {t("Edit the caption")}
+              {t("Edit caption")}
             </button>
           )}
         </Details>

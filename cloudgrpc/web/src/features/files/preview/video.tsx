@@ -7,8 +7,8 @@ import { type CopyState, switchSource, watchCopy } from "../../../lib/video_copi
 import { contentUrl, type Entry, pictureUrl } from "../entries.ts";
 import { NoPreview } from "./placeholders.tsx";
 
-const WAITING = msg("A small copy for every phone and for slow lines is being prepared.");
-const UNPLAYABLE = msg("This browser cannot play this video. Download it, and open it in a video app.");
+const WAITING = msg("We're preparing a smaller version that plays on any phone and on slow connections.");
+const UNPLAYABLE = msg("Your browser can't play this video. Download it and open it in a video player.");
 
 interface Props {
   entry: Entry;
@@ -57,7 +57,7 @@ export function Video({ entry, isReadable, onPlayed }: Props): JSX.Element | nul
           class="button original over"
           onClick={() => setWantsOriginal(true)}
         >
-          {t("Original, {size}", { size: size(entry.size) })}
+          {t("View original ({size})", { size: size(entry.size) })}
         </button>
       )}
     </>

@@ -49,13 +49,13 @@ export function MassChangePage(): JSX.Element {
               class="button main"
               onClick={answer(() => restoreSince(since, keyId))}
             >
-              {t("Bring them back")}
+              {t("Restore them")}
             </button>
           )}
           <button type="button" class={deleted > overwritten ? "button" : "button main"} onClick={rewind}>
             {t("Rewind…")}
           </button>
-          <button type="button" class="button" onClick={dismiss}>{t("It was intended")}</button>
+          <button type="button" class="button" onClick={dismiss}>{t("I meant to do this")}</button>
         </span>
       </div>
     );

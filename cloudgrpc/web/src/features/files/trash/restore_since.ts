@@ -7,9 +7,9 @@ import { toast } from "../../../ui/dialogs.tsx";
 export async function restoreSince(since = new Date(0).toISOString(), keyId = ""): Promise<void> {
   const { restored = 0, displaced, failed } = await call("HistoryService/RestoreSince", { since, keyId });
   const sentences = [
-    restored || failed ? t("Restored: {n}.", { n: restored }) : t("Nothing was deleted since then."),
-    displaced && t("With another name or folder: {n}.", { n: displaced }),
-    failed && t("Left in the trash, as the path is too long: {n}.", { n: failed }),
+    restored || failed ? t("Items restored: {n}.", { n: restored }) : t("Nothing has been deleted since then."),
+    displaced && t("Restored with a different name or to a different folder: {n}.", { n: displaced }),
+    failed && t("Still in the trash because the path is too long: {n}.", { n: failed }),
   ];
   toast(sentences.filter(Boolean).join(" "));
 }

@@ -26,13 +26,13 @@ interface Props {
 
 const MINUTE_MS = 60_000;
 const HEADINGS = {
-  trashed: msg("Go to the trash: {what}"),
-  reverted: msg("Get their earlier content: {what}"),
-  restored: msg("Come back from the trash: {what}"),
-  moved: msg("Get their earlier name or folder: {what}"),
-  lost: msg("Cannot be brought back: {what}"),
-  kept: msg("New photos and videos stay: {what}"),
-  withheld: msg("Not rewound, to keep them private: {what}"),
+  trashed: msg("Will be moved to the trash: {what}"),
+  reverted: msg("Will revert to a previous version: {what}"),
+  restored: msg("Will be restored from the trash: {what}"),
+  moved: msg("Will be renamed or moved back: {what}"),
+  lost: msg("Can't be restored: {what}"),
+  kept: msg("New photos and videos will be kept: {what}"),
+  withheld: msg("Will be skipped to keep them private: {what}"),
 } as const;
 
 /** The actions that change something. The others leave a file as it is. */
@@ -81,7 +81,7 @@ function Rewind({ folderId, name, suggestedMs, close }: Props): JSX.Element {
   return (
     <form class="rewind" onSubmit={submitted(start)}>
       <header>
-        <h2>{isUndo ? t("Undo the last rewind") : title}</h2>
+        <h2>{isUndo ? t("Undo last rewind") : title}</h2>
       </header>
       <div class="body">
         {!isUndo && (
@@ -99,18 +99,24 @@ function Rewind({ folderId, name, suggestedMs, close }: Props): JSX.Element {
               aria-describedby="moment-hint"
             />
             <p class="hint" id="moment-hint">
-              {t("Use this after a virus or a mistake. Files added since then go to the trash. You can undo it.")}
+              {t(
+                "Use Rewind to recover from a virus or a mistake. Files added after this time will be moved to the trash. You can undo a rewind.",
+              )}
             </p>
           </div>
         )}
         {CHANGING.map(list)}
-        {preview?.reachesOthers && <p class="hint">{t("People with a link or share will see some of these.")}</p>}
+        {preview?.reachesOthers && (
+          <p class="hint">{t("People who have access through a link or share will see some of these changes.")}</p>
+        )}
         {list("lost")}
         {list("kept")}
         {(trashPhotos || preview?.counts?.kept) && (
           <Consent
-            text={t("Move new photos and videos to the trash, too")}
-            danger={t("They may be your only copies. The trash empties itself, and your phone will not resend them.")}
+            text={t("Also move new photos and videos to the trash")}
+            danger={t(
+              "These may be your only copies. The trash is emptied automatically, and your phone won't upload them again.",
+            )}
             isChecked={trashPhotos}
             isDisabled={work.isBusy}
             change={setTrashPhotos}
@@ -119,8 +125,8 @@ function Rewind({ folderId, name, suggestedMs, close }: Props): JSX.Element {
         {list("withheld")}
         {(reveal || preview?.counts?.withheld) && (
           <Consent
-            text={t("Rewind private files, too")}
-            danger={t("People with a link or share would see them for the first time.")}
+            text={t("Also rewind private files")}
+            danger={t("People who have access through a link or share will see these files for the first time.")}
             isChecked={reveal}
             isDisabled={work.isBusy}
             change={setReveal}
@@ -128,9 +134,9 @@ function Rewind({ folderId, name, suggestedMs, close }: Props): JSX.Element {
         )}
         {isChosen && !preview && !loaded.error && <Waiting />}
         <p role="status">
-          {preview && !preview.changes?.length && t("There is nothing to undo since then.")}
-          {work.isBusy && `${t("Rewinding. It goes on if you close the page.")} `}
-          {left > 0 && t("Changes left: {n}.", { n: left })}
+          {preview && !preview.changes?.length && t("There are no changes to undo since that time.")}
+          {work.isBusy && `${t("Rewinding… This will continue even if you close the page.")} `}
+          {left > 0 && t("Changes remaining: {n}.", { n: left })}
         </p>
         <FieldError id="rewind-error" error={loaded.error ?? work.error} />
         {!!loaded.error && !isGatewayError(loaded.error) && (
@@ -142,7 +148,7 @@ function Rewind({ folderId, name, suggestedMs, close }: Props): JSX.Element {
             class="button"
             onClick={() => choose(() => setUndo(true))}
           >
-            {t("Undo the last rewind")} ({when(lastRewoundAt)})
+            {t("Undo last rewind")} ({when(lastRewoundAt)})
           </button>
         )}
       </div>
@@ -215,8 +221,8 @@ function Failure({ error, close }: { error: unknown; close: () => void }): JSX.E
         <h2 tabIndex={-1} autofocus>{t("The rewind may be incomplete")}</h2>
       </header>
       <div class="body">
-        <p>{isGatewayError(error) ? errorText(error) : t("The server did not answer.")}</p>
-        <p>{t("Files may have changed, or may still be changing. Look at them before you try again.")}</p>
+        <p>{isGatewayError(error) ? errorText(error) : t("The server didn't respond.")}</p>
+        <p>{t("Some files may have changed or may still be changing. Check your files before you try again.")}</p>
       </div>
       <footer>
         <button type="submit" class="button main">{t("Close")}</button>
@@ -230,9 +236,9 @@ function effectOf(preview: Preview | undefined): string {
   const filesOf = (action: Action) => preview?.amounts?.[action]?.files ?? 0;
   const trashed = filesOf("trashed");
   const returns = filesOf("reverted") + filesOf("restored") + filesOf("moved") > 0;
-  if (!trashed) return t("Restore that state");
-  if (returns) return t(plural("Restore, and trash {n} file", "Restore, and trash {n} files"), { n: trashed });
-  return t(plural("Move {n} file to the trash", "Move {n} files to the trash"), { n: trashed });
+  if (!trashed) return t("Rewind to this point");
+  if (returns) return t(plural("Rewind and trash {n} file", "Rewind and trash {n} files"), { n: trashed });
+  return t(plural("Move {n} file to trash", "Move {n} files to trash"), { n: trashed });
 }
 
 /** Carry out a previewed rewind, and report how it ended. It throws only if the preview is outdated. */

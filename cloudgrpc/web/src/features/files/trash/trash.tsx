@@ -70,10 +70,10 @@ export function TrashPage(): JSX.Element {
     });
   const empty = async () => {
     const { loss } = trash.data!;
-    if (!await ask({ title: t("Empty the trash?"), text: lossText([loss]), button: t("Empty the trash") })) return;
+    if (!await ask({ title: t("Empty trash?"), text: lossText([loss]), button: t("Empty trash") })) return;
     change(async () => {
       const { bytes } = await call("HistoryService/EmptyTrash", { ifMatch: loss.changeToken });
-      toast(t("{size} are free again.", { size: size(bytes) }));
+      toast(t("Freed up {size}.", { size: size(bytes) }));
     });
   };
   const more = () => work.run(async () => trash.set(await withNextPage(trash.data!)));
@@ -91,7 +91,7 @@ export function TrashPage(): JSX.Element {
           <div class="buttons">
             <button type="button" class="button" onClick={() => change(restoreSince)}>{t("Restore all")}</button>
             {(entries.some(isOwn) || !!trash.data?.next) && (
-              <button type="button" class="button bad" onClick={empty}>{t("Empty the trash")}</button>
+              <button type="button" class="button bad" onClick={empty}>{t("Empty trash")}</button>
             )}
           </div>
         )}
@@ -104,8 +104,8 @@ export function TrashPage(): JSX.Element {
                 <p class="small quiet lead">
                   {t(
                     plural(
-                      "Deleted files stay here for {n} day and count as used storage: {size}.",
-                      "Deleted files stay here for {n} days and count as used storage: {size}.",
+                      "Deleted files are kept for {n} day and count towards your storage. They're using {size}.",
+                      "Deleted files are kept for {n} days and count towards your storage. They're using {size}.",
                     ),
                     {
                       n: daysBetween(entries[0].deletedAt, entries[0].endsAt),
@@ -114,7 +114,7 @@ export function TrashPage(): JSX.Element {
                   )}
                   {!entries.every(isOwn) &&
                     ` ${
-                      t("What you deleted in shared folders counts for their owners, who alone can delete it permanently.")
+                      t("Items you deleted from a shared folder count towards the owner's storage, and only the owner can delete them permanently.")
                     }`}
                 </p>
                 <Rows entries={entries} change={change} isWhole={!next} readAll={readAll} />
@@ -123,7 +123,7 @@ export function TrashPage(): JSX.Element {
             )
             : (
               <Empty icon="trash">
-                <h2>{t("Nothing is in the trash.")}</h2>
+                <h2>{t("Your trash is empty")}</h2>
               </Empty>
             )}
       </Shown>
@@ -171,7 +171,7 @@ function Rows({ entries, change, isWhole, readAll }: RowsProps): JSX.Element {
           <button
             type="button"
             class="button plain end"
-            aria-label={t("End the selection")}
+            aria-label={t("Clear selection")}
             onClick={() => select(NOTHING)}
           >
             <Icon name="close" />
@@ -258,7 +258,7 @@ function Row({ entry, change, isPicked, pick }: RowProps): JSX.Element {
         <IconButton
           icon="trash"
           class="only-wide"
-          name={t("Delete “{name}” permanently?", { name })}
+          name={t("Permanently delete “{name}”?", { name })}
           title={t("Delete permanently")}
           onClick={() => change(() => remove([entry]))}
         />
@@ -280,10 +280,15 @@ async function restore(entries: Trashed[]): Promise<void> {
   const outcome = await forEach(entries, one, entries.some(({ isFolder }) => isFolder) ? 1 : undefined);
   const n = outcome.done.length;
   if (n !== 1) {
-    const elsewhere = displaced ? ` ${t("With another name or folder: {n}.", { n: displaced })}` : "";
-    await report(outcome, t("Restored: {n}.", { n }) + elsewhere);
+    const elsewhere = displaced
+      ? ` ${t("Restored with a different name or to a different folder: {n}.", { n: displaced })}`
+      : "";
+    await report(outcome, t("Items restored: {n}.", { n }) + elsewhere);
   } else if (displaced) {
-    await report(outcome, t("Restored to “{folder}”, because its own folder is gone or was shared since.", { folder }));
+    await report(
+      outcome,
+      t("Restored to “{folder}” because the original folder no longer exists or has since been shared.", { folder }),
+    );
   } else {
     await report(outcome, t("Restored to “{folder}”.", { folder }));
   }
@@ -301,12 +306,12 @@ async function remove(entries: Trashed[]): Promise<unknown> {
   }
 
   const title = entries.length === 1
-    ? t("Delete “{name}” permanently?", { name: entries[0].name ?? "" })
-    : t(plural("Delete {n} item permanently?", "Delete {n} items permanently?"), { n: entries.length });
+    ? t("Permanently delete “{name}”?", { name: entries[0].name ?? "" })
+    : t(plural("Permanently delete {n} item?", "Permanently delete {n} items?"), { n: entries.length });
   if (!await ask({ title, text: lossText(losses), button: t("Delete permanently") })) return CANCELLED;
   const outcome = await forEach(
     entries,
     ({ fileId, changeToken }) => call("FileService/DeleteFile", { fileId, permanent: true, ifMatch: changeToken }),
   );
-  await report(outcome, t("Deleted permanently: {n}.", { n: outcome.done.length }));
+  await report(outcome, t("Items permanently deleted: {n}.", { n: outcome.done.length }));
 }

@@ -25,7 +25,7 @@ export async function removeFromAlbum(albumId: string, fileIds: string[]): Promi
   try {
     await changeMembers(albumId, "removedIds", fileIds);
     const undo = () => changeMembers(albumId, "addedIds", fileIds).then(refresh);
-    toast(t("Removed from the album. Your files stay."), undo);
+    toast(t("Removed from the album. Your files weren't deleted."), undo);
   } catch (error) {
     toast(errorText(error));
   }
@@ -54,7 +54,7 @@ function Choice({ entries, close }: { entries: Entry[]; close: () => void }): JS
   return (
     <>
       <header>
-        <h2>{t("Add to an album")}</h2>
+        <h2>{t("Add to album")}</h2>
         <IconButton icon="close" name={t("Close")} onClick={close} />
       </header>
       <div class="body">

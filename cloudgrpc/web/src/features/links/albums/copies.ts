@@ -7,6 +7,9 @@ import { refreshStorage } from "../../../lib/session.ts";
 import { drive, type Entry, forEach, withMotions } from "../../files/index.ts";
 import { changeMembers } from "../members.ts";
 
+/** Every released translation of `folderName`. They're listed here because only the current language is loaded. */
+const KNOWN_FOLDER_NAMES = ["Saved from others", "Photos reçues"];
+
 /** Return the sentence that announces the copies, or "" if none are needed. */
 export function copyNote(entries: Entry[]): string {
   const foreign = entries.filter(isForeign);
@@ -14,8 +17,8 @@ export function copyNote(entries: Entry[]): string {
   const bytes = withMotions(foreign).reduce((sum, entry) => sum + entry.size, 0);
   return t(
     plural(
-      "{n} shared photo is copied to your folder “{folder}”, and takes {size} of your storage.",
-      "{n} shared photos are copied to your folder “{folder}”, and take {size} of your storage.",
+      "{n} shared photo will be copied to your “{folder}” folder and use {size} of your storage.",
+      "{n} shared photos will be copied to your “{folder}” folder and use {size} of your storage.",
     ),
     { n: foreign.length, folder: folderName(), size: size(bytes) },
   );
@@ -43,8 +46,13 @@ function folderName(): string {
   return t("Saved from others");
 }
 
+/** Reuse the folder even if it was created in another language. */
 async function folderForCopies(): Promise<string> {
-  return (await lookUp("", folderName()))?.folder?.folderId ?? await drive.create("", folderName());
+  for (const name of new Set([folderName(), ...KNOWN_FOLDER_NAMES])) {
+    const folderId = (await lookUp("", name))?.folder?.folderId;
+    if (folderId) return folderId;
+  }
+  return await drive.create("", folderName());
 }
 
 /** Return the ID of a photo's copy, reusing an earlier one. Both files of a Live Photo get the same number, if any. */

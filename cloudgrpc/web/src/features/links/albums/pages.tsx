@@ -46,9 +46,9 @@ function Album({ albumId }: { albumId: string }): JSX.Element {
   const remove = async () => {
     const n = (album?.fileCount ?? 0) + (album?.folderCount ?? 0);
     const contents = t(plural("This album has {n} item.", "This album has {n} items."), { n });
-    const text = `${contents} ${t("Its links end. Your files stay.")}`;
+    const text = `${contents} ${t("Links to this album will stop working. Your files won't be deleted.")}`;
     const question = { title: t("Delete “{name}”?", { name }), text };
-    if (!await ask({ ...question, button: t("Delete the album") })) return;
+    if (!await ask({ ...question, button: t("Delete album") })) return;
     await call("SharingService/DeleteAlbum", { albumId, ifMatch: album?.changeToken }).then(
       () => go("/albums", { replace: true }),
       (failure) => {
@@ -61,7 +61,7 @@ function Album({ albumId }: { albumId: string }): JSX.Element {
     { icon: "plus", text: t("Add photos"), run: () => go(timelineAddress({}, albumId)) },
     ...isComplete && entries.length ? [{ icon: "download", text: t("Download"), run: () => download(entries) }] : [],
     { icon: "rename", text: t("Rename"), run: rename },
-  ], [{ icon: "trash", text: t("Delete the album"), run: remove }]];
+  ], [{ icon: "trash", text: t("Delete album"), run: remove }]];
   return (
     <>
       <div class="head album-head">
@@ -100,7 +100,9 @@ function Nothing({ title, albumId }: { title: string; albumId?: string }): JSX.E
   return (
     <Empty icon="album">
       <h2>{title}</h2>
-      {!albumId && <p>{t("Select photos and choose “Album”. An album copies nothing and takes no storage.")}</p>}
+      {!albumId && (
+        <p>{t("Select some photos, then choose “Album”. Albums don't duplicate your photos or use extra storage.")}</p>
+      )}
       <Link class="button" href={timelineAddress({}, albumId)}>{t("Choose photos")}</Link>
     </Empty>
   );

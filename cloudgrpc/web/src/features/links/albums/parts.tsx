@@ -58,7 +58,7 @@ export function Summary({ album }: { album: AlbumInfo }): JSX.Element {
         <small>{datesOf(album)}</small>
         <small>
           {t(plural("{n} item", "{n} items"), { n: fileCount + folderCount })}
-          {hasLink && ` · ${t("shared by a link")}`}
+          {hasLink && ` · ${t("shared by link")}`}
         </small>
       </span>
     </>

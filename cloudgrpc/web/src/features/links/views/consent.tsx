@@ -34,7 +34,9 @@ function answer(ownerEmail: string, answer: string): Promise<unknown> {
 export async function block(who: string): Promise<void> {
   const isSure = await ask({
     title: t("Block {who}?", { who }),
-    text: t("All their shares leave your list and your devices, and no new ones arrive."),
+    text: t(
+      "Everything they've shared with you will be removed from your list and your devices, and you won't receive anything new from them.",
+    ),
     button: t("Block"),
   });
   if (isSure) await answer(who, "block");
@@ -43,7 +45,7 @@ export async function block(who: string): Promise<void> {
 async function removeEnded({ ownerEmail, shareName = "" }: EndedShare): Promise<void> {
   const isSure = await ask({
     title: t("Remove “{name}” from your list?", { name: shareName }),
-    text: t("Your computers then delete their copy, also changes that they have not sent."),
+    text: t("Your computers will delete their copies, including any changes that haven't synced yet."),
     button: t("Remove"),
   });
   if (isSure) await call("SharingService/RemoveEndedShare", { ownerEmail, shareName });
@@ -66,8 +68,10 @@ export function Waiting({ waiting, reload }: Consent & { reload: () => void }): 
   const owners = [...new Set(waiting.map(({ sharedByEmail = "" }) => sharedByEmail))];
   return (
     <Section
-      title={t("Waiting for your answer")}
-      hint={t("Accept only people you know. Their later shares arrive without a question.")}
+      title={t("Waiting for your response")}
+      hint={t(
+        "Only accept shares from people you know. Anything they share with you later will be accepted automatically.",
+      )}
     >
       {owners.map((who) => {
         const names = waiting.filter((share) => share.sharedByEmail === who).map(({ filename }) => filename);
@@ -92,7 +96,9 @@ export function EndedAndBlocked({ ended, blocked, reload }: Consent & { reload: 
     <>
       <Section
         title={t("No longer shared")}
-        hint={t("Computers that synced these keep their copy for now. Copy out what you want to keep.")}
+        hint={t(
+          "Computers that synced these items still have a copy for now. Copy anything you want to keep to another folder.",
+        )}
       >
         {ended.map((share) => {
           const { ownerEmail, shareName = "", keptUntil = "" } = share;

@@ -89,7 +89,7 @@ function Sharing({ file }: { file: Shareable }): JSX.Element {
             <p class="hint">
               {t(
                 enabled
-                  ? "Anyone with a link can use it. No account needed."
+                  ? "Anyone with the link can use it. No account needed."
                   : "Public links are turned off on this server.",
               )}
             </p>
@@ -107,7 +107,7 @@ function Sharing({ file }: { file: Shareable }): JSX.Element {
                 {links.length > 1 && link.url && <Sending link={() => link} />}
               </LinkPart>
             ))}
-            {enabled && adding("read", "link", t(links.length ? "Add another link" : "Create a link"))}
+            {enabled && adding("read", "link", t(links.length ? "Add another link" : "Create link"))}
           </>
         )}
       </Shown>
@@ -124,20 +124,22 @@ function Sharing({ file }: { file: Shareable }): JSX.Element {
           ended={() => ended(link)}
         >
           <p class="hint">
-            {t("Anyone with this link can sign in and join the folder, also somebody whom you removed.")}
+            {t("Anyone with this link can sign in and join the folder, even people you've removed.")}
           </p>
           {link.url && <Sending link={async () => (await saved(), link)} />}
         </LinkPart>
       ))}
       {file.isFolder && found.data?.enabled && !invitations.length && (
-        adding("join_read", "people", t("Create an invitation link"))
+        adding("join_read", "people", t("Create invitation link"))
       )}
     </>
   );
   const fileRequests = (
     <section class="stack near">
-      <h3>{t("Receive files")}</h3>
-      {!requests.length && <p class="hint">{t("Visitors add files to this folder, but cannot see what is in it.")}</p>}
+      <h3>{t("File request")}</h3>
+      {!requests.length && (
+        <p class="hint">{t("Visitors can upload files to this folder but can't see what's in it.")}</p>
+      )}
       {[...requests].reverse().map((link) => (
         <LinkPart
           key={link.linkId}
@@ -187,7 +189,7 @@ function HomeOnlyNote(): JSX.Element {
       <Icon name="warning" />
       <p>
         {t(
-          "Links open only on this drive’s own network, also if you send them by WhatsApp. For somebody elsewhere, download the file and send that.",
+          "Links only work on this server's local network, even if you send them on WhatsApp. To share with someone outside it, download the file and send it to them.",
         )}
       </p>
     </div>

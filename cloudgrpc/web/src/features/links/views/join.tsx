@@ -23,8 +23,8 @@ export function JoinPage(): JSX.Element {
   if (isError(invitation.error, "link_ended") || isError(work.error, "link_ended")) {
     return (
       <Empty icon="link">
-        <h1>{t("This invitation no longer works")}</h1>
-        <p>{t("Ask the person who sent it for a new one.")}</p>
+        <h1>{t("This invitation is no longer valid")}</h1>
+        <p>{t("Ask the sender for a new one.")}</p>
         <Link class="button main" href="/">{t("Open my files")}</Link>
       </Empty>
     );
@@ -39,12 +39,16 @@ export function JoinPage(): JSX.Element {
               <p>
                 {t(
                   permission === "write"
-                    ? "{who} lets you read and change this folder."
-                    : "{who} lets you read this folder.",
+                    ? "{who} invited you to view and edit this folder."
+                    : "{who} invited you to view this folder.",
                   { who },
                 )}
               </p>
-              <p>{t("You join as {mail}. The owner sees this address.", { mail: account.value?.email ?? "…" })}</p>
+              <p>
+                {t("You'll join as {mail}. The owner will see this email address.", {
+                  mail: account.value?.email ?? "…",
+                })}
+              </p>
               <FieldError id="join-error" error={work.error} />
               <div class="buttons">
                 <button type="button" class="button main" aria-disabled={work.isBusy} onClick={join}>

@@ -55,14 +55,14 @@ export function LinkPart(
   };
   const end = async () => {
     const question = {
-      title: t("End this link?"),
+      title: t("Disable this link?"),
       text: t(
         isInvitation(link)
-          ? "Nobody can join by it again. The people who have joined stay."
-          : "Nobody can open it again. Your files stay.",
+          ? "No one will be able to join with this link. People who have already joined will keep their access."
+          : "No one will be able to open this link. Your files won't be deleted.",
       ),
     };
-    if (await ask({ ...question, button: t("End the link") })) {
+    if (await ask({ ...question, button: t("Disable link") })) {
       await call("SharingService/EndLink", { linkId }).then(ended, fail);
     }
   };
@@ -74,7 +74,7 @@ export function LinkPart(
           class="input"
           readOnly
           value={link.url}
-          placeholder={t("The address can no longer be shown.")}
+          placeholder={t("This link can no longer be displayed.")}
           aria-label={t(isInvitation(link) ? "Invitation link" : "Public link")}
         />
         <button type="button" class="button" disabled={!link.url} onClick={copy}>
@@ -118,9 +118,13 @@ export function HidePosition(
     <div>
       <label class="check">
         <input type="checkbox" defaultChecked={isChecked} onChange={(e) => change(e.currentTarget.checked)} />
-        {t("Hide where photos were taken")}
+        {t("Hide photo locations")}
       </label>
-      {isChecked && <p class="hint">{t("If the place cannot be removed from a file, visitors cannot download it.")}</p>}
+      {isChecked && (
+        <p class="hint">
+          {t("If the location can't be removed from a file, visitors won't be able to download that file.")}
+        </p>
+      )}
     </div>
   );
 }
@@ -135,8 +139,8 @@ interface FieldsProps {
 function InvitationFields({ link, maxDays, save, end }: FieldsProps): JSX.Element {
   return (
     <div class="options">
-      {/* Translators: The choices are “can read” and “can change”. */}
-      <Option label={t("Whoever joins")}>
+      {/* Translators: The choices are “can view” and “can edit”. */}
+      <Option label={t("Anyone who joins")}>
         {(id) => (
           <select
             class="input"
@@ -144,14 +148,14 @@ function InvitationFields({ link, maxDays, save, end }: FieldsProps): JSX.Elemen
             value={link.access}
             onChange={(e) => save({ access: e.currentTarget.value })}
           >
-            <option value="join_read">{t("can read")}</option>
-            <option value="join_write">{t("can change")}</option>
+            <option value="join_read">{t("can view")}</option>
+            <option value="join_write">{t("can edit")}</option>
           </select>
         )}
       </Option>
       <End until={link.until ?? ""} maxDays={maxDays} choose={(until) => save({ until })} />
       <div class="buttons">
-        <button type="button" class="button" onClick={end}>{t("End the link")}</button>
+        <button type="button" class="button" onClick={end}>{t("Disable link")}</button>
       </div>
     </div>
   );
@@ -205,7 +209,7 @@ function Fields({ link, maxDays, save, end }: FieldsProps): JSX.Element {
         spellcheck: false,
         maxLength: 200,
       })}
-      {link.access !== "drop" && field(t("Downloads"), (value) => ({ maxDownloads: Number(value) }), {
+      {link.access !== "drop" && field(t("Download limit"), (value) => ({ maxDownloads: Number(value) }), {
         ...number,
         placeholder: t("no limit"),
         defaultValue: link.maxDownloads || "",
@@ -217,7 +221,7 @@ function Fields({ link, maxDays, save, end }: FieldsProps): JSX.Element {
           defaultValue: Math.ceil(Number(link.maxUploadBytes) / MB),
         })}
       {/* Translators: This is a name for a link, which only its owner sees. */}
-      {field(t("Name for you"), (label) => ({ label }), { defaultValue: link.label ?? "", maxLength: 200 })}
+      {field(t("Private label"), (label) => ({ label }), { defaultValue: link.label ?? "", maxLength: 200 })}
       {link.access !== "read" && (
         <label class="check">
           <input
@@ -225,13 +229,13 @@ function Fields({ link, maxDays, save, end }: FieldsProps): JSX.Element {
             defaultChecked={link.notify}
             onChange={(e) => save({ notify: e.currentTarget.checked })}
           />
-          {t(start.hasNoCodes ? "Tell me when files arrive" : "Mail me when files arrive")}
+          {t(start.hasNoCodes ? "Notify me when files are uploaded" : "Email me when files are uploaded")}
         </label>
       )}
       <div class="buttons">
-        <button type="button" class="button" onClick={end}>{t("End the link")}</button>
+        <button type="button" class="button" onClick={end}>{t("Disable link")}</button>
         {link.hasPassword && (
-          <button type="button" class="button" onClick={removePassword}>{t("Remove the password")}</button>
+          <button type="button" class="button" onClick={removePassword}>{t("Remove password")}</button>
         )}
       </div>
     </div>

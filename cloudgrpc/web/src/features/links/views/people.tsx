@@ -99,16 +99,16 @@ export function People({ fileId, shares, children }: Props): JSX.Element {
             value={addresses}
             onInput={({ currentTarget }) => setAddresses(currentTarget.value)}
             onKeyDown={submitByEnter}
-            aria-label={t("E-mail addresses")}
-            placeholder={t(start.hasNoCodes ? "A user name or an address" : "An address or a list")}
+            aria-label={t("Email addresses")}
+            placeholder={t(start.hasNoCodes ? "Username or email" : "One or more emails")}
           />
           <button type="submit" class="button" aria-disabled={work.isBusy}>{t("Invite")}</button>
         </div>
         <Outcome {...report} />
         {addresses && (
           <div class="options">
-            {/* Translators: This is the permission, not the month: “can read” or “can change”. */}
-            <Option label={t("May")}>
+            {/* Translators: This is the permission, not the month: “can view” or “can edit”. */}
+            <Option label={t("Access")}>
               {(id) => (
                 <select class="input" id={id} name="permission">
                   <Permissions />
@@ -119,8 +119,8 @@ export function People({ fileId, shares, children }: Props): JSX.Element {
             <p class="hint">
               {t(
                 start.hasNoCodes
-                  ? "No mail is sent. They find it under Shared. Somebody new needs a sign-in link from the operator."
-                  : "Each gets a mail, and signs in with that address.",
+                  ? "No email will be sent. People will find this in Shared. New users need a sign-in link from the admin."
+                  : "Each person will get an email and can sign in with that address.",
               )}
             </p>
           </div>
@@ -144,7 +144,7 @@ export function People({ fileId, shares, children }: Props): JSX.Element {
                 <select
                   class="input role"
                   value={share.permission}
-                  aria-label={`${t("May")}: ${share.sharedWithEmail}`}
+                  aria-label={`${t("Access")}: ${share.sharedWithEmail}`}
                   onChange={({ currentTarget }) => change(share, currentTarget.value)}
                 >
                   <Permissions />
@@ -174,11 +174,11 @@ function submitByEnter(event: TargetedKeyboardEvent<HTMLTextAreaElement>): void 
 function Outcome({ sharedWith, notUnderstood, notMailed }: Report): JSX.Element {
   const lines = [
     notUnderstood &&
-    t("Not understood, and left in the field: {text}", {
+    t("These entries weren't recognised and are still in the field: {text}", {
       text: notUnderstood.slice(0, MAX_LINES).join(" · ") + (notUnderstood.length > MAX_LINES ? " …" : ""),
     }),
     notMailed &&
-    t("Your account can send no more mails today, so these people get none. Tell them yourself: {who}", {
+    t("You've reached today's email limit, so these people won't get an email. Let them know yourself: {who}", {
       who: listed(notMailed),
     }),
   ];
@@ -200,8 +200,8 @@ function Outcome({ sharedWith, notUnderstood, notMailed }: Report): JSX.Element 
 function Permissions(): JSX.Element {
   return (
     <>
-      <option value="read">{t("can read")}</option>
-      <option value="write">{t("can change")}</option>
+      <option value="read">{t("can view")}</option>
+      <option value="write">{t("can edit")}</option>
     </>
   );
 }

@@ -33,7 +33,7 @@ function PhotoSharing({ close }: { close: () => void }): JSX.Element {
         <Shown of={loaded}>
           {({ folders }) =>
             !folders.length
-              ? <p>{t("Put your photos into a folder first, or back up your phone.")}</p>
+              ? <p>{t("First, move your photos into a folder or back up your phone.")}</p>
               : (
                 <div class="field">
                   <label for="photo-folder">{t("Folder")}</label>
@@ -46,9 +46,13 @@ function PhotoSharing({ close }: { close: () => void }): JSX.Element {
                     {!folderId && <option value="" />}
                     {folders.map(({ id, name }) => <option key={id} value={id}>{withoutMarks(name)}</option>)}
                   </select>
-                  <p class="hint">{t("They get everything in this folder, also later photos, captions and places.")}</p>
                   <p class="hint">
-                    {t("Hidden photos are not in their timeline, but they can still open them in the folder.")}
+                    {t(
+                      "People you share with will see everything in this folder, including captions, locations and photos you add later.",
+                    )}
+                  </p>
+                  <p class="hint">
+                    {t("Hidden photos won't appear in their timeline, but they can still open them from the folder.")}
                   </p>
                 </div>
               )}

@@ -27,10 +27,10 @@ export function Sending({ link, text }: { link: () => LinkInfo | Promise<LinkInf
   return (
     <>
       <div class="buttons sending">
-        {button("chat", t("Send by WhatsApp"), toWhatsApp, start.isAtHome ? "" : "main")}
+        {button("chat", t("Send on WhatsApp"), toWhatsApp, start.isAtHome ? "" : "main")}
         {"share" in navigator && button("share", t("Other apps"), toSheet)}
       </div>
-      {isRefused && <p class="hint" role="status">{t("The link is ready. Press the button again.")}</p>}
+      {isRefused && <p class="hint" role="status">{t("Your link is ready. Press the button again to send it.")}</p>}
       <FieldError id="sending-error" error={work.error} />
     </>
   );

@@ -79,7 +79,7 @@ function WithMe(): JSX.Element {
           )}
           {!accepted.length && !consent.waiting.length && !consent.ended.length && (
             <Empty icon="people">
-              <h2>{t("Nobody shares anything with you yet.")}</h2>
+              <h2>{t("Nothing has been shared with you yet")}</h2>
             </Empty>
           )}
           <EndedAndBlocked {...consent} reload={shares.reload} />
@@ -101,7 +101,7 @@ async function readAccepted(): Promise<Received[]> {
 async function leave({ shareToken, filename: name = "", sharedByEmail: who = "" }: Received): Promise<void> {
   const isSure = await ask({
     title: t("Remove “{name}” from your list?", { name }),
-    text: t("Only {who} can share it with you again.", { who }),
+    text: t("You won't be able to open it unless {who} shares it with you again.", { who }),
     button: t("Remove"),
   });
   if (isSure) await call("SharingService/UnshareFile", { shareToken });
@@ -110,7 +110,7 @@ async function leave({ shareToken, filename: name = "", sharedByEmail: who = "" 
 function ReceivedRow({ share, reload }: { share: Received; reload: () => void }): JSX.Element {
   const { filename = "", isFolder = false, sharedByEmail = "", until, shareName } = share;
   const inPaths = shareName && shareName !== filename.normalize() &&
-    t("“{name}” in your programs", { name: shareName });
+    t("named “{name}” in your apps", { name: shareName });
   return (
     <li>
       <KindIcon kind={isFolder ? "folder" : kindOf(filename)} />
@@ -158,7 +158,7 @@ function ByMe(): JSX.Element {
           )
           : (
             <Empty icon="people">
-              <h2>{t("You share nothing yet.")}</h2>
+              <h2>{t("You haven't shared anything yet")}</h2>
             </Empty>
           )}
     </Shown>
@@ -196,10 +196,10 @@ function GivenRow(
     <button
       type="button"
       class="button plain"
-      aria-label={`${t("Turn on again")}: ${what}`}
+      aria-label={`${t("Turn back on")}: ${what}`}
       onClick={() => resume().then(reload, (error) => toast(errorText(error)))}
     >
-      {t("Turn on again")}
+      {t("Turn back on")}
     </button>
   );
   const label = (
@@ -237,7 +237,7 @@ function GivenRow(
                   type="button"
                   class="button plain"
                   aria-label={`${t("Copy")}: ${link.label || name}`}
-                  onClick={async () => await copyLink(link) ? toast(t("The link is copied.")) : change()}
+                  onClick={async () => await copyLink(link) ? toast(t("Link copied.")) : change()}
                 >
                   {t("Copy")}
                 </button>
@@ -283,7 +283,7 @@ function nameOf({ path }: Given): string {
 }
 
 function may({ permission }: { permission?: string }): string {
-  return t(permission === "write" ? "can change" : "can read");
+  return t(permission === "write" ? "can edit" : "can view");
 }
 
 function listed(...words: (string | false | undefined)[]): string {

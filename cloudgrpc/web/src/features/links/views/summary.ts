@@ -6,11 +6,11 @@ import { isInvitation } from "../links.ts";
 
 const STATES: Record<string, Message> = {
   expired: msg("expired"),
-  used_up: msg("used up"),
+  used_up: msg("limit reached"),
   trashed: msg("in the trash"),
   suspended: msg("suspended after a restore"),
-  taken_down: msg("stopped by an operator"),
-  all_suspended: msg("stopped by an operator"),
+  taken_down: msg("disabled by an admin"),
+  all_suspended: msg("disabled by an admin"),
 };
 
 /** Return a link's state, limits and use in one line. */
@@ -20,7 +20,7 @@ export function summaryOf(link: LinkInfo): string {
   const end = until && t("until {day}", { day: moment(new Date(until)) });
   if (isInvitation(link)) {
     const joined = t(plural("{n} person joined", "{n} people joined"), { n: Number(link.visits ?? 0) });
-    return [state && translate(state), t(access === "join_write" ? "can change" : "can read"), end, joined].filter(
+    return [state && translate(state), t(access === "join_write" ? "can edit" : "can view"), end, joined].filter(
       Boolean,
     )
       .join(" · ");
@@ -30,8 +30,8 @@ export function summaryOf(link: LinkInfo): string {
     access === "drop" && t("upload only"),
     access === "upload" && t("download and upload"),
     end,
-    link.hasPassword && t("with password"),
-    link.hidePosition && t("without position"),
+    link.hasPassword && t("password-protected"),
+    link.hidePosition && t("location hidden"),
     t(plural("opened once", "opened {n} times"), { n: Number(link.visits ?? 0) }),
     access !== "drop" &&
     (maxDownloads

@@ -8,7 +8,7 @@ import { HAS_MOUSE, newFolder } from "../../files/index.ts";
 import { chooseFiles } from "./choosing.ts";
 
 export function openAddMenu(beside: HTMLElement): void {
-  const folder: MenuItem = { icon: "folder", text: t("A whole folder"), run: () => chooseFiles("folder") };
+  const folder: MenuItem = { icon: "folder", text: t("Upload folder"), run: () => chooseFiles("folder") };
   const newText = () => withLater<typeof import("../../files/later.ts")>((later) => later.newTextFile());
   const photo: MenuItem = { icon: "phone", text: t("Take a photo"), run: () => chooseFiles("camera") };
   openMenu(beside, t("Add"), [

@@ -35,7 +35,7 @@ export async function chooseFiles(kind: Kind): Promise<void> {
 /** Ask for one file again that has changed since. */
 export async function chooseAgain(name: string): Promise<File | undefined> {
   const [file] = await chosen("files", false);
-  if (file && file.name !== name) toast(t("This is “{name}”, another file.", { name: file.name }));
+  if (file && file.name !== name) toast(t("“{name}” isn't the file you were uploading.", { name: file.name }));
   return file?.name === name ? file : undefined;
 }
 

@@ -20,7 +20,7 @@ export function DropPlace(): JSX.Element | null {
     <div class="drop anywhere" role="status">
       <Icon name={refusal ? "info" : "upload"} />
       <span>
-        {refusal || t("Drop to upload to {folder}", { folder: name })}
+        {refusal || t("Drop files to upload to {folder}", { folder: name })}
       </span>
     </div>
   );
@@ -63,6 +63,6 @@ async function take(data: DataTransfer): Promise<void> {
   const [place, entries] = [currentDestination(), entriesOf(data)];
   if (place.refusal) return toast(place.refusal);
   const { items, emptyFolders, unreadable } = await collect(entries);
-  if (unreadable.length) toast(t("“{name}” could not be read.", { name: unreadable[0] }));
+  if (unreadable.length) toast(t("Couldn't read “{name}”.", { name: unreadable[0] }));
   if (items.length || emptyFolders.length) give(items, place, emptyFolders);
 }

@@ -77,7 +77,9 @@ export async function continueCutOff(): Promise<void> {
   const items = (await chosen(isFolder ? "folder" : "files")).map(itemOf);
   if (!items.length) return;
   const found = match(items, cutOff.value);
-  if (!found.size) return toast(t("These are other files, or they have changed since."));
+  if (!found.size) {
+    return toast(t("These aren't the files you were uploading, or they've changed since the upload started."));
+  }
   const batches = new Map<string, Batch>();
   const uploads = [...found].map(([earlier, item]) => {
     const { folderId, folderPath, path, name, fingerprint, requestId, expectedVersion, url } = earlier;

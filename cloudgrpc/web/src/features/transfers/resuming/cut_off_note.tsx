@@ -15,7 +15,7 @@ export function CutOffNote(): JSX.Element | null {
   if (!n || !["files", "shared"].includes(address.value.place)) return null;
   return (
     <div class="note cut-off">
-      <p>{t(plural("{n} upload was cut off", "{n} uploads were cut off"), { n })}</p>
+      <p>{t(plural("{n} upload was interrupted", "{n} uploads were interrupted"), { n })}</p>
       <button type="button" class="button plain" onClick={() => openDialog((close) => <Question close={close} />)}>
         {t("View")}
       </button>
@@ -33,15 +33,15 @@ function Question({ close }: { close: () => void }): JSX.Element {
   return (
     <form onSubmit={submitted(closing(continueCutOff))}>
       <header>
-        <h2>{t(plural("{n} upload was cut off", "{n} uploads were cut off"), { n })}</h2>
+        <h2>{t(plural("{n} upload was interrupted", "{n} uploads were interrupted"), { n })}</h2>
         <IconButton icon="close" name={t("Close")} onClick={() => close()} />
       </header>
       <div class="body">
         <p>
           {t(
             plural(
-              "Choose the same file again, and it continues where it stopped.",
-              "Choose the same files again, and they continue where they stopped.",
+              "Choose the same file again to resume the upload where it left off.",
+              "Choose the same files again to resume the uploads where they left off.",
             ),
             { n },
           )}
