@@ -423,8 +423,8 @@ class MailLimited(Event):
 class HostLimited(Event):
     code = "mail.limited/host"
     words = (
-"too many codes requested from {host} went unused, so only existing accounts can request more from there. See "
-    "[limits] codes_per_day."
+"too many sign-in codes requested from {host} went unused, so it can now only request codes for existing accounts. "
+"See [limits] codes_per_day."
 )
     host: str
     sent: int
@@ -528,7 +528,7 @@ class DatabaseRolledBack(Event):
     newer_at: int
 class TimelineAbandoned(Event):
     code = "backup.abandoned"
-    words = "changes missing from the database are being kept on the nodes as an abandoned timeline"
+    words = "changes that are missing from the database are being kept on the nodes for now (abandoned timeline)"
     made_at: int
     expires_at: int
 class ClusterReconciled(Event):
@@ -541,20 +541,26 @@ class ClusterReconciled(Event):
 class AccessCorrected(OfAccess):
     code = "restore.corrected"
     words = (
-"restored access was revoked to match a newer backup (accounts: {accounts}, links: {links}, shares: {shares})"
+"access that had been removed in a newer backup was revoked again (accounts: {accounts}, links: {links}, shares: "
+"{shares})"
 )
     backup_made_at: int
 class AccessSuspended(OfAccess):
     code = "restore.suspended"
-    words = "access from the restored backup was suspended ([accounts: {accounts}, ]links: {links}, shares: {shares})"
+    words = (
+"access granted by the restored backup was suspended ([accounts: {accounts}, ]links: {links}, shares: {shares})"
+)
     user: str
 class AccessResumed(AccessSuspended):
     code = "restore.resumed"
-    words = "access from the restored backup was resumed ([accounts: {accounts}, ]links: {links}, shares: {shares})"
+    words = (
+"access granted by the restored backup was re-enabled ([accounts: {accounts}, ]links: {links}, shares: "
+    "{shares})"
+)
 class PaymentUnknown(Event):
     code = "payment.unknown"
     words = "{transaction}"
-    page_words = ("Payment {reference} exists at Campay but is missing from the database",)
+    page_words = ("Payment {reference} is in Campay's records but is missing from the database",)
     transaction: str
     reference: str
     payment_id: str
@@ -593,8 +599,8 @@ class ClockConfirmed(Event):
     witness: str
 class KeysRewrapped(Event):
     code = "master_key.rewrapped"
-    words = "the keys for {accounts} accounts were rewrapped with master key {key_id}"
-    words_for_one = "the key for {accounts} account was rewrapped with master key {key_id}"
+    words = "the keys for {accounts} accounts were re-encrypted with master key {key_id}"
+    words_for_one = "the key for {accounts} account was re-encrypted with master key {key_id}"
     counted_by = "accounts"
     key_id: str
     accounts: int
@@ -674,7 +680,7 @@ class NodeTrusted(OfNode):
 class NodeLimited(OfNode):
     code = "node.limited"
     words = (
-"the capacity of {node_id} is [limited to {limit_bytes:size}][{limit_bytes:unless}the full amount it offers]"
+"the capacity of {node_id} is [now limited to {limit_bytes:size}][{limit_bytes:unless}no longer limited]"
 )
     limit_bytes: int
 class NodeUpgradeAsked(OfNode):
@@ -767,14 +773,14 @@ class ReclaimedOnNode(OfNode, OfBytes):
     words = "{node_id} is almost full, so {bytes:size} of unused chunks will be deleted early"
 class ReclaimedOfAccount(OfBytes):
     code = "chunks.reclaimed/account"
-    words = "an account has too many unused chunks, so {bytes:size} of them will be deleted early"
+    words = "an account has too many unused chunks, so {bytes:size} of its unused data will be deleted early"
     owner_id: str
 class CollectingStopped(OfInventory):
     code = "collecting.stopped"
     gravity = "warning"
     words = (
-"cleanup was paused on {node_id} because {unknown} of its {files} files aren't in the database; check that "
-    "this is the right database"
+"cleanup was paused on {node_id} because {unknown} of its {files} files aren't in the database; check that the "
+"gateway is using the right database"
 )
 class CollectingResumed(OfInventory):
     code = "collecting.resumed"

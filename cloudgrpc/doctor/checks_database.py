@@ -118,7 +118,8 @@ def _schema(words: str, steps: list[str]) -> Finding:
             CHECK,
             # Translators: {finding} is a whole statement, such as “… is intact”.
             tr(
-                "{finding}; schema is at {migration}; the gateway will apply {migrations} the next time it starts",
+                "{finding}; the last applied migration is {migration}, and the gateway will apply {migrations} the "
+                "next time it starts",
                 finding=words,
                 migration=steps[-1],
                 migrations=missing,

@@ -45,7 +45,8 @@ def look(config: Config) -> Iterator[Finding]:
     folder = config.data_folder
     for mount_point, record in own_disk.unmounted(folder).items():
         advice = tr(
-            "Mount the disk or a replacement there. To discard the node's copies instead, delete {path}", path=record
+            "Mount the disk or a replacement at that location. To discard the node's copies instead, delete {path}",
+            path=record,
         )
         yield wrong(
             DISK,
@@ -156,7 +157,10 @@ def _write_advice(error: OSError) -> str:
         return tr("Free up some disk space.")
     # Linux makes a file system read-only after errors of its disk.
     if error.errno in {errno.EIO, errno.EROFS}:
-        return tr("Check the disk and its cable, then remount it as read-write. If it fails again, replace it.")
+        return tr(
+            "Check the disk and its cable, then remount the disk as read-write. If the error happens again, replace "
+            "the disk."
+        )
     return tr("Give write permission to the user that runs the gateway or node.")
 
 
@@ -189,7 +193,7 @@ def _disk(folder: Path, config: Config) -> Iterator[Finding]:
                 folder=folder,
                 reserve=size_words(reserve),
             ),
-            tr("Free up some disk space before that happens."),
+            tr("Free up some disk space soon."),
         )
     else:
         yield ok(DISK, tr("{free} free on the disk containing {folder}", free=size_words(free), folder=folder))
@@ -267,8 +271,8 @@ def _node(folder: Path) -> Iterator[Finding]:
             "node",
             tr("can't find {place}", place=place),
             tr(
-                "Mount the node's disk. If it's a new disk, also run sudo cloudgrpc setup, or on a remote node: sudo "
-                "cloudgrpc setup node"
+                "Mount the node's disk. If it's a new disk, also run: sudo cloudgrpc setup (on a remote node: sudo "
+                "cloudgrpc setup node)"
             ),
         )
         return

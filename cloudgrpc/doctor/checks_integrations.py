@@ -48,7 +48,7 @@ def look_at_mail(config: Config) -> Iterator[Finding]:
     elif is_login(mail.sender or mail.user):
         yield wrong(
             "mail",
-            tr("the relay drops emails that use its login as the sender address"),
+            tr("the sender address is the mail relay's login name, so the relay won't deliver any emails"),
             tr("Set [mail] sender to a verified email address."),
         )
     elif not mail.user:
@@ -91,8 +91,8 @@ def mail_advice(fault: str) -> str:
         return tr("Correct [mail] user and password. For Gmail, turn on 2-Step Verification and use an app password.")
     if fault.startswith(CONNECTING) and TIMED_OUT in fault:
         return tr(
-            "Your hosting provider may be blocking this port. Try 587, 2525 or 2465, the ports that cloudgrpc setup "
-            "tries."
+            "Your hosting provider may be blocking this port. Try port 587, 2525 or 2465 instead (cloudgrpc setup "
+            "tries these automatically)."
         )
     return tr("Check [mail] host, port, security and ca_file, and make sure this machine can reach the mail server.")
 
@@ -149,7 +149,8 @@ def _acceptance(campay: Campay) -> str:
             amount=campay.demo_max_xaf,
         ),
         "production": tr(
-            "{url} accepted the credentials; this is the production environment, which charges real prices",
+            "{url} accepted the credentials; this is the production environment, which charges real money at full "
+            "price",
             url=campay.api_url,
         ),
     }[campay.mode]

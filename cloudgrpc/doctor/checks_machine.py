@@ -136,7 +136,7 @@ def _clock(config: Config) -> Iterator[Finding]:
                 yield wrong(
                     "clock",
                     tr(
-                        "{seconds} s behind the time {file} was last modified, so the clock must have been set back",
+                        "{file} was last modified {seconds} s in the future, so the clock must have been set back",
                         seconds=f"{ahead_s:.0f}",
                         file=path.name,
                     ),

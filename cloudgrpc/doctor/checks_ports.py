@@ -162,7 +162,7 @@ def _check_web_host(config: Config) -> Iterator[Finding]:
 def _judge_user(config: Config, host: str, port: int, flag: str, *, is_ours: bool) -> Finding:
     """Judge a port that is in use. If it is the page's default port, a gateway runs without the page."""
     if is_ours and (flag != WEB_FLAG or listening_program(port) == listening_program(config.gateway.port)):
-        return ok(PORTS, tr("{address} is also used by the gateway", address=rpc.address(host, port)))
+        return ok(PORTS, tr("the gateway is also listening on {address}", address=rpc.address(host, port)))
     found = _port_in_use(host, port, flag)
     if (flag, port) == (WEB_FLAG, Web().port):
         # Translators: {finding} is a whole statement, such as “… is in use by another program”.

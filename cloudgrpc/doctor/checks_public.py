@@ -65,7 +65,9 @@ def look_at_tls(config: Config) -> Iterator[Finding]:
         yield from _page(config, has_own_tls=has_certificates and not rpc.is_loopback(config.web_host))
     elif not has_certificates and config.gateway.behind_proxy:
         yield note(
-            "tls", tr("not checked because the proxy handles it"), tr("Check that the shell can connect with --tls.")
+            "tls",
+            tr("not checked because the proxy handles TLS"),
+            tr("Check that cloudgrpc shell can connect with --tls."),
         )
     elif not has_certificates:
         yield wrong("tls", tr("users can't connect over TLS"), tr("Create certificates with: cloudgrpc certs init"))
@@ -89,7 +91,7 @@ def _page(config: Config, *, has_own_tls: bool) -> Iterator[Finding]:
         yield wrong(
             "tls",
             tr("everyone who connects through the proxy shares the same rate limit"),
-            tr("Set [gateway] behind_proxy."),
+            tr("Set [gateway] behind_proxy = true."),
         )
     page = _get(config, url)
     if page.status != 200:
@@ -109,7 +111,7 @@ def _page(config: Config, *, has_own_tls: bool) -> Iterator[Finding]:
         yield wrong(
             "monitoring",
             tr("{url}/metrics is publicly accessible", url=url),
-            tr("Forward only {path} to [http] port.", path=webhook.PATH),
+            tr("Configure your proxy to forward only {path} to [http] port.", path=webhook.PATH),
         )
 
 
@@ -159,7 +161,7 @@ def look_at_gateways(config: Config) -> Iterator[Finding]:
         port = config.cluster_place[1] + number - 1
         advice = tr("Open TCP port {port} for nodes, and check the logs: journalctl -u 'cloudgrpc-gateway*'", port=port)
         yield wrong(
-            "gateway", tr("gateway {number} isn't running, or hasn't reached every node", number=number), advice
+            "gateway", tr("gateway {number} isn't running, or hasn't connected to all nodes", number=number), advice
         )
     if not idle:
         yield ok(
@@ -211,7 +213,8 @@ def look_at_webhook(config: Config, url: str | None) -> Iterator[Finding]:
         )
     else:
         advice = tr(
-            "Forward {path} to [http] port. If the webhook is at a different URL, pass --webhook URL.",
+            "Configure your proxy to forward {path} to [http] port. If the webhook is at a different URL, pass "
+            "--webhook URL.",
             path=webhook.PATH,
         )
         yield wrong("webhook", answer.summary, advice)
@@ -237,7 +240,7 @@ def look_at_monitoring(config: Config) -> Iterator[Finding]:
         yield wrong(
             "monitoring",
             tr("metrics unavailable: {reason}", reason=answer.summary),
-            tr("Start the gateway with these settings."),
+            tr("Make sure the gateway is running with the current settings."),
         )
 
 

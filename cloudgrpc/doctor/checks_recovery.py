@@ -56,7 +56,8 @@ def look_at_keys(config: Config) -> Iterator[Finding]:
     configured_names = [name for name in NAMES.values() if name not in generated_names]
     if configured_names:
         words = tr(
-            "defined in your settings, so not included in `secrets backup`: {names}", names=", ".join(configured_names)
+            "`secrets backup` doesn't include these keys because they're defined in your settings: {names}",
+            names=", ".join(configured_names),
         )
         yield note("keys", words, tr("Make sure you have a copy of these keys somewhere else."))
 
@@ -77,11 +78,15 @@ def judge_standbys(connected: int, is_synchronous: bool) -> Finding:
     Having no standby is only a note, because a hosting provider may run one that this server does not show.
     """
     if is_synchronous and connected:
-        return ok("replica", tr("commits wait for a standby; {connected} connected", connected=connected))
+        return ok("replica", tr("synchronous replication is on; standbys connected: {connected}", connected=connected))
     if is_synchronous:
-        return wrong("replica", tr("commits wait for a standby, but none is connected"), tr("Start the standby."))
+        return wrong(
+            "replica",
+            tr("synchronous replication is on but no standby is connected, so commits will wait until one connects"),
+            tr("Start the standby."),
+        )
     if connected:
-        words = tr("commits don't wait for the standby, so committed changes could be lost in a failover")
+        words = tr("synchronous replication is off, so committed changes could be lost in a failover")
         return wrong("replica", words, tr("Set synchronous_standby_names, and set synchronous_commit = on."))
     return note(
         "replica",
@@ -140,15 +145,15 @@ def judge_space(nodes: Sequence[pb.NodeInfo], copies: int, copy_bytes: int, *, a
     staying = [node for node in nodes if not (node.offline_since or node.draining_since)]
     if len(staying) <= copies and accepts_fewer:
         words = tr(
-            "no spare node, so lost copies can't be recreated until the failed node is replaced; nodes online: "
-            "{online}",
+            "there's no spare node (nodes online: {online}); if a node fails, its copies can't be recreated until you "
+            "replace it",
             online=len(staying),
         )
         return note(SPACE, words)
     if len(staying) <= copies:
         words = trn(
-            "with {copies} copies, you need {n} node to keep working when one is offline; nodes online: {online}",
-            "with {copies} copies, you need {n} nodes to keep working when one is offline; nodes online: {online}",
+            "you need {n} node to maintain {copies} copies if a node goes offline (nodes online: {online})",
+            "you need {n} nodes to maintain {copies} copies if a node goes offline (nodes online: {online})",
             copies + 1,
             copies=copies,
             online=len(staying),
@@ -174,13 +179,20 @@ def _judge_largest_loss(
     if (lacking := copy_bytes * copies_left - sum(min(size, copy_bytes) for size in left)) > 0:
         return wrong(
             SPACE,
-            tr("without {name}, there would be no room for {size} of copies", name=largest, size=size_words(lacking)),
+            tr(
+                "if you lost {name}, the remaining nodes would need another {size} to store all copies",
+                name=largest,
+                size=size_words(lacking),
+            ),
             tr("Add a node."),
         )
     if copies_left < copies:
         return ok(
             SPACE,
-            tr("without {name}, each remaining node would still have room for a copy of everything", name=largest),
+            tr(
+                "if you lost {name}, each remaining node would still have room for a full copy of your data",
+                name=largest,
+            ),
         )
     if len(gone) > 1:
         return ok(SPACE, tr("all copies would still fit without the largest zone ({name})", name=largest))

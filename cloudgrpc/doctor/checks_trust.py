@@ -154,7 +154,7 @@ def _check_plaintext(config: Config) -> Iterator[Finding]:
     else:
         yield note(
             CERTIFICATES,
-            tr("none; codes and files are sent over the network unencrypted"),
+            tr("none; sign-in codes and files are sent over the network unencrypted"),
             tr("Create certificates with: cloudgrpc certs init"),
         )
 
@@ -231,12 +231,12 @@ def _check_certificate(config: Config, credentials: Credentials) -> Finding:
         return note(
             CERTIFICATES,
             tr("the certificate for {holder} is valid until {day} and is due for renewal", holder=whose, day=until),
-            tr("It will be renewed automatically as long as the process is running."),
+            tr("The certificate will be renewed automatically as long as its gateway or node is running."),
         )
     host = config.gateway.host
     if is_gateway and not rpc.is_loopback(host) and host not in {"0.0.0.0", "::", *credentials.names}:
         words = tr(
-            "the gateway's certificate is valid for {names}, but not for {host}, which the gateway listens on",
+            "the gateway listens on {host}, but its certificate is only valid for {names}",
             names=", ".join(credentials.names),
             host=host,
         )

@@ -15,20 +15,20 @@ def add_doctor(roles: argparse._SubParsersAction[argparse.ArgumentParser], commo
         parents=[common],
         help=tr("check this machine for problems"),
         description=tr("""Check this machine for problems that affect a gateway or storage node. The
-checks cover settings, data folder, disk, database, secrets, certificates,
-ports, email, Campay, previews, clock and limits. Each result is marked ok, note
-or wrong, and tells you what to do.
+checks cover settings, the data folder, disk, database, secrets, certificates,
+ports, email, Campay, previews, clock and limits. Each result is marked "ok",
+"note" or "wrong", and tells you what to do.
 
 The checks don't change anything, so you can run them while a gateway is
 running. They sign in to the mail server and Campay, but don't send any email or
 buy anything.
 
 Use --trial for a guided half-hour test with your phone instead. It covers the
-certificate, an email, an SMS, the smallest payment, the SMS forwarder, and a
-photo upload from both the web app and the phone app. The report contains no
-secrets or personal data, so it's safe to share.
+certificate, email, SMS, buying the cheapest plan, the SMS forwarder, and
+uploading a photo from both the web app and the phone app. The report contains
+no secrets or personal data, so it's safe to share.
 """),
-        epilog=tr("exit codes: 0 no problems   1 problems found"),
+        epilog=tr("exit codes: 0 = no problems, 1 = problems found"),
         formatter_class=argparse.RawDescriptionHelpFormatter,
     )
     doctor.add_argument(
@@ -45,7 +45,7 @@ secrets or personal data, so it's safe to share.
         "--try-restore",
         metavar="FILE",
         type=Path,
-        help=tr("restore a backup into a temporary database as a test, and record the date"),
+        help=tr("test a backup by restoring it to a temporary database, and record the test date"),
     )
     doctor.add_argument("--send-sms", metavar="NUMBER", help=tr("send a test SMS to a number such as +237670000001"))
     doctor.add_argument(

@@ -38,7 +38,7 @@ VALID_DAYS = 90
 
 
 def look(config: Config) -> Iterator[Finding]:
-    advice = tr("Get a backup from wherever you store them, then run: cloudgrpc doctor --try-restore FILE")
+    advice = tr("Fetch one of your saved backups, then run: cloudgrpc doctor --try-restore FILE")
     record = config.data_folder / RECORD
     if not record.exists():
         yield wrong(CHECK, tr("never tested on this machine"), advice)
@@ -61,8 +61,8 @@ def attempt(config: Config, path: Path) -> Finding:
         if damaged_keys:
             return judge_damaged_keys(KEYS_CHECK, damaged_keys)
         words = trn(
-            "{path} (created {time}) can be restored with this machine's keys: {n} row",
-            "{path} (created {time}) can be restored with this machine's keys: {n} rows",
+            "{path} (created {time}, {n} row) can be restored with this machine's keys",
+            "{path} (created {time}, {n} rows) can be restored with this machine's keys",
             sum(rows.values()),
             path=path,
             time=made_at,

@@ -190,7 +190,7 @@ class RunningCheck:
                 wrong(
                     self._name,
                     tr("no response after {seconds} s", seconds=f"{PATIENCE_S:.0f}"),
-                    tr("Find out why it isn't responding, then try again."),
+                    tr("Find out why this check timed out, then run doctor again."),
                 )
             )
         return result

@@ -34,7 +34,7 @@ def attempt(config: Config, typed_number: str, on_answer: Callable[[Answer], obj
             reason=tr("--send-sms requires a number that starts with + and the country code, such as +237670000001")
         )
     if not config.sms.url:
-        return wrong(CHECK, tr("not configured"), tr("Configure the request for your SMS provider in [sms]."))
+        return wrong(CHECK, tr("not configured"), tr("Add your SMS provider's API details to the [sms] settings."))
     try:
         asyncio.run(SmsSender(config.sms, on_answer).send(number[1], TEXT))
     except AlertNotSent as error:

@@ -88,7 +88,10 @@ class AccessKeyTaken(Exists):
 
 class AdminKeyTaken(Exists):
     code = "admin_key_taken"
-    words = "The admin key name {name} has already been used. Names can't be reused because events refer to them."
+    words = (
+        "The admin key name {name} has already been used. Names can't be reused because they identify keys in past "
+        "events."
+    )
     hint = "Choose a different name."
     shown_in = Shown.CONSOLE
     name: str
@@ -116,7 +119,10 @@ class TooManyCodes(TooMany):
 
 class MailBudgetSpent(TooMany):
     code = "mail_budget_spent"
-    words = "This server has emailed too many codes today. You'll be able to get one within {hours} h ({seconds} s)."
+    words = (
+        "This server has reached its daily limit for emailing codes. You'll be able to get a code again within {hours} "
+        "h ({seconds} s)."
+    )
     hint = "Try again later, or contact the admin. Devices that are already signed in will keep working."
     hours: int
 
@@ -129,8 +135,8 @@ class MailBusy(TooMany):
 class CodeSpent(NotNow):
     code = "code_spent"
     words = (
-        "There's no valid code for {email}. The code has already been used, has expired, had too many failed attempts "
-        "or was never sent."
+        "There's no valid code for {email}. Either no code was sent, or it has expired, has already been used or was "
+        "entered incorrectly too many times."
     )
     hint = "Request a new code."
     email: str
@@ -145,14 +151,17 @@ class SignInLinkWrong(NotNow):
 
 class OperatorLinkEnded(NotNow):
     code = "operator_link_ended"
-    words = "This sign-in link has expired, has already been used, was replaced by a newer one or isn't for {email}."
+    words = (
+        "This sign-in link isn't valid for {email}. It may have expired, already been used or been replaced by a newer "
+        "link."
+    )
     hint = "Ask the admin for a new link."
     email: str
 
 
 class PairingCodeEnded(NotNow):
     code = "pairing_code_ended"
-    words = "This code is incorrect, has expired, has already been used or isn't for {email}."
+    words = "This code isn't valid for {email}. It may be incorrect, expired or already used."
     hint = "To get a new code, go to Account on a device where you're signed in."
     email: str
 
@@ -224,7 +233,7 @@ class NotInvited(NotAllowed):
     """Only the proven owner of the address gets this error, because it shows that the address has no account."""
 
     code = "not_invited"
-    words = "{email} doesn't have an account here and isn't allowed to create one."
+    words = "{email} doesn't have an account on this server and isn't allowed to create one."
     hint = "Check the email address, or ask the admin for an invitation."
     email: str
 
@@ -276,7 +285,7 @@ class ServerSecretsNeeded(NotAllowed):
 
 class NoServiceAccount(NotAllowed):
     code = "no_service_account"
-    words = "Someone has signed in as {email}, so only they can create access keys for that account."
+    words = "Someone has signed in to the account {email}, so only its owner can create access keys for it."
     hint = "Create a separate account for the program."
     email: str
 

@@ -113,7 +113,7 @@ class Limit(CloudError):
     status = Status.RESOURCE_EXHAUSTED
     exit_code = Exit.LIMIT
     more: ClassVar[tuple[str, ...]] = (
-        "[ Items shared with you use storage that belongs to their owner ({owner}), not to you.]",
+        "[ Items shared with you count towards their owner's storage ({owner}), not yours.]",
         "[{has_no_shop:if} The admin can increase the storage limit.]",
         "[ Contact: {contact}.]",
     )

@@ -16,7 +16,7 @@ class InvalidField(BadInput):
     code = "invalid_field"
     words = "{field}: {reason}."
     hint = "Correct the value and try again."
-    page_words = ("The server rejected this value ({field})[{reason_coded:if}: {reason}].",)
+    page_words = ("The server rejected the value for {field}[{reason_coded:if}: {reason}].",)
     field: str
     # The reason is an entry of `core.faults`, or plain words for a mistake that only programs make.
     reason: Entry | str

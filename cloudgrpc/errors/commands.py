@@ -107,8 +107,8 @@ class LocalFile(CloudError):
         user = environ.get("SWITCHED_TO")
         if isinstance(self.__cause__, PermissionError) and user:
             return Phrase(
-                "This command runs as the user {user}, even when started by root. Use a file in ~{user} that belongs "
-                "to that user.",
+                "This command runs as the user {user}, even if you start it as root. Use a file that's in ~{user} and "
+                "owned by {user}.",
                 user=user,
             )
         return super().advice

@@ -35,9 +35,9 @@ class BackupAwaited(NotNow):
     code = "backup_awaited"
     words = "The database is empty, but the nodes contain files from an existing cluster."
     hint = (
-        "Check [database] and the data folder. If the database was lost, run: cloudgrpc admin backups --restore "
-        "newest. Don't delete the nodes' folders. To set up a new cluster, use a different database and different "
-        "folders."
+        "Don't delete the nodes' folders. Check the [database] settings and the data folder. To set up a new cluster, "
+        "use a different database and different folders. If the database was lost, run: cloudgrpc admin backups "
+        "--restore newest"
     )
     shown_in = Shown.CONSOLE
 
@@ -69,7 +69,7 @@ class NotRestored(NotNow):
 
 class NoNewerState(NotNow):
     code = "no_newer_state"
-    words = "This server isn't waiting to restore newer data from any online node."
+    words = "There's no newer data waiting to be restored from any online node."
     hint = "To list restore points, run: cloudgrpc admin backups"
     shown_in = Shown.CONSOLE
 
@@ -179,8 +179,8 @@ class DatabaseDamaged(DatabaseUnavailable):
     code = "database_damaged"
     words = "The database is damaged: {reason}."
     hint = (
-        "Admins: stop the gateway, move the database aside, start the gateway again, and restore the backup from the"
-        " nodes with: cloudgrpc admin backups --restore newest"
+        "If you're the admin, stop the gateway, move the damaged database somewhere else and start the gateway again. "
+        "Then restore the backup from the nodes: cloudgrpc admin backups --restore newest"
     )
     page_words = ("The server's database is damaged. The admin needs to restore it.",)
 

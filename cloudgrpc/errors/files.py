@@ -114,8 +114,8 @@ class PlaceGone(NotNow):
 class PlacePublished(PlaceGone):
     code = "place_published"
     words = (
-        "The folder that contained {name} has since been shared, directly or by link, with people who have never seen "
-        "this item."
+        "The folder that contained {name} is now shared, directly or by link, with people who have never seen this "
+        "item."
     )
     hint = "Use --to FOLDER if you still want to restore it there, or --anyway to restore it to the root folder."
 
@@ -130,7 +130,7 @@ class VersionNewest(NotNow):
 
 class VersionMoved(Conflict):
     code = "version_moved"
-    words = "{name} is now at version {version}, not {expected}. Nothing was changed."
+    words = "{name} has changed: its current version is {version}, not {expected}. Your change wasn't applied."
     hint = "Review the newer version first: cloudgrpc shell versions PATH"
     name: str
     version: int
@@ -159,7 +159,7 @@ class RewindSuperseded(Conflict):
 
 class TooManyHiddenDays(Limit):
     code = "too_many_hidden_days"
-    words = "You can hide up to {most} days."
+    words = "You can hide up to {most} days from “On this day”."
     hint = "Unhide some days, or turn off “On this day”."
     most: int
 

@@ -74,7 +74,7 @@ class TooManyLinks(Limit):
 
 class LinkPaused(TooMany):
     code = "link_paused"
-    words = "The owner's links and invitations have reached their daily limit. Try again in {seconds} s."
+    words = "The owner has reached the daily download limit for their links and invitations. Try again in {seconds} s."
 
 
 class LinksOff(NotAllowed):

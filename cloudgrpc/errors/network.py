@@ -70,8 +70,8 @@ class CertificateUntrusted(Disagreed):
         "that address."
     )
     hint = (
-        "Check that it's the right machine, then specify its CA certificate with --ca FILE (the admin can get it with "
-        "cloudgrpc certs ca show). For a node, rejoin the cluster with --join."
+        "Check that the address is correct, then specify the CA certificate with --ca FILE. The admin can get this "
+        "file by running cloudgrpc certs ca show. If you're connecting a node, rejoin the cluster with --join."
     )
     shown_in = Shown.TERMINAL
     reason: Cause
@@ -80,7 +80,9 @@ class CertificateUntrusted(Disagreed):
 class CertificateExpired(Disagreed):
     code = "certificate_expired"
     words = "The certificate for {address} has expired or isn't valid yet ({reason}). Nothing was sent to that address."
-    hint = "Check the clocks on both machines, then restart the process at that address to renew its certificate."
+    hint = (
+        "Check the clocks on both machines, then restart the gateway or node at that address to renew its certificate."
+    )
     shown_in = Shown.TERMINAL
     reason: Cause
 
@@ -101,8 +103,8 @@ class CertificateRefused(Disagreed):
     code = "certificate_refused"
     words = "{address} rejected this machine's certificate: {reason}."
     hint = (
-        "Check the log on that machine. To get a new certificate for a node, run cloudgrpc certs invite ID, then use "
-        "--join."
+        "Check the log on the other machine. To get a new certificate for a node, run cloudgrpc certs invite ID, then "
+        "rejoin the cluster with --join."
     )
     shown_in = Shown.TERMINAL
     reason: Cause

@@ -41,7 +41,7 @@ class OperatorWrong(BadInput):
 
 class TransactionIdUnclear(BadInput):
     code = "transaction_id_unclear"
-    words = "Couldn't identify a single transaction ID in this text. Enter only the ID."
+    words = "Couldn't tell which part of this text is the transaction ID. Enter only the ID."
     hint = "You'll find it in your payment confirmation SMS."
 
 
@@ -131,8 +131,8 @@ class TooManyClaims(Limit):
 class SoldOut(Limit):
     code = "sold_out"
     words = (
-        "You can't buy another {needed} right now because the server has already allocated {promised} of {limit}. You "
-        "haven't been charged."
+        "You can't buy another {needed} right now because the server doesn't have enough storage left ({promised} of "
+        "{limit} allocated). You haven't been charged."
     )
     hint = "Choose a smaller plan, or try again later. The admins have been notified."
     needed: Entry
@@ -212,7 +212,7 @@ class NotClaimable(NotNow):
 
 class NotClaimed(NotNow):
     code = "not_claimed"
-    words = "No customer has submitted this transaction ID for this payment."
+    words = "The customer hasn't submitted this transaction ID for this payment."
     hint = "List open claims with: cloudgrpc admin payment claims"
     shown_in = Shown.CONSOLE
 
@@ -220,7 +220,8 @@ class NotClaimed(NotNow):
 class PaymentIsTransfer(NotNow):
     code = "payment_is_transfer"
     words = (
-        "This payment is a transfer to your own number, so you need to check your statement to see whether it was paid."
+        "This payment is a direct transfer to your payment number. Check your statement to see whether the money "
+        "arrived."
     )
     hint = "Confirm or reject the payment. See: cloudgrpc admin payment claims"
     shown_in = Shown.CONSOLE
@@ -246,7 +247,10 @@ class AmountDiffers(NotNow):
 
 class CannotProrate(NotNow):
     code = "cannot_prorate"
-    words = "To be prorated, the amount must cover between 1 and 3,660 days of the plan. Nothing was changed."
+    words = (
+        "This payment can't be prorated. The amount received must cover between 1 and 3,660 days of the plan. Nothing "
+        "was changed."
+    )
     hint = "Confirm the payment as ordered, or reject it and send the money back."
     shown_in = Shown.CONSOLE
 
@@ -360,8 +364,8 @@ class QuotasShared(NotNow):
     code = "quotas_shared"
     # The console shows no hints, so the words include the remedy.
     words = (
-        "You can't sell storage yet because every new account can use all of the server's storage for free. To change "
-        "this and start selling, run this on the server: sudo cloudgrpc setup --sells yes"
+        "You can't sell storage yet because every new account can use all of the server's storage for free. To start "
+        "selling, run this command on the server: sudo cloudgrpc setup --sells yes"
     )
     hint = "Setup will also ask for the mail server and the public hostname that customers need."
 

@@ -26,14 +26,14 @@ class QuotaExceeded(Limit):
         *Limit.more,
         "[ Your paid storage expired on {ended:date}.][{ended:if}{has_no_shop:unless} Renew it to add files again.]",
         (
-            "[{is_held:if} Replacing or deleting files won't free up space right now. Those files are protected "
-            "because a device changed a large number of files or your drive was rewound.]"
+            "[{is_held:if} Replacing or deleting files won't free up space right now. The trash and previous versions "
+            "are temporarily protected because a device changed many files or your drive was rewound.]"
         ),
         (
             "[ The trash is using {trash} and previous versions are using {versions}.][ Unfinished uploads are using "
             "{uploads}.]"
         ),
-        "[ Another {enough} would be enough for everything, including your next photos.]",
+        "[ Another {enough} of storage would be enough for all your files, including upcoming photo uploads.]",
     )
     # Only the drive's owner gets this fact and the next five.
     ended: str | None = None
@@ -70,7 +70,7 @@ class TooManyParts(TooManyItems):
 
 class TooManyShares(TooManyItems):
     code = "too_many_shares"
-    words = "This drive is limited to {most} shares at a time, and twice that many in a year."
+    words = "This drive is limited to {most} shares at a time, and to twice that number per year."
     hint = "Share a folder instead of individual files" + _OR_BUY
 
 
@@ -91,7 +91,10 @@ class PoolPromised(Limit):
 
 class PoolFull(Limit):
     code = "pool_full"
-    words = "The storage nodes are full: only {candidates} of the {quorum} required nodes can store another chunk."
+    words = (
+        "There isn't enough space on the storage nodes. Only {candidates} of the {quorum} required nodes can store "
+        "more data."
+    )
     hint = (
         "Ask the admin to free up space or add a storage node. Permanently deleted files can take up space for days if "
         "they're in a recent backup."
@@ -108,7 +111,7 @@ class TooMuchDeleted(Limit):
 
 class QuotaMoved(Conflict):
     code = "quota_moved"
-    words = "The quota for {user} is now {now} instead of {expected}. Nothing was changed."
+    words = "The quota for {user} has changed from {expected} to {now} in the meantime. Your change wasn't applied."
     hint = "Check the new quota, then run the command again."
     shown_in = Shown.CONSOLE
     user: str

@@ -22,7 +22,7 @@ class UpgradeUndone(NotNow):
 
 class ClockDiffers(NotNow):
     code = "clock_differs"
-    words = "The time wasn't confirmed because the cluster's clock shows {cluster}, not {other}."
+    words = "Couldn't confirm the time as {other} because the cluster's clock shows {cluster}."
     hint = (
         "Fix whichever clock is wrong. If the cluster's clock is correct, run: cloudgrpc admin clock --confirm --force"
     )

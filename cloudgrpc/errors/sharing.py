@@ -27,7 +27,10 @@ class OwnerOnly(NotAllowed):
 
 class ShareEnded(NotAllowed):
     code = "share_ended"
-    words = "{name} is no longer shared with you. Copy anything you want to keep to another folder."
+    words = (
+        "{name} is no longer shared with you. Copy any files you want to keep from your device's synced copy to "
+        "another folder."
+    )
     hint = "Then remove it from Shared in the web app."
     name: str
 

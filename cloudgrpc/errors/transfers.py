@@ -17,7 +17,7 @@ from cloudgrpc.errors.base import (
 
 class UploadSizeWrong(BadInput):
     code = "upload_size_wrong"
-    words = "file_size is {announced} bytes, but {received} bytes were received. Nothing was saved."
+    words = "Expected {announced} bytes (file_size), but received {received} bytes. Nothing was saved."
     hint = "Upload the file again, and don't change it while it's uploading."
     announced: int
     received: int
@@ -94,7 +94,7 @@ class UploadEnded(Conflict):
 
 class UploadBusy(Conflict):
     code = "upload_busy"
-    words = "A request to finish this upload arrived while data was still being sent."
+    words = "This upload can't be finished yet because data is still being sent."
     hint = "Wait until all the data has been sent, then finish the upload again."
 
 

@@ -95,7 +95,7 @@ class SealedKitMissing(NotNow):
 
 class RecoveryCodeIncomplete(BadInput):
     code = "recovery_code_incomplete"
-    words = "A recovery code has {expected} letters and digits, but you entered {typed}."
+    words = "A recovery code has {expected} characters (letters and digits), but you entered {typed}."
     hint = "Enter all the groups on one line. In a script, pass that line on standard input."
     shown_in = Shown.TERMINAL
     typed: int

@@ -15,10 +15,10 @@ def add_export(roles: argparse._SubParsersAction[argparse.ArgumentParser], commo
         "export",
         parents=[common],
         help=tr("copy everyone's files to a regular folder"),
-        description=tr("""Copy each account's current files to FOLDER/ADDRESS/, verified and unencrypted.
-Run this on the gateway's machine, or anywhere with --from and the nodes' disks.
-Later runs only write what has changed, and move replaced and deleted files
-to FOLDER/earlier/.
+        description=tr("""Copy each account's current files, verified and unencrypted, to FOLDER/ADDRESS/.
+Run this command on the gateway's machine, or use --from to read the nodes'
+disks on any machine. Later runs only write what has changed, and move replaced
+and deleted files to FOLDER/earlier/.
 """),
         epilog=tr("examples:")
         + """

@@ -51,8 +51,8 @@ def shortage(plan: Plan, folder: Path) -> str:
     needed = size_words(plan.needed_bytes)
     free = size_words(plan.free_bytes)
     return tr(
-        "it needs {needed}, but {folder} has only {free} free; free up some space, or export a single account with "
-        "--user",
+        "{needed} of space is needed, but {folder} has only {free} available; free up some space, or export a single "
+        "account with --user",
         needed=needed,
         folder=folder,
         free=free,

@@ -47,7 +47,7 @@ def run(load: Callable[[], Config], args: argparse.Namespace) -> int:
         terminal.check_can_ask(args)
     folder = args.folder.resolve()
     if any(map(node_disks.is_node_folder, (folder, *folder.parents))):
-        raise UsageWrong(reason=tr("{folder} is inside a node's folder", folder=folder))
+        raise UsageWrong(reason=tr("can't export to {folder} because it's inside a node's folder", folder=folder))
     try:
         mounts.check_mounted(folder)
         outcome = _from_disks(load, folder, args) if args.sources else _from_gateway(load, folder, args)

@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: 72a267b19cef0af67316e95cf94b05a17984b495c204ad01177ed89e833487c0
+# sha256 of the proto: f58d594264da2a09967c51206142c0dddd8af886e2c2a19c5d3c1e806edfdec2

@@ -3,15 +3,16 @@
 isort:skip_file
 CloudGrpc's gRPC services and messages.
 
-Existing clients rely on the names, types and numbers of all fields below 16. These never change. Fields from 16 up,
-and the RPCs and messages marked "Added", are this project's extensions.
+Existing clients rely on the names, types and numbers of all fields numbered below 16, so these never change. Fields
+numbered 16 and above, and the RPCs and messages marked "Added", are this project's extensions.
 
-A failed call returns a gRPC status with a readable message. The trailing metadata "cloudgrpc-error" has the error's
-stable code. So success = true in every reply that arrives.
+A failed request returns a gRPC status with a human-readable message, and a stable error code in the trailing
+metadata "cloudgrpc-error". This means that success = true in every response you receive.
 
-Each service is followed by its messages. In a large service, the RPCs stand under headings, which the manual repeats.
+Each service is followed by its messages. In large services, the RPCs are grouped under headings, which also appear
+in the manual.
 
-Times are RFC 3339 in UTC. An empty folder ID means the root folder. Sizes are in bytes.
+Timestamps are in RFC 3339 format, in UTC. An empty folder ID means the root folder. Sizes are in bytes.
 """
 
 from collections import abc as _abc
@@ -34,7 +35,7 @@ DESCRIPTOR: _descriptor.FileDescriptor
 
 @_typing.final
 class Rule(_message.Message):
-    """Added: who may call an RPC, and what it does. A gateway does not start while an RPC lacks either."""
+    """Added: who can call an RPC, and what effect it has. The gateway won't start unless every RPC declares both."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -46,62 +47,62 @@ class Rule(_message.Message):
         DESCRIPTOR: _descriptor.EnumDescriptor
         CALLERS_UNSPECIFIED: Rule._Callers.ValueType  # 0
         ANYBODY: Rule._Callers.ValueType  # 1
-        """anybody"""
+        """anyone"""
         PROOF: Rule._Callers.ValueType  # 2
-        """the holder of the token or join code that the call uses up"""
+        """anyone with the token or join code that the request consumes"""
         ANYBODY_OR_SESSION: Rule._Callers.ValueType  # 3
-        """anybody, and a session is checked if it is sent"""
+        """anyone; if a session token is sent, it is validated"""
         SESSION: Rule._Callers.ValueType  # 4
-        """a session of an open account"""
+        """a session for an open account"""
         ANY_SESSION: Rule._Callers.ValueType  # 5
-        """a session, even of a closed account"""
+        """any session, even for a closed account"""
         SESSION_OR_KEY: Rule._Callers.ValueType  # 6
-        """a session of an open account, or an access key"""
+        """a session for an open account, or an access key"""
         ANY_SESSION_OR_KEY: Rule._Callers.ValueType  # 7
-        """a session, even of a closed account, or an access key"""
+        """any session, even for a closed account, or an access key"""
         VIEW_ROLE: Rule._Callers.ValueType  # 8
         """any admin key"""
         OPERATE_ROLE: Rule._Callers.ValueType  # 9
-        """an admin key with the role `operate`, or the gateway's own"""
+        """an admin key with the `operate` role, or the gateway's own admin key"""
         OWN_ROLE: Rule._Callers.ValueType  # 10
         """the gateway's own admin key"""
         NODE: Rule._Callers.ValueType  # 11
-        """a node, for itself, at a gateway"""
+        """a node calling a gateway on its own behalf"""
         GATEWAY: Rule._Callers.ValueType  # 12
-        """a gateway, at a node"""
+        """a gateway calling a node"""
         MACHINE: Rule._Callers.ValueType  # 13
-        """a gateway or a node, at a node"""
+        """a gateway or a node calling a node"""
 
     class Callers(_Callers, metaclass=_CallersEnumTypeWrapper):
         """buf:lint:ignore ENUM_VALUE_PREFIX"""
 
     CALLERS_UNSPECIFIED: Rule.Callers.ValueType  # 0
     ANYBODY: Rule.Callers.ValueType  # 1
-    """anybody"""
+    """anyone"""
     PROOF: Rule.Callers.ValueType  # 2
-    """the holder of the token or join code that the call uses up"""
+    """anyone with the token or join code that the request consumes"""
     ANYBODY_OR_SESSION: Rule.Callers.ValueType  # 3
-    """anybody, and a session is checked if it is sent"""
+    """anyone; if a session token is sent, it is validated"""
     SESSION: Rule.Callers.ValueType  # 4
-    """a session of an open account"""
+    """a session for an open account"""
     ANY_SESSION: Rule.Callers.ValueType  # 5
-    """a session, even of a closed account"""
+    """any session, even for a closed account"""
     SESSION_OR_KEY: Rule.Callers.ValueType  # 6
-    """a session of an open account, or an access key"""
+    """a session for an open account, or an access key"""
     ANY_SESSION_OR_KEY: Rule.Callers.ValueType  # 7
-    """a session, even of a closed account, or an access key"""
+    """any session, even for a closed account, or an access key"""
     VIEW_ROLE: Rule.Callers.ValueType  # 8
     """any admin key"""
     OPERATE_ROLE: Rule.Callers.ValueType  # 9
-    """an admin key with the role `operate`, or the gateway's own"""
+    """an admin key with the `operate` role, or the gateway's own admin key"""
     OWN_ROLE: Rule.Callers.ValueType  # 10
     """the gateway's own admin key"""
     NODE: Rule.Callers.ValueType  # 11
-    """a node, for itself, at a gateway"""
+    """a node calling a gateway on its own behalf"""
     GATEWAY: Rule.Callers.ValueType  # 12
-    """a gateway, at a node"""
+    """a gateway calling a node"""
     MACHINE: Rule.Callers.ValueType  # 13
-    """a gateway or a node, at a node"""
+    """a gateway or a node calling a node"""
 
     class _Effect:
         ValueType = _typing.NewType("ValueType", _builtins.int)
@@ -111,22 +112,22 @@ class Rule(_message.Message):
         DESCRIPTOR: _descriptor.EnumDescriptor
         EFFECT_UNSPECIFIED: Rule._Effect.ValueType  # 0
         READS: Rule._Effect.ValueType  # 1
-        """Clients repeat the call if its answer is lost."""
+        """Clients retry the request if the response is lost."""
         WRITES: Rule._Effect.ValueType  # 2
-        """It changes a user's files, account or payments. A read-only drive or access key refuses it."""
+        """Changes a user's files, account or payments. Rejected if the server or access key is read-only."""
         MANAGES: Rule._Effect.ValueType  # 3
-        """It signs in, ends access or manages the cluster. A read-only drive allows it."""
+        """Signs in, revokes access or manages the cluster. Allowed on a read-only server."""
 
     class Effect(_Effect, metaclass=_EffectEnumTypeWrapper):
         """buf:lint:ignore ENUM_VALUE_PREFIX"""
 
     EFFECT_UNSPECIFIED: Rule.Effect.ValueType  # 0
     READS: Rule.Effect.ValueType  # 1
-    """Clients repeat the call if its answer is lost."""
+    """Clients retry the request if the response is lost."""
     WRITES: Rule.Effect.ValueType  # 2
-    """It changes a user's files, account or payments. A read-only drive or access key refuses it."""
+    """Changes a user's files, account or payments. Rejected if the server or access key is read-only."""
     MANAGES: Rule.Effect.ValueType  # 3
-    """It signs in, ends access or manages the cluster. A read-only drive allows it."""
+    """Signs in, revokes access or manages the cluster. Allowed on a read-only server."""
 
     CALLERS_FIELD_NUMBER: _builtins.int
     EFFECT_FIELD_NUMBER: _builtins.int
@@ -134,7 +135,7 @@ class Rule(_message.Message):
     callers: Global___Rule.Callers.ValueType
     effect: Global___Rule.Effect.ValueType
     next_role_with: _builtins.str
-    """A field of the request. If it is set, the call needs the next higher role and is not repeated."""
+    """The name of a request field. If that field is set, the request requires the next higher role and isn't retried."""
     def __init__(
         self,
         *,
@@ -161,13 +162,13 @@ class SendOTPRequest(_message.Message):
     LANGUAGE_FIELD_NUMBER: _builtins.int
     email: _builtins.str
     accept_recent: _builtins.bool
-    """if it is too early for another code but the last one is still valid, succeed without one"""
+    """if it's too soon for a new code and the last one is still valid, succeed without sending one"""
     device_token: _builtins.str
-    """from the last VerifyOTPResponse, if there was one"""
+    """from the most recent VerifyOTPResponse, if any"""
     link_path: _builtins.str
-    """with any path, such as "/", the mail also gets a link that signs in on the page; the path is not in it"""
+    """set to any path, such as "/", to add a web app sign-in link to the email; the link omits the path"""
     language: _builtins.str
-    """of the mail, such as "fr"; otherwise the account's, or English and the country's"""
+    """the email's language, such as "fr"; defaults to the account's, or else English plus the country's"""
     def __init__(
         self,
         *,
@@ -197,11 +198,11 @@ class SendOTPResponse(_message.Message):
     success: _builtins.bool
     message: _builtins.str
     is_printed: _builtins.bool
-    """the gateway sends no mail, and has printed the code in its own output"""
+    """true if the gateway doesn't send email and printed the code in its own output instead"""
     wait_s: _builtins.int
-    """above 0 if the last code counts: the seconds until another one can be sent"""
+    """above 0 if the previous code still applies: seconds until a new one can be sent"""
     accounts_only: _builtins.bool
-    """few mails are left today, so the code was sent only if the address has an account"""
+    """true if the daily email limit is nearly reached, so the code was only sent if the account exists"""
     def __init__(
         self,
         *,
@@ -229,11 +230,11 @@ class VerifyOTPRequest(_message.Message):
     LINK_TOKEN_FIELD_NUMBER: _builtins.int
     email: _builtins.str
     otp: _builtins.str
-    """six digits, or an operator's sign-in link, or the code of that link"""
+    """a six-digit code, a sign-in link from an admin, or the code from that link"""
     device_token: _builtins.str
-    """the same as in SendOTPRequest"""
+    """same as in SendOTPRequest"""
     link_token: _builtins.str
-    """instead of otp: the end of the mail's link, after its last dot"""
+    """alternative to otp: the part of the emailed link after the last dot"""
     def __init__(
         self,
         *,
@@ -261,9 +262,9 @@ class VerifyOTPResponse(_message.Message):
     success: _builtins.bool
     message: _builtins.str
     verification_token: _builtins.str
-    """for Enroll, Login, CloseAccount or ChangeEmail; valid once, for 10 minutes"""
+    """for Enroll, Login, CloseAccount or ChangeEmail; single use, expires in 10 minutes"""
     device_token: _builtins.str
-    """keep it: strangers cannot use up the codes of a device that presents it"""
+    """save this and send it later, so that other people can't use up this device's code allowance"""
     def __init__(
         self,
         *,
@@ -311,7 +312,7 @@ Global___EnrollRequest: _TypeAlias = EnrollRequest  # noqa: Y015
 
 @_typing.final
 class EnrollResponse(_message.Message):
-    """The new account, already signed in. Later calls send its session_token."""
+    """The new account, already signed in. Send session_token with subsequent requests."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -350,9 +351,9 @@ class LoginRequest(_message.Message):
     email: _builtins.str
     verification_token: _builtins.str
     stay_signed_in: _builtins.bool
-    """it ends 30 days (400 without mail) after its last use, not 24 hours after its start"""
+    """expire after 30 days of inactivity (400 on a server without email), not 24 hours after sign-in"""
     passkey: _builtins.str
-    """instead of verification_token: WebAuthn's AuthenticationResponseJSON; email may then be empty"""
+    """alternative to verification_token: a WebAuthn AuthenticationResponseJSON; makes email optional"""
     def __init__(
         self,
         *,
@@ -371,7 +372,7 @@ Global___LoginRequest: _TypeAlias = LoginRequest  # noqa: Y015
 
 @_typing.final
 class LoginResponse(_message.Message):
-    """A new session. Later calls send its session_token."""
+    """The new session. Send session_token with subsequent requests."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -401,7 +402,7 @@ Global___LoginResponse: _TypeAlias = LoginResponse  # noqa: Y015
 
 @_typing.final
 class BeginPasskeyRequest(_message.Message):
-    """Names no account, because the passkey that answers identifies it."""
+    """No account is specified, because the passkey used to answer the challenge identifies it."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -424,7 +425,7 @@ class BeginPasskeyResponse(_message.Message):
     OPTIONS_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     options: _builtins.str
-    """PublicKeyCredentialRequestOptionsJSON, for one use in 10 minutes; "" if passkeys are off"""
+    """PublicKeyCredentialRequestOptionsJSON; single use, expires in 10 minutes; "" if passkeys are disabled"""
     def __init__(
         self,
         *,
@@ -450,12 +451,12 @@ class PasskeyInfo(_message.Message):
     LAST_USED_AT_FIELD_NUMBER: _builtins.int
     passkey_id: _builtins.str
     host: _builtins.str
-    """the drive's name when it was added; it works under no other"""
+    """the server's hostname when the passkey was added; it only works with that hostname"""
     client: _builtins.str
-    """the browser that added it"""
+    """the browser it was added from"""
     created_at: _builtins.str
     last_used_at: _builtins.str
-    """"" if never"""
+    """"" if never used"""
     def __init__(
         self,
         *,
@@ -475,7 +476,7 @@ Global___PasskeyInfo: _TypeAlias = PasskeyInfo  # noqa: Y015
 
 @_typing.final
 class ListPasskeysRequest(_message.Message):
-    """Also the first step of adding a passkey: the reply has the options for the browser."""
+    """This is also the first step in adding a passkey, because the response includes the options to pass to the browser."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -503,7 +504,7 @@ class ListPasskeysResponse(_message.Message):
     OPTIONS_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     options: _builtins.str
-    """PublicKeyCredentialCreationOptionsJSON for AddPasskey, for 10 minutes; "" if passkeys are off"""
+    """PublicKeyCredentialCreationOptionsJSON for AddPasskey; valid for 10 minutes; "" if passkeys are disabled"""
     @_builtins.property
     def passkeys(self) -> _containers.RepeatedCompositeFieldContainer[Global___PasskeyInfo]: ...
     def __init__(
@@ -546,7 +547,7 @@ Global___AddPasskeyRequest: _TypeAlias = AddPasskeyRequest  # noqa: Y015
 
 @_typing.final
 class AddPasskeyResponse(_message.Message):
-    """The passkey can sign in from now on."""
+    """The passkey can now be used to sign in."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -591,7 +592,7 @@ Global___RemovePasskeyRequest: _TypeAlias = RemovePasskeyRequest  # noqa: Y015
 
 @_typing.final
 class RemovePasskeyResponse(_message.Message):
-    """The passkey signs in no more. Mailed codes still do."""
+    """The passkey can no longer be used to sign in. Emailed codes still work."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -612,7 +613,7 @@ Global___RemovePasskeyResponse: _TypeAlias = RemovePasskeyResponse  # noqa: Y015
 
 @_typing.final
 class LogoutRequest(_message.Message):
-    """The token both names the session and proves the right to end it."""
+    """The token both identifies the session and authorises signing it out."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -633,7 +634,7 @@ Global___LogoutRequest: _TypeAlias = LogoutRequest  # noqa: Y015
 
 @_typing.final
 class LogoutResponse(_message.Message):
-    """The session has ended. The account's other sessions and access keys stay."""
+    """The session has been signed out. The account's other sessions and access keys aren't affected."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -657,7 +658,7 @@ Global___LogoutResponse: _TypeAlias = LogoutResponse  # noqa: Y015
 
 @_typing.final
 class WhoAmIRequest(_message.Message):
-    """Takes an access key in place of the token, too."""
+    """Also accepts an access key instead of a session token."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -699,15 +700,15 @@ class WhoAmIResponse(_message.Message):
     created_at: _builtins.str
     session_expires_at: _builtins.str
     closes_at: _builtins.str
-    """when the files of a closed account are deleted; "" while the account is open"""
+    """when a closed account's files will be deleted; "" if the account is open"""
     asked_at: _builtins.str
-    """the cluster's time, from which clients count spans such as "1h" """
+    """the cluster's current time, which clients use as the base for durations such as "1h" """
     key_name: _builtins.str
-    """of the access key in use, whose end is then session_expires_at; "" for a session"""
+    """name of the access key in use (session_expires_at is then its expiry); "" for a session"""
     key_read_only: _builtins.bool
     key_for_backups: _builtins.bool
     terms_due: _builtins.bool
-    """the drive has terms that the account has not accepted; false for an access key"""
+    """true if the server has terms that the account hasn't accepted; false for an access key"""
     def __init__(
         self,
         *,
@@ -734,13 +735,13 @@ Global___WhoAmIResponse: _TypeAlias = WhoAmIResponse  # noqa: Y015
 
 @_typing.final
 class GetTermsRequest(_message.Message):
-    """Asks for the terms. It needs no session."""
+    """Requests the terms. No session is required."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
     LANGUAGE_FIELD_NUMBER: _builtins.int
     language: _builtins.str
-    """of the reply's `text`, such as "fr" or "pt-BR" """
+    """the language for `text` in the response, such as "fr" or "pt-BR" """
     def __init__(
         self,
         *,
@@ -788,14 +789,14 @@ class TermsResponse(_message.Message):
     TEXT_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     version: _builtins.str
-    """changes with the texts; "" if the drive has no terms"""
+    """changes whenever the text changes; "" if the server has no terms"""
     english: _builtins.str
     french: _builtins.str
     text: _builtins.str
-    """what a reader of the requested language is shown"""
+    """the text to display for the requested language"""
     @_builtins.property
     def translations(self) -> _containers.ScalarMap[_builtins.str, _builtins.str]:
-        """the operator's own terms in further languages, by code"""
+        """the admin's own terms in other languages, keyed by language code"""
 
     def __init__(
         self,
@@ -817,7 +818,7 @@ Global___TermsResponse: _TypeAlias = TermsResponse  # noqa: Y015
 
 @_typing.final
 class AcceptTermsRequest(_message.Message):
-    """Names the version that the caller has read."""
+    """Specifies the version of the terms that the caller has read."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -841,7 +842,7 @@ Global___AcceptTermsRequest: _TypeAlias = AcceptTermsRequest  # noqa: Y015
 
 @_typing.final
 class AcceptTermsResponse(_message.Message):
-    """Confirms that the acceptance is recorded."""
+    """Confirms that the acceptance was recorded."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -872,15 +873,15 @@ class AccessKeyOptions(_message.Message):
     FOR_DEVICE_FIELD_NUMBER: _builtins.int
     name: _builtins.str
     folder: _builtins.str
-    """a path that becomes the key's root, created if the key can write; "" for the whole drive"""
+    """path of the key's root folder, created if needed when the key can write; "" for the whole drive"""
     read_only: _builtins.bool
     until: _builtins.str
-    """"" for no end"""
+    """expiry time; "" if the key never expires"""
     for_backups: _builtins.bool
-    """what the key deletes or replaces in its owner's drive is deleted permanently"""
+    """anything the key deletes or replaces in its owner's drive is permanently deleted"""
     for_device: _builtins.bool
-    """For a sync app: the key may also manage links, and ends unless it is used within 30 minutes. A name that is taken
-    gets a number. It excludes the other options.
+    """Creates a key for a sync app. The key can also manage links, and expires if it isn't used within 30 minutes. If the
+    name is already taken, a number is added to it. Can't be combined with the other options.
     """
     def __init__(
         self,
@@ -920,29 +921,29 @@ class AccessKeyInfo(_message.Message):
     BACKUP_FIELD_NUMBER: _builtins.int
     LINK_COUNT_FIELD_NUMBER: _builtins.int
     key_id: _builtins.str
-    """gives no access"""
+    """an identifier only; doesn't grant access"""
     name: _builtins.str
     folder: _builtins.str
-    """its present path; "/" for the whole drive, "" if it was deleted"""
+    """the folder's current path; "/" for the whole drive, "" if the folder was deleted"""
     read_only: _builtins.bool
     until: _builtins.str
     state: _builtins.str
-    """"active", "expired", "folder_gone", or "blocked" with its account"""
+    """"active", "expired", "folder_gone", or "blocked" if its account is closed or disabled"""
     created_at: _builtins.str
     last_used_at: _builtins.str
-    """up to an hour old; "" if never"""
+    """may be up to an hour out of date; "" if never used"""
     peer: _builtins.str
-    """the address of the last use"""
+    """the IP address it was last used from"""
     client: _builtins.str
-    """and the program"""
+    """the program that last used it"""
     by_operator: _builtins.bool
     for_backups: _builtins.bool
     for_device: _builtins.bool
     link_count: _builtins.int
-    """public links that it has created"""
+    """number of public links created with this key"""
     @_builtins.property
     def backup(self) -> Global___DeviceBackup:
-        """of a device, and only for its owner"""
+        """the device's backup status; only returned to its owner"""
 
     def __init__(
         self,
@@ -981,14 +982,14 @@ class DeviceBackup(_message.Message):
     MISSING_BYTES_FIELD_NUMBER: _builtins.int
     MISSING_FIELD_NUMBER: _builtins.int
     last_photo: _builtins.str
-    """the name of the last photo or video that it stored"""
+    """name of the last photo or video that the device uploaded"""
     last_photo_at: _builtins.str
     missing_files: _builtins.int
-    """refused, and not stored since; an account remembers 2,000"""
+    """files that were rejected and haven't been uploaded since; up to 2,000 are tracked per account"""
     missing_bytes: _builtins.int
     @_builtins.property
     def missing(self) -> _containers.RepeatedCompositeFieldContainer[Global___MissingFile]:
-        """the last 20 of them"""
+        """the 20 most recent missing files"""
 
     def __init__(
         self,
@@ -1017,10 +1018,10 @@ class MissingFile(_message.Message):
     LACKS_STORAGE_FIELD_NUMBER: _builtins.int
     name: _builtins.str
     size_bytes: _builtins.int
-    """at least"""
+    """a lower bound on the file's size"""
     refused_at: _builtins.str
     lacks_storage: _builtins.bool
-    """otherwise its name or its folder was not accepted"""
+    """true if there wasn't enough storage; false if the name or folder was rejected"""
     def __init__(
         self,
         *,
@@ -1039,7 +1040,7 @@ Global___MissingFile: _TypeAlias = MissingFile  # noqa: Y015
 
 @_typing.final
 class AddAccessKeyRequest(_message.Message):
-    """Needs a session, so that a key cannot create another."""
+    """Requires a session, so that one access key can't be used to create another."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -1071,7 +1072,7 @@ class AddAccessKeyResponse(_message.Message):
     INFO_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     key: _builtins.str
-    """returned only here"""
+    """the secret key; only returned in this response"""
     @_builtins.property
     def info(self) -> Global___AccessKeyInfo: ...
     def __init__(
@@ -1091,7 +1092,7 @@ Global___AddAccessKeyResponse: _TypeAlias = AddAccessKeyResponse  # noqa: Y015
 
 @_typing.final
 class ListAccessKeysRequest(_message.Message):
-    """Takes no page: an account has at most 100 keys."""
+    """Not paginated, because an account can have at most 100 keys."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -1112,7 +1113,7 @@ Global___ListAccessKeysRequest: _TypeAlias = ListAccessKeysRequest  # noqa: Y015
 
 @_typing.final
 class ListAccessKeysResponse(_message.Message):
-    """Includes the keys of sync apps, and never a key's secret."""
+    """Includes the keys used by sync apps. Key secrets are never returned."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -1144,9 +1145,9 @@ class EndAccessKeyRequest(_message.Message):
     WITH_LINKS_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     key_id: _builtins.str
-    """or its name"""
+    """the key's ID or name"""
     with_links: _builtins.bool
-    """also end the public links that it has created"""
+    """also disable the public links created with this key"""
     def __init__(
         self,
         *,
@@ -1164,7 +1165,7 @@ Global___EndAccessKeyRequest: _TypeAlias = EndAccessKeyRequest  # noqa: Y015
 
 @_typing.final
 class EndAccessKeyResponse(_message.Message):
-    """The key has ended on all gateways, and its unfinished uploads are dropped."""
+    """The key has been revoked on all gateways, and its unfinished uploads have been discarded."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -1185,7 +1186,7 @@ Global___EndAccessKeyResponse: _TypeAlias = EndAccessKeyResponse  # noqa: Y015
 
 @_typing.final
 class AllowDeviceRequest(_message.Message):
-    """Takes the same token as GetDeviceRequestRequest. Show that reply to the person first."""
+    """Takes the same token as GetDeviceRequestRequest. Show the user the response to that request first."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -1215,7 +1216,7 @@ class GetDeviceRequestRequest(_message.Message):
     TOKEN_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     token: _builtins.str
-    """what follows /connect/ in the address that the app opened"""
+    """the part after /connect/ in the URL that the app opened"""
     def __init__(
         self,
         *,
@@ -1241,12 +1242,12 @@ class GetDeviceRequestResponse(_message.Message):
     IS_SAME_PEER_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     name: _builtins.str
-    """as the app reports it"""
+    """the name reported by the app"""
     peer: _builtins.str
-    """the address from which it asked"""
+    """the IP address that the app's request came from"""
     asked_at: _builtins.str
     is_same_peer: _builtins.bool
-    """this call comes from that address, too"""
+    """true if this request comes from the same IP address"""
     def __init__(
         self,
         *,
@@ -1266,7 +1267,7 @@ Global___GetDeviceRequestResponse: _TypeAlias = GetDeviceRequestResponse  # noqa
 
 @_typing.final
 class AllowDeviceResponse(_message.Message):
-    """Has no key: the app fetches it from the gateway."""
+    """Doesn't include the key. The app fetches it from the gateway."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -1287,7 +1288,7 @@ Global___AllowDeviceResponse: _TypeAlias = AllowDeviceResponse  # noqa: Y015
 
 @_typing.final
 class ListSessionsRequest(_message.Message):
-    """The session of this token is marked is_current in the reply."""
+    """The session that this token belongs to is marked is_current in the response."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -1308,7 +1309,7 @@ Global___ListSessionsRequest: _TypeAlias = ListSessionsRequest  # noqa: Y015
 
 @_typing.final
 class ListSessionsResponse(_message.Message):
-    """Sessions only. ListAccessKeys has the programs and sync apps."""
+    """Lists sessions only. Use ListAccessKeys to list programs and sync apps."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -1346,14 +1347,14 @@ class SessionInfo(_message.Message):
     """identifies the session; not a secret"""
     created_at: _builtins.str
     last_used_at: _builtins.str
-    """up to an hour old"""
+    """may be up to an hour out of date"""
     expires_at: _builtins.str
     peer: _builtins.str
-    """the address from which the session was opened"""
+    """the IP address that the session was started from"""
     client: _builtins.str
-    """the program that opened the session, as it reported itself"""
+    """the program that started the session, as it identified itself"""
     is_current: _builtins.bool
-    """the session that makes this call"""
+    """true for the session making this request"""
     def __init__(
         self,
         *,
@@ -1383,7 +1384,7 @@ class EndSessionRequest(_message.Message):
     session_token: _builtins.str
     session_id: _builtins.str
     others: _builtins.bool
-    """end all sessions except the current one; session_id must be empty"""
+    """sign out all sessions except the current one; session_id must be empty"""
     def __init__(
         self,
         *,
@@ -1401,7 +1402,7 @@ Global___EndSessionRequest: _TypeAlias = EndSessionRequest  # noqa: Y015
 
 @_typing.final
 class EndSessionResponse(_message.Message):
-    """`ended` is the number of sessions that this call has ended."""
+    """`ended` is the number of sessions that were signed out."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -1428,7 +1429,7 @@ Global___EndSessionResponse: _TypeAlias = EndSessionResponse  # noqa: Y015
 
 @_typing.final
 class MakePairingCodeRequest(_message.Message):
-    """The code replaces the session's earlier one."""
+    """The new code replaces any previous code created by this session."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -1449,7 +1450,7 @@ Global___MakePairingCodeRequest: _TypeAlias = MakePairingCodeRequest  # noqa: Y0
 
 @_typing.final
 class MakePairingCodeResponse(_message.Message):
-    """VerifyOTP takes the code as `otp`. Only Login accepts the token that it then returns."""
+    """Pass the code to VerifyOTP as `otp`. The resulting token can only be used with Login."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -1479,7 +1480,7 @@ Global___MakePairingCodeResponse: _TypeAlias = MakePairingCodeResponse  # noqa: 
 
 @_typing.final
 class ListHouseholdRequest(_message.Message):
-    """An access key cannot list people."""
+    """Can't be called with an access key."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -1500,7 +1501,7 @@ Global___ListHouseholdRequest: _TypeAlias = ListHouseholdRequest  # noqa: Y015
 
 @_typing.final
 class ListHouseholdResponse(_message.Message):
-    """The caller is left out, and so are closed and disabled accounts."""
+    """Excludes the caller and any closed or disabled accounts."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -1525,7 +1526,7 @@ Global___ListHouseholdResponse: _TypeAlias = ListHouseholdResponse  # noqa: Y015
 
 @_typing.final
 class HouseholdMember(_message.Message):
-    """Each person chooses their own name, so only the address identifies them."""
+    """People choose their own names, so only the email address reliably identifies them."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -1549,7 +1550,7 @@ Global___HouseholdMember: _TypeAlias = HouseholdMember  # noqa: Y015
 
 @_typing.final
 class ReportTimeRequest(_message.Message):
-    """The time is written as in RFC 3339."""
+    """The time is in RFC 3339 format."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -1573,7 +1574,7 @@ Global___ReportTimeRequest: _TypeAlias = ReportTimeRequest  # noqa: Y015
 
 @_typing.final
 class ReportTimeResponse(_message.Message):
-    """The answer does not say whether the time has counted."""
+    """The response doesn't indicate whether the server used the reported time."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -1594,7 +1595,7 @@ Global___ReportTimeResponse: _TypeAlias = ReportTimeResponse  # noqa: Y015
 
 @_typing.final
 class ChangeNameRequest(_message.Message):
-    """The name is what other people see. ChangeEmail changes the address."""
+    """The name is shown to other people. To change the email address, use ChangeEmail."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -1618,7 +1619,7 @@ Global___ChangeNameRequest: _TypeAlias = ChangeNameRequest  # noqa: Y015
 
 @_typing.final
 class ChangeNameResponse(_message.Message):
-    """Has the name as it was stored."""
+    """Contains the name as it was saved."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -1645,7 +1646,7 @@ Global___ChangeNameResponse: _TypeAlias = ChangeNameResponse  # noqa: Y015
 
 @_typing.final
 class ExportAccountRequest(_message.Message):
-    """Works for a closed account too, until its files are deleted."""
+    """Also works for a closed account, until its files are deleted."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -1691,7 +1692,7 @@ class CloseAccountRequest(_message.Message):
     VERIFICATION_TOKEN_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     verification_token: _builtins.str
-    """from VerifyOTP for the account's address"""
+    """from VerifyOTP, for the account's email address"""
     def __init__(
         self,
         *,
@@ -1708,7 +1709,7 @@ Global___CloseAccountRequest: _TypeAlias = CloseAccountRequest  # noqa: Y015
 
 @_typing.final
 class CloseAccountResponse(_message.Message):
-    """The files are deleted at closes_at. The account's other sessions have ended."""
+    """The files will be deleted at closes_at. The account's other sessions have been signed out."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -1735,7 +1736,7 @@ Global___CloseAccountResponse: _TypeAlias = CloseAccountResponse  # noqa: Y015
 
 @_typing.final
 class ReopenAccountRequest(_message.Message):
-    """Needs a session of the closed account, before its closes_at."""
+    """Requires a session for the closed account, and must be sent before closes_at."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -1788,10 +1789,10 @@ class ChangeEmailRequest(_message.Message):
     NEW_VERIFICATION_TOKEN_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     verification_token: _builtins.str
-    """from VerifyOTP for the account's address"""
+    """from VerifyOTP, for the current email address"""
     new_email: _builtins.str
     new_verification_token: _builtins.str
-    """from VerifyOTP for the new address"""
+    """from VerifyOTP, for the new email address"""
     def __init__(
         self,
         *,
@@ -1810,7 +1811,7 @@ Global___ChangeEmailRequest: _TypeAlias = ChangeEmailRequest  # noqa: Y015
 
 @_typing.final
 class ChangeEmailResponse(_message.Message):
-    """Has the account's new address, as it was stored."""
+    """Contains the account's new email address as it was saved."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -1837,7 +1838,7 @@ Global___ChangeEmailResponse: _TypeAlias = ChangeEmailResponse  # noqa: Y015
 
 @_typing.final
 class FileAttributes(_message.Message):
-    """What a client reported about a file or folder. Each version of a file has its own."""
+    """The attributes that a client reported for a file or folder. Each version of a file has its own attributes."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -1846,16 +1847,16 @@ class FileAttributes(_message.Message):
     LINK_TARGET_FIELD_NUMBER: _builtins.int
     IS_FOREIGN_FIELD_NUMBER: _builtins.int
     modified_ns: _builtins.int
-    """the time of change, in nanoseconds since 1970, for the years 1678 to 2261"""
+    """modification time in nanoseconds since 1970; supports the years 1678 to 2261"""
     mode: _builtins.int
-    """permission bits, 0 to 0777; an upload without them keeps those of the previous version"""
+    """permission bits, 0 to 0777; if omitted from an upload, the previous version's are kept"""
     link_target: _builtins.str
-    """Makes the file a symbolic link. Its content must be the same text, of at most 1,024 bytes. The gateway never
-    follows a link. A client must check where the target leads before it creates one.
+    """Makes the file a symbolic link to this target. The file's content must be the same text, up to 1,024 bytes. The
+    gateway never follows symbolic links. Clients must check where the target points before creating the link.
     """
     is_foreign: _builtins.bool
-    """Only in answers: somebody else chose the mode or the link. A client should then apply its umask, and let the link
-    lead only to what it downloads with it.
+    """Only set in responses. True if someone else set the mode or the link target. In that case, clients should apply
+    their umask, and only allow the link to point to items downloaded along with it.
     """
     def __init__(
         self,
@@ -1890,12 +1891,12 @@ class SetAttributesRequest(_message.Message):
     EXPECTED_VERSION_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     file_id: _builtins.str
-    """or a folder's ID"""
+    """a file or folder ID"""
     expected_version: _builtins.int
-    """only for files; as in FileMetadata"""
+    """files only; see FileMetadata"""
     @_builtins.property
     def attributes(self) -> Global___FileAttributes:
-        """absent fields keep their values; link_target must be empty"""
+        """omitted fields are left unchanged; link_target must be empty"""
 
     def __init__(
         self,
@@ -1917,7 +1918,7 @@ Global___SetAttributesRequest: _TypeAlias = SetAttributesRequest  # noqa: Y015
 
 @_typing.final
 class SetAttributesResponse(_message.Message):
-    """The file keeps its version number and its content."""
+    """The file's version number and content are unchanged."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -1948,7 +1949,7 @@ class UploadFilesRequest(_message.Message):
     session_token: _builtins.str
     @_builtins.property
     def files(self) -> _containers.RepeatedCompositeFieldContainer[Global___SmallFile]:
-        """at most 64, with 2 MiB of content in total; otherwise none is stored"""
+        """up to 64 files and 2 MiB of content in total; if either limit is exceeded, nothing is stored"""
 
     def __init__(
         self,
@@ -1971,10 +1972,10 @@ class SmallFile(_message.Message):
     METADATA_FIELD_NUMBER: _builtins.int
     CONTENT_FIELD_NUMBER: _builtins.int
     content: _builtins.bytes
-    """the complete content, at most 256 KiB"""
+    """the file's full content, up to 256 KiB"""
     @_builtins.property
     def metadata(self) -> Global___FileMetadata:
-        """as in UploadFile; its session_token is ignored"""
+        """same as in UploadFile, but session_token is ignored"""
 
     def __init__(
         self,
@@ -1999,7 +2000,7 @@ class UploadFilesResponse(_message.Message):
     success: _builtins.bool
     @_builtins.property
     def outcomes(self) -> _containers.RepeatedCompositeFieldContainer[Global___UploadOutcome]:
-        """one for each file, in the same order"""
+        """one per file, in request order"""
 
     def __init__(
         self,
@@ -2028,17 +2029,17 @@ class UploadOutcome(_message.Message):
     VERSION_FIELD_NUMBER: _builtins.int
     FACTS_FIELD_NUMBER: _builtins.int
     error_code: _builtins.str
-    """as in "cloudgrpc-error"; empty if the file is stored, as safely as by UploadFile"""
+    """as in "cloudgrpc-error"; empty if the file was stored, with the same durability as UploadFile"""
     status: _builtins.str
     """the name of the error's gRPC status"""
     message: _builtins.str
     file_id: _builtins.str
     chunks_stored: _builtins.int
     checksum: _builtins.str
-    """"blake3:<hex>" of the content"""
+    """content checksum, as "blake3:<hex>" """
     version: _builtins.int
     facts: _builtins.str
-    """of the error, as in "cloudgrpc-facts" """
+    """error details, as in "cloudgrpc-facts" """
     def __init__(
         self,
         *,
@@ -2061,7 +2062,7 @@ Global___UploadOutcome: _TypeAlias = UploadOutcome  # noqa: Y015
 
 @_typing.final
 class UploadFileRequest(_message.Message):
-    """The first message of the stream has the metadata. The others have the content, in order."""
+    """The first message in the stream contains the metadata. The remaining messages contain the content, in order."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -2103,18 +2104,20 @@ class FileMetadata(_message.Message):
     filename: _builtins.str
     file_size: _builtins.int
     mime_type: _builtins.str
-    """Without one, or with application/octet-stream, the file gets the type of its name's ending."""
+    """If this is empty or application/octet-stream, the type is inferred from the file extension."""
     parent_folder_id: _builtins.str
     request_id: _builtins.str
-    """Identifies this upload permanently: a retry with the same ID returns the first reply and creates no second version.
-    A retry must have the same name, size and folder. At most 128 bytes.
+    """An ID that permanently identifies this upload. A retry with the same ID returns the original response and doesn't
+    create another version. The retry must use the same name, size and folder. Up to 128 bytes.
     """
     expected_version: _builtins.int
-    """The version that the file must have now (0: no file has this name). Otherwise the call fails with ABORTED,
-    version_moved.
+    """The version that the file must currently have, or 0 if no file with this name should exist. If it doesn't match,
+    the request fails with ABORTED (version_moved).
     """
     only_if_changed: _builtins.bool
-    """If the file has this content already, it gets the attributes and no new version. The reply names its present one."""
+    """If the file already has this content, update its attributes without creating a new version. The response then
+    contains the current version.
+    """
     @_builtins.property
     def attributes(self) -> Global___FileAttributes: ...
     def __init__(
@@ -2155,7 +2158,7 @@ class UploadFileResponse(_message.Message):
     file_id: _builtins.str
     chunks_stored: _builtins.int
     checksum: _builtins.str
-    """"blake3:<hex>" of the content"""
+    """content checksum, as "blake3:<hex>" """
     version: _builtins.int
     def __init__(
         self,
@@ -2184,7 +2187,7 @@ class DownloadFilesRequest(_message.Message):
     session_token: _builtins.str
     @_builtins.property
     def file_ids(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
-        """1 to 64; the call fails with NOT_FOUND if the caller cannot read one of them"""
+        """1 to 64 IDs; the request fails with NOT_FOUND if any of them isn't readable by the caller"""
 
     def __init__(
         self,
@@ -2209,8 +2212,8 @@ class DownloadFilesResponse(_message.Message):
     success: _builtins.bool
     @_builtins.property
     def files(self) -> _containers.RepeatedCompositeFieldContainer[Global___DownloadedFile]:
-        """In the requested order. Left out are files over 256 KiB, those that would bring the total over 2 MiB, and those
-        that no node delivered. Request them with DownloadFile.
+        """The files, in request order. A file is omitted if it's larger than 256 KiB, would take the total over 2 MiB, or
+        couldn't be fetched from any node. Use DownloadFile for omitted files.
         """
 
     def __init__(
@@ -2229,7 +2232,7 @@ Global___DownloadFilesResponse: _TypeAlias = DownloadFilesResponse  # noqa: Y015
 
 @_typing.final
 class DownloadedFile(_message.Message):
-    """One small file with its complete content. Verify the content with info.checksum."""
+    """A small file and its full content. Verify the content against info.checksum."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -2268,13 +2271,13 @@ class DownloadFileRequest(_message.Message):
     session_token: _builtins.str
     file_id: _builtins.str
     version: _builtins.int
-    """0: the newest version"""
+    """0 for the latest version"""
     offset: _builtins.int
-    """the first byte to return; at most the file's size"""
+    """the first byte to return; can't exceed the file size"""
     length: _builtins.int
-    """number of bytes; if absent or too large: up to the end of the file"""
+    """number of bytes to return; if omitted or too large, reads to the end of the file"""
     prefers_direct: _builtins.bool
-    """send no content if DirectService suits this part"""
+    """don't send the content if this range is suitable for DirectService"""
     def __init__(
         self,
         *,
@@ -2297,7 +2300,7 @@ Global___DownloadFileRequest: _TypeAlias = DownloadFileRequest  # noqa: Y015
 
 @_typing.final
 class DownloadFileResponse(_message.Message):
-    """The first message of the stream has file_info. The others have the content, in order."""
+    """The first message in the stream contains file_info. The remaining messages contain the content, in order."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -2342,17 +2345,18 @@ class FileInfo(_message.Message):
     mime_type: _builtins.str
     total_chunks: _builtins.int
     checksum: _builtins.str
-    """"blake3:<hex>" of the complete content, even if only a part follows"""
+    """checksum of the whole file, as "blake3:<hex>", even for a partial download"""
     version: _builtins.int
     offset: _builtins.int
-    """of the first byte that follows"""
+    """offset of the first byte returned"""
     length: _builtins.int
-    """of the content that follows"""
+    """length of the content returned"""
     suits_direct: _builtins.bool
-    """the part is large and encrypted, so DirectService can serve it"""
+    """true if the range is large and encrypted, so DirectService can serve it"""
     is_checksum_claimed: _builtins.bool
-    """Somebody else reported `checksum`, and the gateway has not verified it yet. Check the download with it, but do not
-    conclude that another file has this content. Lists show an empty checksum meanwhile.
+    """True if `checksum` was reported by someone else and the gateway hasn't verified it yet. You can use it to check the
+    download, but don't rely on it to decide that another file has the same content. Until it's verified, listings show
+    an empty checksum.
     """
     @_builtins.property
     def attributes(self) -> Global___FileAttributes: ...
@@ -2401,31 +2405,31 @@ class ListFilesRequest(_message.Message):
     folder_id: _builtins.str
     include_deleted: _builtins.bool
     page_size: _builtins.int
-    """0: everything, or RESOURCE_EXHAUSTED if that exceeds 4 MiB; at most 10,000"""
+    """up to 10,000; 0 returns everything, or fails with RESOURCE_EXHAUSTED if that exceeds 4 MiB"""
     page_token: _builtins.str
-    """next_page_token of the previous page"""
+    """next_page_token from the previous page"""
     name_prefix: _builtins.str
-    """only names that begin with this, in any Unicode normalization; "" for all"""
+    """only list names with this prefix, in any Unicode normalisation form; "" for all"""
     with_stamp: _builtins.bool
-    """also return the stamp, and unless is_brief those of the listed folders"""
+    """also return the folder's change token and, unless is_brief is set, those of the listed folders"""
     known_stamp: _builtins.str
-    """if this is still the stamp, the reply has nothing else; it implies with_stamp"""
+    """if this change token is still current, nothing else is returned; implies with_stamp"""
     without_checksums: _builtins.bool
-    """leave the checksums of files empty, which is several times as fast"""
+    """omit file checksums, which makes the listing several times faster"""
     is_brief: _builtins.bool
-    """Faster still. Files may then have only file_id, filename, file_size, attributes.link_target, and
-    attributes.modified_ns or else modified_at.
+    """Makes the listing even faster. File entries may then contain only file_id, filename, file_size,
+    attributes.link_target, and attributes.modified_ns (or modified_at if that isn't set).
     """
     natural_order: _builtins.bool
-    """Sort as people do: "2" before "10", whatever the case and accents. Otherwise names follow their code points. Send
-    the same with each page. Not with name_prefix.
+    """Use natural sort order, which puts "2" before "10" and ignores case and accents. By default, names are sorted by
+    code point. Send the same value for every page. Can't be combined with name_prefix.
     """
     with_authors: _builtins.bool
-    """unless is_brief: set made_by_email of the files"""
+    """include each file's made_by_email; ignored with is_brief"""
     with_shares: _builtins.bool
-    """unless is_brief, and for the folder_id "": also return newest_shares"""
+    """also return newest_shares if folder_id is ""; ignored with is_brief"""
     without_side_files: _builtins.bool
-    """unless is_brief: leave out the JSON and XMP files of photos, so a page may be empty"""
+    """omit photos' JSON and XMP sidecar files, which may leave a page empty; ignored with is_brief"""
     def __init__(
         self,
         *,
@@ -2469,22 +2473,25 @@ class ListFilesResponse(_message.Message):
     next_page_token: _builtins.str
     """empty on the last page"""
     stamp: _builtins.str
-    """Changes with the folder's path, the caller's permission, and anything in or below the folder. That of the root
-    folder also changes when a share with the caller begins or ends.
+    """The folder's change token. It changes when the folder's path, the caller's permission, or anything in the folder or
+    its subfolders changes. The root folder's token also changes when something is shared or stops being shared with
+    the caller.
     """
     has_waiting_shares: _builtins.bool
-    """with newest_shares"""
+    """true if any shares are waiting to be accepted; returned with newest_shares"""
     side_file_count: _builtins.int
-    """how many files without_side_files has left out of this page"""
+    """number of files omitted from this page by without_side_files"""
     rename_count: _builtins.int
-    """If it differs between the first and the last page, an entry that was renamed meanwhile may be missing: list again."""
+    """If this value differs between the first and last page, an entry that was renamed in the meantime may be missing, so
+    list the folder again.
+    """
     @_builtins.property
     def files(self) -> _containers.RepeatedCompositeFieldContainer[Global___FileEntry]: ...
     @_builtins.property
     def folders(self) -> _containers.RepeatedCompositeFieldContainer[Global___FolderEntry]: ...
     @_builtins.property
     def newest_shares(self) -> _containers.RepeatedCompositeFieldContainer[Global___SharedFileEntry]:
-        """the first few of GetSharedFiles that are accepted"""
+        """the first few accepted shares from GetSharedFiles"""
 
     def __init__(
         self,
@@ -2533,29 +2540,29 @@ class FileEntry(_message.Message):
     mime_type: _builtins.str
     created_at: _builtins.str
     modified_at: _builtins.str
-    """when the newest version was stored"""
+    """when the latest version was stored"""
     is_shared: _builtins.bool
     is_favourite: _builtins.bool
-    """of the caller"""
+    """true if it's one of the caller's favourites"""
     is_hidden: _builtins.bool
-    """it has the mark of SetHidden; only its owner is told"""
+    """true if marked as hidden with SetHidden; only returned to the owner"""
     is_deleted: _builtins.bool
-    """in the trash"""
+    """true if it's in the trash"""
     version: _builtins.int
-    """number of the newest version: 1, 2, 3 ..."""
+    """the latest version number: 1, 2, 3 ..."""
     checksum: _builtins.str
-    """"blake3:<hex>" of the newest version; "" while it is only somebody else's claim"""
+    """the latest version's checksum, as "blake3:<hex>"; "" if reported by someone else and not yet verified"""
     parent_folder_id: _builtins.str
-    """"" if the caller has no access to that folder"""
+    """"" if the caller can't access the parent folder"""
     made_by_email: _builtins.str
-    """of the newest version, as in VersionEntry; only if ListFiles is asked for it"""
+    """the latest version's author, as in VersionEntry; only set if requested in ListFiles"""
     @_builtins.property
     def attributes(self) -> Global___FileAttributes:
-        """of the newest version"""
+        """the latest version's attributes"""
 
     @_builtins.property
     def media(self) -> Global___MediaInfo:
-        """only for pictures, videos and PDFs"""
+        """only set for photos, videos and PDFs"""
 
     def __init__(
         self,
@@ -2587,7 +2594,7 @@ Global___FileEntry: _TypeAlias = FileEntry  # noqa: Y015
 
 @_typing.final
 class MediaInfo(_message.Message):
-    """Over HTTP, /thumbnails/ID and /previews/ID have the pictures."""
+    """The images are available over HTTP at /thumbnails/ID and /previews/ID."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -2600,15 +2607,16 @@ class MediaInfo(_message.Message):
     kind: _builtins.str
     """"picture", "video" or "pdf" """
     state: _builtins.str
-    """Of thumbnail and preview: "ready"; "waiting": a request makes them at once; "unsupported": the server lacks a
-    program; "failed": the file cannot be decoded.
+    """The status of the thumbnail and preview: "ready", "waiting" (they will be generated as soon as they're requested),
+    "unsupported" (a required program isn't installed on the server) or "failed" (the file can't be decoded).
     """
     taken_at: _builtins.str
-    """As the camera's clock showed it, without a zone: "2024-03-15T18:30:12". Until the content is read, or if it has no
-    date: the date in the name, the time of change, or when the file was stored.
+    """The date taken according to the camera's clock, without a time zone, such as "2024-03-15T18:30:12". If the content
+    hasn't been read yet or contains no date, this falls back to the date in the file name, the modification time, or
+    the time the file was stored.
     """
     width: _builtins.int
-    """in pixels, as it is shown; 0 if unknown, like the next two"""
+    """display width in pixels; 0 if unknown, as are height and duration_ms"""
     height: _builtins.int
     duration_ms: _builtins.int
     def __init__(
@@ -2652,22 +2660,22 @@ class FolderEntry(_message.Message):
     created_at: _builtins.str
     file_count: _builtins.int
     is_deleted: _builtins.bool
-    """in the trash"""
+    """true if it's in the trash"""
     modified_at: _builtins.str
     """when it was created, moved or renamed"""
     is_shared: _builtins.bool
     is_favourite: _builtins.bool
-    """of the caller"""
+    """true if it's one of the caller's favourites"""
     is_hidden: _builtins.bool
-    """it has the mark of SetHidden; only its owner is told"""
+    """true if marked as hidden with SetHidden; only returned to the owner"""
     parent_folder_id: _builtins.str
-    """"" for the root folder, or if the caller has no access to the parent"""
+    """"" for the root folder, or if the caller can't access the parent folder"""
     folder_count: _builtins.int
-    """like file_count, only what lies directly in the folder"""
+    """direct children only, like file_count"""
     total_bytes: _builtins.int
-    """of the newest versions of all files in and below the folder, without the trash"""
+    """total size of the latest versions of all files, including subfolders and excluding the trash"""
     stamp: _builtins.str
-    """changes with anything in or below the folder; only from ResolvePath, and with_stamp"""
+    """change token covering the folder and its subfolders; only set by ResolvePath or with with_stamp"""
     @_builtins.property
     def attributes(self) -> Global___FileAttributes: ...
     def __init__(
@@ -2709,10 +2717,10 @@ class DeleteFileRequest(_message.Message):
     IF_MATCH_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     file_id: _builtins.str
-    """or a folder's ID, to delete the folder with its contents"""
+    """a file or folder ID; a folder is deleted with its contents"""
     permanent: _builtins.bool
     expected_version: _builtins.int
-    """only for files; as in FileMetadata"""
+    """files only; see FileMetadata"""
     if_match: _builtins.str
     """a change_token from PreviewDeletion or ListTrash; see PreviewDeletionRequest"""
     def __init__(
@@ -2736,7 +2744,9 @@ Global___DeleteFileRequest: _TypeAlias = DeleteFileRequest  # noqa: Y015
 
 @_typing.final
 class DeleteFileResponse(_message.Message):
-    """permanent: the request or a key for backups bypassed the trash."""
+    """`permanent` is true if the trash was bypassed, either because the request asked for that or because a backup key was
+    used.
+    """
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -2763,7 +2773,7 @@ Global___DeleteFileResponse: _TypeAlias = DeleteFileResponse  # noqa: Y015
 
 @_typing.final
 class FileMetadataRequest(_message.Message):
-    """Names a file by its ID. ResolvePath finds the ID of a path."""
+    """Identifies a file by its ID. To get the ID for a path, use ResolvePath."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -2787,7 +2797,7 @@ Global___FileMetadataRequest: _TypeAlias = FileMetadataRequest  # noqa: Y015
 
 @_typing.final
 class FileMetadataResponse(_message.Message):
-    """chunk_count and checksum are those of the newest version."""
+    """chunk_count and checksum refer to the latest version."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -2886,15 +2896,15 @@ class ShareFileRequest(_message.Message):
     NOTIFY_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     file_id: _builtins.str
-    """or a folder's ID, to share the folder with its contents"""
+    """a file or folder ID; a folder is shared with its contents"""
     share_with_email: _builtins.str
-    """does not have to be enrolled yet"""
+    """the recipient doesn't need to have an account yet"""
     permission: _builtins.str
-    """"read" or "write"; "" means "read" """
+    """"read" or "write"; defaults to "read" """
     until: _builtins.str
-    """when the share ends; "" for never"""
+    """when the share expires; "" if it never expires"""
     notify: _builtins.bool
-    """tell the person about a new share by mail; at most 50 times a day"""
+    """email the recipient about a new share; limited to 50 emails a day"""
     def __init__(
         self,
         *,
@@ -2915,7 +2925,7 @@ Global___ShareFileRequest: _TypeAlias = ShareFileRequest  # noqa: Y015
 
 @_typing.final
 class ShareFileResponse(_message.Message):
-    """Sharing again with the same person changes the permission and the end time, but not the token."""
+    """Sharing the same item with the same person again updates the permission and expiry time, but keeps the token."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -2950,10 +2960,10 @@ class GetSharedFilesRequest(_message.Message):
     CONSENT_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     page_size: _builtins.int
-    """as in ListFilesRequest"""
+    """see ListFilesRequest"""
     page_token: _builtins.str
     consent: _builtins.str
-    """"accepted" or "waiting" lists only those; "" lists both"""
+    """filter by "accepted" or "waiting"; "" lists both"""
     def __init__(
         self,
         *,
@@ -2972,7 +2982,7 @@ Global___GetSharedFilesRequest: _TypeAlias = GetSharedFilesRequest  # noqa: Y015
 
 @_typing.final
 class GetSharedFilesResponse(_message.Message):
-    """The shared files and folders themselves. ListFiles opens a shared folder by its ID."""
+    """Lists only the shared files and folders themselves. To list a shared folder's contents, pass its ID to ListFiles."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -3010,16 +3020,20 @@ class ResolvePathRequest(_message.Message):
     LISTING_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     path: _builtins.str
-    """begins with /; "/" or "" is the starting point itself"""
+    """starts with /; "/" or "" refers to the starting point itself"""
     folder_id: _builtins.str
-    """the starting point: a folder, or a shared file; "" is the root folder"""
+    """the starting point: a folder or a shared file; "" for the root folder"""
     loosely: _builtins.bool
-    """Where no entry has exactly a name, accept one that differs only in the kind of spaces or in direction marks."""
+    """If a name has no exact match, accept one that differs only in the type of space characters or in text direction
+    marks.
+    """
     with_members: _builtins.bool
     """also return has_members"""
     @_builtins.property
     def listing(self) -> Global___ListFilesRequest:
-        """If the path names a folder, also list it like this, which saves a round trip. Its token and folder_id are ignored."""
+        """If the path refers to a folder, also list it with these options, saving a round trip. The token and folder_id in
+        this field are ignored.
+        """
 
     def __init__(
         self,
@@ -3054,21 +3068,21 @@ class ResolvePathResponse(_message.Message):
     LISTING_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     path: _builtins.str
-    """from the caller's root folder, or from the shared file or folder, e.g. /photos/2026"""
+    """relative to the caller's root folder or to the shared file or folder, e.g. /photos/2026"""
     owner_email: _builtins.str
     permission: _builtins.str
     """the caller's permission: "own", "write" or "read" """
     share_token: _builtins.str
-    """of the share that gives the caller access; "" for the caller's own files"""
+    """token of the share that gives the caller access; "" for the caller's own files"""
     has_members: _builtins.bool
-    """it is shared with somebody, also by a folder above it"""
+    """true if it's shared with anyone, directly or through a parent folder"""
     @_builtins.property
     def file(self) -> Global___FileEntry: ...
     @_builtins.property
     def folder(self) -> Global___FolderEntry: ...
     @_builtins.property
     def listing(self) -> Global___ListFilesResponse:
-        """if it was asked for; older gateways leave it out"""
+        """only set if requested; older gateways omit it"""
 
     def __init__(
         self,
@@ -3116,15 +3130,15 @@ class SharedFileEntry(_message.Message):
     shared_at: _builtins.str
     is_folder: _builtins.bool
     until: _builtins.str
-    """"" for never"""
+    """expiry time; "" if the share never expires"""
     share_token: _builtins.str
     file_size: _builtins.int
     share_name: _builtins.str
-    """for paths: unlike filename, it is unique for the owner and never changes"""
+    """the name used in paths; unlike filename, it's unique per owner and never changes"""
     total_bytes: _builtins.int
-    """as in FolderEntry; for a file its size"""
+    """see FolderEntry; for a file, the file's size"""
     is_waiting: _builtins.bool
-    """for AnswerShares; it can be opened, but does not reach sync apps or the front page"""
+    """true if awaiting AnswerShares; can be opened, but doesn't appear in sync apps or on the home page"""
     def __init__(
         self,
         *,
@@ -3160,13 +3174,13 @@ class MoveFileRequest(_message.Message):
     EXPECTED_VERSION_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     file_id: _builtins.str
-    """or a folder's ID"""
+    """a file or folder ID"""
     target_folder_id: _builtins.str
-    """"" is the root folder"""
+    """"" for the root folder"""
     new_name: _builtins.str
-    """"" keeps the name"""
+    """"" to keep the current name"""
     expected_version: _builtins.int
-    """only for files; as in FileMetadata"""
+    """files only; see FileMetadata"""
     def __init__(
         self,
         *,
@@ -3188,7 +3202,7 @@ Global___MoveFileRequest: _TypeAlias = MoveFileRequest  # noqa: Y015
 
 @_typing.final
 class MoveFileResponse(_message.Message):
-    """The ID stays the same, unless the move continues another file: see MoveFile."""
+    """The ID stays the same, unless the moved file becomes a continuation of another file. See MoveFile."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -3220,7 +3234,7 @@ class RenameFileRequest(_message.Message):
     EXPECTED_VERSION_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     file_id: _builtins.str
-    """or a folder's ID"""
+    """a file or folder ID"""
     new_name: _builtins.str
     expected_version: _builtins.int
     def __init__(
@@ -3277,15 +3291,15 @@ class CopyFileRequest(_message.Message):
     EXPECTED_VERSION_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     file_id: _builtins.str
-    """or a folder's ID"""
+    """a file or folder ID"""
     target_folder_id: _builtins.str
-    """"" is the root folder"""
+    """"" for the root folder"""
     new_name: _builtins.str
-    """"" keeps the name"""
+    """"" to keep the same name"""
     replace: _builtins.bool
-    """add a version to an existing file with that name; if false, ALREADY_EXISTS"""
+    """if a file with that name exists, add a version to it instead of failing with ALREADY_EXISTS"""
     expected_version: _builtins.int
-    """of the replaced file, as in FileMetadata"""
+    """applies to the file being replaced; see FileMetadata"""
     def __init__(
         self,
         *,
@@ -3319,7 +3333,7 @@ class CopyFileResponse(_message.Message):
     success: _builtins.bool
     message: _builtins.str
     file_id: _builtins.str
-    """of the copy"""
+    """the copy's ID"""
     files: _builtins.int
     folders: _builtins.int
     bytes: _builtins.int
@@ -3354,7 +3368,7 @@ class DeleteFolderRequest(_message.Message):
     folder_id: _builtins.str
     permanent: _builtins.bool
     recursive: _builtins.bool
-    """also delete its contents; if false, FAILED_PRECONDITION unless it is empty"""
+    """also delete the contents; if false, a non-empty folder fails with FAILED_PRECONDITION"""
     if_match: _builtins.str
     """as in DeleteFileRequest"""
     def __init__(
@@ -3376,7 +3390,7 @@ Global___DeleteFolderRequest: _TypeAlias = DeleteFolderRequest  # noqa: Y015
 
 @_typing.final
 class DeleteFolderResponse(_message.Message):
-    """`permanent` is as in DeleteFileResponse."""
+    """`permanent` has the same meaning as in DeleteFileResponse."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -3417,24 +3431,24 @@ class SearchFilesRequest(_message.Message):
     WITHOUT_HIDDEN_PHOTOS_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     folder_id: _builtins.str
-    """"" is the root folder"""
+    """"" for the root folder"""
     name: _builtins.str
-    """A pattern with * ? [abc], or a part of the name; "" for all names. Case, accents, ligatures and kinds of
-    apostrophes make no difference.
+    """Part of a name, or a pattern using the wildcards * ? [abc]. Use "" to match all names. Matching ignores differences
+    in case, accents, ligatures and apostrophe style.
     """
     kind: _builtins.str
     """"file", "folder" or "" for both"""
     mime_type: _builtins.str
-    """the beginning of the MIME type, e.g. "image/" """
+    """a MIME type prefix, e.g. "image/" """
     larger_than: _builtins.int
-    """only files with more bytes"""
+    """only match files larger than this many bytes"""
     newer_than: _builtins.str
-    """only what was changed after this time: by modified_ns, or else by modified_at"""
+    """only match items modified after this time; uses modified_ns, falling back to modified_at"""
     page_size: _builtins.int
-    """at most 1,000; 0: 100"""
+    """up to 1,000; defaults to 100"""
     page_token: _builtins.str
     without_hidden_photos: _builtins.bool
-    """leave out the pictures and videos that are hidden from the timeline, and Google's side files"""
+    """omit photos and videos that are hidden from the timeline, and Google sidecar files"""
     def __init__(
         self,
         *,
@@ -3468,7 +3482,7 @@ class SearchFilesResponse(_message.Message):
     next_page_token: _builtins.str
     @_builtins.property
     def found(self) -> _containers.RepeatedCompositeFieldContainer[Global___FoundEntry]:
-        """not sorted; an empty page is not necessarily the last"""
+        """unsorted; an empty page isn't necessarily the last one"""
 
     def __init__(
         self,
@@ -3495,16 +3509,16 @@ class FoundEntry(_message.Message):
     PERMISSION_FIELD_NUMBER: _builtins.int
     MOTIONS_FIELD_NUMBER: _builtins.int
     path: _builtins.str
-    """as in ResolvePathResponse; for a favourite in another drive "shared:OWNER/SHARE/..." """
+    """see ResolvePathResponse; "shared:OWNER/SHARE/..." for a favourite in someone else's drive"""
     permission: _builtins.str
-    """only for favourites: "own", "write" or "read" """
+    """only set for favourites: "own", "write" or "read" """
     @_builtins.property
     def file(self) -> Global___FileEntry: ...
     @_builtins.property
     def folder(self) -> Global___FolderEntry: ...
     @_builtins.property
     def motions(self) -> _containers.RepeatedCompositeFieldContainer[Global___FileEntry]:
-        """in albums, and with join_live_photos: the video of a Live Photo"""
+        """a Live Photo's video; set in albums, and when join_live_photos is used"""
 
     def __init__(
         self,
@@ -3527,7 +3541,7 @@ Global___FoundEntry: _TypeAlias = FoundEntry  # noqa: Y015
 
 @_typing.final
 class ListRecentFilesResponse(_message.Message):
-    """Files only, each with its path."""
+    """Lists files only, each with its path."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -3555,7 +3569,7 @@ Global___ListRecentFilesResponse: _TypeAlias = ListRecentFilesResponse  # noqa: 
 
 @_typing.final
 class ListFavouritesResponse(_message.Message):
-    """Files and folders, also those in shares, each with the caller's permission."""
+    """Lists files and folders, including those in shares, each with the caller's permission."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -3592,7 +3606,7 @@ class ListPhotosResponse(_message.Message):
     next_page_token: _builtins.str
     @_builtins.property
     def found(self) -> _containers.RepeatedCompositeFieldContainer[Global___FoundEntry]:
-        """an empty page is not necessarily the last"""
+        """an empty page isn't necessarily the last one"""
 
     def __init__(
         self,
@@ -3620,10 +3634,10 @@ class ListPhotoMonthsRequest(_message.Message):
     SEARCH_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     folder_id: _builtins.str
-    """"" is the root folder"""
+    """"" for the root folder"""
     only_favourites: _builtins.bool
     join_live_photos: _builtins.bool
-    """count the two files of a Live Photo as one"""
+    """count a Live Photo's two files as one"""
     @_builtins.property
     def search(self) -> Global___PhotoSearch: ...
     def __init__(
@@ -3652,10 +3666,10 @@ class ListPhotoMonthsResponse(_message.Message):
     STAMP_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     stamp: _builtins.str
-    """of the folder, as in ListFilesResponse"""
+    """the folder's change token; see ListFilesResponse"""
     @_builtins.property
     def months(self) -> _containers.RepeatedCompositeFieldContainer[Global___PhotoMonth]:
-        """the newest first; only those with photos"""
+        """newest first; months without photos are omitted"""
 
     def __init__(
         self,
@@ -3674,7 +3688,7 @@ Global___ListPhotoMonthsResponse: _TypeAlias = ListPhotoMonthsResponse  # noqa: 
 
 @_typing.final
 class PhotoSearch(_message.Message):
-    """A photo must meet all terms that are set."""
+    """A photo must match all the criteria that are set."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -3684,14 +3698,16 @@ class PhotoSearch(_message.Message):
     MONTH_FIELD_NUMBER: _builtins.int
     DAY_FIELD_NUMBER: _builtins.int
     words: _builtins.str
-    """Each word must begin a word of the caption or of a person's name. Order, case and accents make no difference."""
+    """Each word must match the start of a word in the caption or in a person's name. Word order, case and accents are
+    ignored.
+    """
     kind: _builtins.str
-    """"picture", "video", or "screenshot", which is known by its name"""
+    """"picture", "video" or "screenshot" (detected by name)"""
     year: _builtins.int
     month: _builtins.int
     """1 to 12"""
     day: _builtins.int
-    """only with a month"""
+    """requires month"""
     def __init__(
         self,
         *,
@@ -3718,10 +3734,10 @@ class PhotoCaption(_message.Message):
     PEOPLE_FIELD_NUMBER: _builtins.int
     file_id: _builtins.str
     text: _builtins.str
-    """cut to 2,000 bytes"""
+    """truncated to 2,000 bytes"""
     @_builtins.property
     def people(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
-        """cut to 1,000 bytes together"""
+        """truncated to 1,000 bytes in total"""
 
     def __init__(
         self,
@@ -3740,7 +3756,7 @@ Global___PhotoCaption: _TypeAlias = PhotoCaption  # noqa: Y015
 
 @_typing.final
 class GetPhotoDetailsRequest(_message.Message):
-    """The file may be in a folder that is shared with the caller."""
+    """The file can be in a folder shared with the caller."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -3764,7 +3780,7 @@ Global___GetPhotoDetailsRequest: _TypeAlias = GetPhotoDetailsRequest  # noqa: Y0
 
 @_typing.final
 class GetPhotoDetailsResponse(_message.Message):
-    """The caption is empty if the file has none."""
+    """The caption is empty if the file doesn't have one."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -3800,10 +3816,10 @@ class SetCaptionsRequest(_message.Message):
     KEEPS_EXISTING_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     keeps_existing: _builtins.bool
-    """change no caption that was set or emptied before"""
+    """don't change captions that were previously set or cleared"""
     @_builtins.property
     def captions(self) -> _containers.RepeatedCompositeFieldContainer[Global___PhotoCaption]:
-        """at most 100"""
+        """up to 100"""
 
     def __init__(
         self,
@@ -3829,7 +3845,7 @@ class SetCaptionsResponse(_message.Message):
     success: _builtins.bool
     @_builtins.property
     def skipped_ids(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
-        """these are no pictures or videos of the caller, or are in the trash"""
+        """files that aren't the caller's own photos or videos, or are in the trash"""
 
     def __init__(
         self,
@@ -3883,17 +3899,17 @@ class ListPhotosRequest(_message.Message):
     SEARCH_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     folder_id: _builtins.str
-    """"" is the root folder"""
+    """"" for the root folder"""
     only_favourites: _builtins.bool
     since: _builtins.str
-    """only what was taken at this time or later; the camera's clock counts as UTC"""
+    """only list items taken at or after this time; camera times are treated as UTC"""
     before: _builtins.str
-    """only what was taken before this time"""
+    """only list items taken before this time"""
     page_size: _builtins.int
-    """at most 1,000; 0: 100"""
+    """up to 1,000; defaults to 100"""
     page_token: _builtins.str
     join_live_photos: _builtins.bool
-    """the video of a Live Photo is in `motions` of its picture"""
+    """return a Live Photo's video in the photo's `motions` field"""
     @_builtins.property
     def search(self) -> Global___PhotoSearch: ...
     def __init__(
@@ -3929,12 +3945,12 @@ class SetHiddenRequest(_message.Message):
     session_token: _builtins.str
     is_hidden: _builtins.bool
     keeps_choice: _builtins.bool
-    """change no entry that was hidden or shown before"""
+    """don't change entries that were previously hidden or unhidden"""
     removes_mark: _builtins.bool
-    """instead of is_hidden: leave the entries to the defaults and to imports again"""
+    """alternative to is_hidden: clear the setting, so that defaults and imports apply again"""
     @_builtins.property
     def file_ids(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
-        """at most 100 files or folders; a Live Photo's video follows its picture"""
+        """up to 100 files or folders; a Live Photo's video is hidden or unhidden with its photo"""
 
     def __init__(
         self,
@@ -3962,7 +3978,7 @@ class SetHiddenResponse(_message.Message):
     success: _builtins.bool
     @_builtins.property
     def in_hidden_folder_ids(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
-        """those of file_ids that a folder above them hides anyway"""
+        """the file_ids that are hidden regardless, because they're inside a hidden folder"""
 
     def __init__(
         self,
@@ -3980,7 +3996,7 @@ Global___SetHiddenResponse: _TypeAlias = SetHiddenResponse  # noqa: Y015
 
 @_typing.final
 class SetScreenshotsHiddenRequest(_message.Message):
-    """A mark of SetHidden on a screenshot outranks this choice."""
+    """Hiding or unhiding an individual screenshot with SetHidden overrides this setting."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -4004,7 +4020,7 @@ Global___SetScreenshotsHiddenRequest: _TypeAlias = SetScreenshotsHiddenRequest  
 
 @_typing.final
 class SetScreenshotsHiddenResponse(_message.Message):
-    """The choice holds on all devices."""
+    """The setting applies on all devices."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -4032,7 +4048,7 @@ class ListHiddenRequest(_message.Message):
     PAGE_TOKEN_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     page_size: _builtins.int
-    """of the photos; 0: 100; at most 200"""
+    """photos per page, up to 200; defaults to 100"""
     page_token: _builtins.str
     def __init__(
         self,
@@ -4062,7 +4078,7 @@ class ListHiddenResponse(_message.Message):
     hides_screenshots: _builtins.bool
     @_builtins.property
     def found(self) -> _containers.RepeatedCompositeFieldContainer[Global___FoundEntry]:
-        """the first page begins with up to 200 folders"""
+        """the first page starts with up to 200 folders"""
 
     def __init__(
         self,
@@ -4090,9 +4106,9 @@ class PhotoMarks(_message.Message):
     IS_FAVOURITE_FIELD_NUMBER: _builtins.int
     file_id: _builtins.str
     taken_at: _builtins.str
-    """the real moment, which ranks as the date in a side file does; "" if unknown"""
+    """the actual time taken (UTC), with the same priority as a sidecar file's date; "" if unknown"""
     is_hidden: _builtins.bool
-    """also hides equal copies, but none that its owner has shown again"""
+    """also hides duplicates, but never a photo that the owner has unhidden"""
     is_favourite: _builtins.bool
     def __init__(
         self,
@@ -4119,7 +4135,7 @@ class ImportPhotoMarksRequest(_message.Message):
     session_token: _builtins.str
     @_builtins.property
     def photos(self) -> _containers.RepeatedCompositeFieldContainer[Global___PhotoMarks]:
-        """at most 100; false removes no mark"""
+        """up to 100; a false value doesn't clear an existing flag"""
 
     def __init__(
         self,
@@ -4145,11 +4161,11 @@ class ImportPhotoMarksResponse(_message.Message):
     success: _builtins.bool
     @_builtins.property
     def skipped_ids(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
-        """the files that were not found"""
+        """files that weren't found"""
 
     @_builtins.property
     def hidden_ids(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
-        """the photos with is_hidden and their equal copies, except those that were shown again"""
+        """photos sent with is_hidden and their duplicates, except any that were unhidden"""
 
     def __init__(
         self,
@@ -4177,9 +4193,9 @@ class SetPhotoDateRequest(_message.Message):
     session_token: _builtins.str
     file_id: _builtins.str
     taken_at: _builtins.str
-    """the camera's clock counts as UTC; "": take the correction back"""
+    """camera times are treated as UTC; "" removes the correction"""
     keeps_correction: _builtins.bool
-    """change nothing if the date was corrected before"""
+    """do nothing if the date has already been corrected"""
     def __init__(
         self,
         *,
@@ -4198,7 +4214,7 @@ Global___SetPhotoDateRequest: _TypeAlias = SetPhotoDateRequest  # noqa: Y015
 
 @_typing.final
 class SetPhotoDateResponse(_message.Message):
-    """Nothing overwrites the corrected date, until it is taken back."""
+    """The corrected date is never overwritten unless the correction is removed."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -4225,7 +4241,7 @@ class ListOnThisDayRequest(_message.Message):
     TODAY_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     today: _builtins.str
-    """the date where the caller is, such as "2026-03-15" """
+    """the caller's local date, such as "2026-03-15" """
     def __init__(
         self,
         *,
@@ -4249,8 +4265,8 @@ class ListOnThisDayResponse(_message.Message):
     success: _builtins.bool
     @_builtins.property
     def days(self) -> _containers.RepeatedCompositeFieldContainer[Global___EarlierDay]:
-        """At most 12, the latest first, and none if the caller has switched them off. In a year without 29 February, that day
-        is listed on 28 February.
+        """Up to 12 days, most recent first. Empty if the caller has turned off "On this day" photos. In non-leap years, 29
+        February is listed on 28 February.
         """
 
     def __init__(
@@ -4274,10 +4290,10 @@ class EarlierDay(_message.Message):
     DAY_FIELD_NUMBER: _builtins.int
     PHOTOS_FIELD_NUMBER: _builtins.int
     day: _builtins.str
-    """such as "2024-03-15", by the camera's clock"""
+    """such as "2024-03-15", according to the camera's clock"""
     @_builtins.property
     def photos(self) -> _containers.RepeatedCompositeFieldContainer[Global___FoundEntry]:
-        """its last 3 at most, as ListPhotos lists them with join_live_photos"""
+        """up to 3 of the day's last photos, as returned by ListPhotos with join_live_photos"""
 
     def __init__(
         self,
@@ -4302,7 +4318,7 @@ class OnThisDayChoices(_message.Message):
     enabled: _builtins.bool
     @_builtins.property
     def hidden_days(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
-        """such as "2024-03-15", the latest first"""
+        """such as "2024-03-15", most recent first"""
 
     def __init__(
         self,
@@ -4320,7 +4336,7 @@ Global___OnThisDayChoices: _TypeAlias = OnThisDayChoices  # noqa: Y015
 
 @_typing.final
 class GetOnThisDayChoicesRequest(_message.Message):
-    """The choices belong to the account, and not to the session."""
+    """These preferences are stored per account, not per session."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -4341,7 +4357,7 @@ Global___GetOnThisDayChoicesRequest: _TypeAlias = GetOnThisDayChoicesRequest  # 
 
 @_typing.final
 class GetOnThisDayChoicesResponse(_message.Message):
-    """A new account has the photos switched on, and no hidden day."""
+    """For a new account, "On this day" photos are turned on and no days are hidden."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -4366,7 +4382,7 @@ Global___GetOnThisDayChoicesResponse: _TypeAlias = GetOnThisDayChoicesResponse  
 
 @_typing.final
 class SetOnThisDayChoicesRequest(_message.Message):
-    """A field that is not set changes nothing."""
+    """Omitted fields are left unchanged."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -4377,7 +4393,7 @@ class SetOnThisDayChoicesRequest(_message.Message):
     session_token: _builtins.str
     enabled: _builtins.bool
     hide_day: _builtins.str
-    """such as "2024-03-15"; the same day of other years stays"""
+    """such as "2024-03-15"; the same day in other years isn't affected"""
     show_day: _builtins.str
     def __init__(
         self,
@@ -4399,7 +4415,7 @@ Global___SetOnThisDayChoicesRequest: _TypeAlias = SetOnThisDayChoicesRequest  # 
 
 @_typing.final
 class SetOnThisDayChoicesResponse(_message.Message):
-    """The reply has all choices after the change."""
+    """Contains all the preferences after the update."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -4431,7 +4447,7 @@ class ListRecentFilesRequest(_message.Message):
     PAGE_TOKEN_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     page_size: _builtins.int
-    """at most 1,000; 0: 100"""
+    """up to 1,000; defaults to 100"""
     page_token: _builtins.str
     def __init__(
         self,
@@ -4457,7 +4473,7 @@ class ListFavouritesRequest(_message.Message):
     PAGE_TOKEN_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     page_size: _builtins.int
-    """at most 1,000; 0: 100"""
+    """up to 1,000; defaults to 100"""
     page_token: _builtins.str
     def __init__(
         self,
@@ -4483,7 +4499,7 @@ class SetFavouriteRequest(_message.Message):
     IS_FAVOURITE_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     file_id: _builtins.str
-    """or a folder's ID"""
+    """a file or folder ID"""
     is_favourite: _builtins.bool
     def __init__(
         self,
@@ -4502,7 +4518,9 @@ Global___SetFavouriteRequest: _TypeAlias = SetFavouriteRequest  # noqa: Y015
 
 @_typing.final
 class SetFavouriteResponse(_message.Message):
-    """The mark stays through new versions, moves and the trash. A copy does not get it."""
+    """An item stays a favourite when it gets a new version, is moved or goes to the trash. A copy doesn't become a
+    favourite.
+    """
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -4530,7 +4548,7 @@ class ListTrashRequest(_message.Message):
     PAGE_TOKEN_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     page_size: _builtins.int
-    """1 to 1,000; 0: 1,000"""
+    """1 to 1,000; defaults to 1,000"""
     page_token: _builtins.str
     def __init__(
         self,
@@ -4549,7 +4567,7 @@ Global___ListTrashRequest: _TypeAlias = ListTrashRequest  # noqa: Y015
 
 @_typing.final
 class ListTrashResponse(_message.Message):
-    """A deleted folder is one entry, together with its contents."""
+    """A deleted folder and its contents are listed as a single entry."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -4589,19 +4607,20 @@ class TrashEntry(_message.Message):
     OWNER_EMAIL_FIELD_NUMBER: _builtins.int
     CHANGE_TOKEN_FIELD_NUMBER: _builtins.int
     file_id: _builtins.str
-    """or a folder's ID"""
+    """a file or folder ID"""
     name: _builtins.str
     is_folder: _builtins.bool
     path: _builtins.str
-    """where it was before it was deleted"""
+    """its path before it was deleted"""
     deleted_at: _builtins.str
     ends_at: _builtins.str
-    """when it is permanently deleted"""
+    """when it will be permanently deleted"""
     file_size: _builtins.int
-    """of a file's newest version"""
+    """for a file, the size of its latest version"""
     owner_email: _builtins.str
-    """Set if the caller deleted it in this person's shared folder. The path is then shared:OWNER/SHARE/..., and the caller
-    can restore it while they may change that folder, but not delete it permanently.
+    """The owner's email address, if the caller deleted the item from someone else's shared folder. In that case, the path
+    is shared:OWNER/SHARE/..., and the caller can restore the item as long as they can edit that folder, but can't
+    delete it permanently.
     """
     change_token: _builtins.str
     """for if_match in DeleteFile"""
@@ -4637,15 +4656,16 @@ class RestoreFileRequest(_message.Message):
     MAKE_ROOM_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     file_id: _builtins.str
-    """or a folder's ID"""
+    """a file or folder ID"""
     target_folder_id: _builtins.str
-    """if absent: the previous folder; "" is the root folder"""
+    """defaults to the original folder if omitted; "" for the root folder"""
     new_name: _builtins.str
-    """"" keeps the name"""
+    """"" to keep the original name"""
     make_room: _builtins.bool
-    """If the previous folder no longer exists, use the root folder. If the name is taken there, choose a free one, e.g.
-    "a (2).jpg". If false, these cases fail with FAILED_PRECONDITION and ALREADY_EXISTS. A previous folder that has got
-    a link or share since the deletion counts as gone. If the folder is restored within an hour, the item moves into it.
+    """If the original folder no longer exists, restore to the root folder. If the name is already taken at the
+    destination, pick an available one, e.g. "a (2).jpg". If false, these cases fail with FAILED_PRECONDITION and
+    ALREADY_EXISTS respectively. An original folder that has been given a link or been shared since the deletion is
+    treated as no longer existing. If the original folder is restored within an hour, the item is moved back into it.
     """
     def __init__(
         self,
@@ -4668,7 +4688,7 @@ Global___RestoreFileRequest: _TypeAlias = RestoreFileRequest  # noqa: Y015
 
 @_typing.final
 class RestoreFileResponse(_message.Message):
-    """`path` is where it is now, which make_room may have chosen."""
+    """`path` is the item's new location, which may have been chosen by make_room."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -4703,7 +4723,7 @@ class RestoreSinceRequest(_message.Message):
     session_token: _builtins.str
     since: _builtins.str
     key_id: _builtins.str
-    """only what the device of this MassDeletion deleted; "" for all"""
+    """only restore items deleted by the device in this MassDeletion; "" for all"""
     def __init__(
         self,
         *,
@@ -4729,11 +4749,11 @@ class RestoreSinceResponse(_message.Message):
     FAILED_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     restored: _builtins.int
-    """items of the trash; a folder counts once"""
+    """number of items restored from the trash; a folder counts as one"""
     displaced: _builtins.int
-    """of these, how many got another name or went to the root folder"""
+    """number of restored items that were renamed or put in the root folder"""
     failed: _builtins.int
-    """items that stay in the trash, because their paths would be too deep or too long"""
+    """number of items left in the trash because their paths would be too deep or too long"""
     def __init__(
         self,
         *,
@@ -4762,12 +4782,13 @@ class RewindRequest(_message.Message):
     IF_MATCH_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     folder_id: _builtins.str
-    """"" is the whole drive"""
+    """"" for the whole drive"""
     moment: _builtins.str
-    """within the last 30 days"""
+    """the time to rewind to, within the last 30 days"""
     rewind_id: _builtins.int
-    """From the preview, then from the previous reply. Without it, a call after the rewind's end begins a new rewind.
-    With it, the folder, moment and options are those of the first call. After a later rewind: rewind_superseded.
+    """The ID from the preview for the first request, then from the previous response. If omitted, a request sent after
+    the rewind has finished starts a new rewind. If set, the folder, time and options from the first request are used.
+    Fails with rewind_superseded if another rewind has started since.
     """
     if_match: _builtins.str
     """the change_token from PreviewRewind; ignored once the rewind has begun"""
@@ -4798,9 +4819,11 @@ class RewindOptions(_message.Message):
     REVEAL_FIELD_NUMBER: _builtins.int
     TRASH_PHOTOS_FIELD_NUMBER: _builtins.int
     reveal: _builtins.bool
-    """Also bring back what a link or share would then show for the first time. Otherwise that is "withheld"."""
+    """Also restore content that would become visible through a link or share for the first time. If false, that content
+    is reported as "withheld".
+    """
     trash_photos: _builtins.bool
-    """Also move the photos and videos that were added since to the trash. Otherwise they are "kept"."""
+    """Also move photos and videos added after the restore point to the trash. If false, they are reported as "kept"."""
     def __init__(
         self,
         *,
@@ -4825,9 +4848,9 @@ class PreviewRewindRequest(_message.Message):
     OPTIONS_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     folder_id: _builtins.str
-    """as in RewindRequest"""
+    """see RewindRequest"""
     moment: _builtins.str
-    """with "", the reply has the folder and moment that undo the last rewind"""
+    """if "", the response contains the folder and time needed to undo the last rewind"""
     @_builtins.property
     def options(self) -> Global___RewindOptions: ...
     def __init__(
@@ -4906,28 +4929,28 @@ class PreviewRewindResponse(_message.Message):
     folder_id: _builtins.str
     moment: _builtins.str
     last_rewound_at: _builtins.str
-    """"" if the drive was never rewound"""
+    """"" if the drive has never been rewound"""
     reaches_others: _builtins.bool
-    """A link or share gets a file or folder back."""
+    """True if the rewind would return a file or folder to a link or share."""
     rewind_id: _builtins.int
-    """Not 0 if this shows the rest of an unfinished rewind."""
+    """Non-zero if this preview shows the remaining changes of an unfinished rewind."""
     change_token: _builtins.str
     """for if_match in Rewind"""
     @_builtins.property
     def counts(self) -> _containers.ScalarMap[_builtins.str, _builtins.int]:
-        """by action; a folder counts once"""
+        """keyed by action; a folder counts as one"""
 
     @_builtins.property
     def changes(self) -> _containers.RepeatedCompositeFieldContainer[Global___RewindChange]:
-        """up to 100 of each action"""
+        """up to 100 per action"""
 
     @_builtins.property
     def amounts(self) -> _containers.MessageMap[_builtins.str, Global___RewindAmount]:
-        """By action, with the contents of folders."""
+        """Totals keyed by action, including folder contents."""
 
     @_builtins.property
     def options(self) -> Global___RewindOptions:
-        """As in the request. Rewind needs the same to do what the preview shows."""
+        """The options from the request. Pass the same options to Rewind to get the result shown in the preview."""
 
     def __init__(
         self,
@@ -4954,7 +4977,7 @@ Global___PreviewRewindResponse: _TypeAlias = PreviewRewindResponse  # noqa: Y015
 
 @_typing.final
 class RewindAmount(_message.Message):
-    """The files of one action, and the size of their newest versions."""
+    """The number of files affected by one action, and the total size of their latest versions."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -4985,13 +5008,14 @@ class RewindChange(_message.Message):
     IS_FOLDER_FIELD_NUMBER: _builtins.int
     SOURCE_FIELD_NUMBER: _builtins.int
     action: _builtins.str
-    """"reverted" to its earlier content, "restored" from the trash, "moved" back, "trashed", or "lost": it, or its
-    earlier content, was permanently deleted. What is "withheld" or "kept" stays as it is, see RewindOptions.
+    """One of "reverted" (to its earlier content), "restored" (from the trash), "moved" (back to where it was), "trashed"
+    or "lost" (the item or its earlier content was permanently deleted). Items reported as "withheld" or "kept" are
+    left unchanged. See RewindOptions.
     """
     path: _builtins.str
     is_folder: _builtins.bool
     source: _builtins.str
-    """the present path of what is moved"""
+    """the current path of an item that will be moved"""
     def __init__(
         self,
         *,
@@ -5019,9 +5043,9 @@ class RewindResponse(_message.Message):
     success: _builtins.bool
     is_finished: _builtins.bool
     left: _builtins.int
-    """changes still to make; at the end, those that could not be made, e.g. as the name is taken"""
+    """changes remaining; once finished, changes that couldn't be made, e.g. because the name is taken"""
     rewind_id: _builtins.int
-    """for the next call"""
+    """pass this in the next request"""
     def __init__(
         self,
         *,
@@ -5064,7 +5088,7 @@ Global___DismissMassChangeRequest: _TypeAlias = DismissMassChangeRequest  # noqa
 
 @_typing.final
 class DismissMassChangeResponse(_message.Message):
-    """The key may go on for an hour without causing another notice."""
+    """The key can keep making changes for an hour without triggering another notification."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -5212,7 +5236,7 @@ Global___EmptyTrashRequest: _TypeAlias = EmptyTrashRequest  # noqa: Y015
 
 @_typing.final
 class EmptyTrashResponse(_message.Message):
-    """How many entries were deleted, and how many bytes of the quota they held."""
+    """The number of entries deleted, and the bytes of quota they were using."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -5251,7 +5275,7 @@ class ListVersionsRequest(_message.Message):
     session_token: _builtins.str
     file_id: _builtins.str
     page_size: _builtins.int
-    """1 to 1,000; 0: 1,000"""
+    """1 to 1,000; defaults to 1,000"""
     page_token: _builtins.str
     def __init__(
         self,
@@ -5271,7 +5295,7 @@ Global___ListVersionsRequest: _TypeAlias = ListVersionsRequest  # noqa: Y015
 
 @_typing.final
 class ListVersionsResponse(_message.Message):
-    """A member of a share gets only the versions that the file has had since it was shared with them."""
+    """A share member only sees the versions that the file has had since it was shared with them."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -5318,12 +5342,14 @@ class VersionEntry(_message.Message):
     checksum: _builtins.str
     created_at: _builtins.str
     made_by_email: _builtins.str
-    """the author's present address; "" for a link's visitor or a removed account"""
+    """the author's current email address; "" for a link visitor or a deleted account"""
     is_newest: _builtins.bool
     is_extra: _builtins.bool
-    """kept beyond the version limit while there is free storage; it does not count in the quota"""
+    """true if kept beyond the version limit while there's free storage; doesn't count towards the quota"""
     is_unpublished: _builtins.bool
-    """A link or share of the file has never shown this version, and would once it is restored. Only the owner is told."""
+    """True if this version has never been visible through one of the file's links or shares, but would be if restored.
+    Only returned to the owner.
+    """
     change_token: _builtins.str
     """for if_match in DeleteVersion"""
     @_builtins.property
@@ -5363,7 +5389,7 @@ class RestoreVersionRequest(_message.Message):
     file_id: _builtins.str
     version: _builtins.int
     expected_version: _builtins.int
-    """as in FileMetadata"""
+    """see FileMetadata"""
     def __init__(
         self,
         *,
@@ -5384,7 +5410,7 @@ Global___RestoreVersionRequest: _TypeAlias = RestoreVersionRequest  # noqa: Y015
 
 @_typing.final
 class RestoreVersionResponse(_message.Message):
-    """`version` is the new number under which the older content is now the newest."""
+    """`version` is the number of the new latest version, which contains the restored content."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -5411,7 +5437,7 @@ Global___RestoreVersionResponse: _TypeAlias = RestoreVersionResponse  # noqa: Y0
 
 @_typing.final
 class DeleteVersionRequest(_message.Message):
-    """Takes a number from ListVersions, but not that of the newest version."""
+    """Takes a version number from ListVersions. You can't delete the latest version."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -5473,7 +5499,7 @@ class DeleteOlderVersionsRequest(_message.Message):
     IF_MATCH_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     file_id: _builtins.str
-    """or a folder's ID; "" is the root folder"""
+    """a file or folder ID; "" for the root folder"""
     if_match: _builtins.str
     """the change_token from PreviewDeletion"""
     def __init__(
@@ -5493,7 +5519,7 @@ Global___DeleteOlderVersionsRequest: _TypeAlias = DeleteOlderVersionsRequest  # 
 
 @_typing.final
 class DeleteOlderVersionsResponse(_message.Message):
-    """How many versions were deleted, and their total size."""
+    """The number of versions deleted, and their total size."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -5528,11 +5554,11 @@ class ListHistoryRequest(_message.Message):
     FOLDER_ID_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     page_size: _builtins.int
-    """1 to 1,000; 0: 100"""
+    """1 to 1,000; defaults to 100"""
     page_token: _builtins.str
     folder_id: _builtins.str
-    """Only what anybody changed inside this folder, which may be shared with the caller. The details are then action, path
-    and before, and a page may be empty although more pages follow.
+    """Only list changes made inside this folder, by anyone. It can be a folder shared with the caller. When this is set,
+    the details contain action, path and before, and a page may be empty even if more pages follow.
     """
     def __init__(
         self,
@@ -5552,7 +5578,7 @@ Global___ListHistoryRequest: _TypeAlias = ListHistoryRequest  # noqa: Y015
 
 @_typing.final
 class ListHistoryResponse(_message.Message):
-    """Events are kept for the gateway's event_days, so older ones are missing."""
+    """Only includes events within the gateway's retention period (event_days)."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -5580,7 +5606,9 @@ Global___ListHistoryResponse: _TypeAlias = ListHistoryResponse  # noqa: Y015
 
 @_typing.final
 class Coded(_message.Message):
-    """What the English sentence beside it says, for programs and for other languages. The catalogues list the codes."""
+    """A machine-readable form of the accompanying English message, for use by programs and for translation. The codes are
+    listed in the catalogues.
+    """
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -5588,7 +5616,7 @@ class Coded(_message.Message):
     FACTS_FIELD_NUMBER: _builtins.int
     code: _builtins.str
     facts: _builtins.str
-    """a JSON object; a fact may itself be a Coded"""
+    """a JSON object; its values may themselves be Coded messages"""
     def __init__(
         self,
         *,
@@ -5612,9 +5640,9 @@ class ListNoticesRequest(_message.Message):
     COUNT_ONLY_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     language: _builtins.str
-    """instead of the account's"""
+    """overrides the account's language"""
     count_only: _builtins.bool
-    """leave the notices out"""
+    """omit the notifications themselves"""
     def __init__(
         self,
         *,
@@ -5652,14 +5680,14 @@ class ListNoticesResponse(_message.Message):
     time_zone: _builtins.str
     wants_sms: _builtins.bool
     sms_phone: _builtins.str
-    """the number that has paid last; "" if no SMS can be sent"""
+    """the phone number last used to pay; "" if SMS messages can't be sent"""
     wants_share_mails: _builtins.bool
     mail_token: _builtins.str
     announcement: _builtins.str
-    """the text of the newest unread announcement, also with count_only"""
+    """text of the latest unread announcement; returned even with count_only"""
     wants_announcement_mails: _builtins.bool
     announcement_mail_token: _builtins.str
-    """with this, SetShareMails stops or allows announcements instead"""
+    """pass this to SetShareMails to turn announcement emails on or off instead"""
     @_builtins.property
     def notices(self) -> _containers.RepeatedCompositeFieldContainer[Global___NoticeEntry]: ...
     def __init__(
@@ -5706,7 +5734,7 @@ class NoticeEntry(_message.Message):
     line: _builtins.str
     advice: _builtins.str
     path: _builtins.str
-    """in the page"""
+    """a path in the web app"""
     def __init__(
         self,
         *,
@@ -5729,7 +5757,7 @@ Global___NoticeEntry: _TypeAlias = NoticeEntry  # noqa: Y015
 
 @_typing.final
 class ReadNoticesRequest(_message.Message):
-    """Takes the numbers of NoticeEntry. Send only those that a person was shown."""
+    """Takes `number` values from NoticeEntry. Only include notifications that were actually shown to the user."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -5754,7 +5782,7 @@ Global___ReadNoticesRequest: _TypeAlias = ReadNoticesRequest  # noqa: Y015
 
 @_typing.final
 class ReadNoticesResponse(_message.Message):
-    """These notices no longer count as unread, on any device."""
+    """The notifications are now marked as read on all devices."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -5775,7 +5803,7 @@ Global___ReadNoticesResponse: _TypeAlias = ReadNoticesResponse  # noqa: Y015
 
 @_typing.final
 class SetNoticeChoicesRequest(_message.Message):
-    """Fields that are not set stay as they are."""
+    """Omitted fields are left unchanged."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -5785,7 +5813,7 @@ class SetNoticeChoicesRequest(_message.Message):
     WANTS_SMS_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     language: _builtins.str
-    """one of the drive's, such as "en" or "fr" """
+    """one of the server's languages, such as "en" or "fr" """
     time_zone: _builtins.str
     """such as "Africa/Douala" """
     wants_sms: _builtins.bool
@@ -5809,7 +5837,7 @@ Global___SetNoticeChoicesRequest: _TypeAlias = SetNoticeChoicesRequest  # noqa: 
 
 @_typing.final
 class SetNoticeChoicesResponse(_message.Message):
-    """ListNotices returns the choices that now hold."""
+    """Use ListNotices to get the updated preferences."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -5830,7 +5858,7 @@ Global___SetNoticeChoicesResponse: _TypeAlias = SetNoticeChoicesResponse  # noqa
 
 @_typing.final
 class SetShareMailsRequest(_message.Message):
-    """Needs no session, so that a person without an account can stop the mails."""
+    """No session is required, so people without an account can unsubscribe."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -5854,7 +5882,7 @@ Global___SetShareMailsRequest: _TypeAlias = SetShareMailsRequest  # noqa: Y015
 
 @_typing.final
 class SetShareMailsResponse(_message.Message):
-    """Only the mails of the token's topic are affected. Shares still arrive, and notices are still listed."""
+    """Only affects the type of email that the token is for. Shares are still received, and notifications are still listed."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -5889,10 +5917,10 @@ class HistoryEntry(_message.Message):
     details: _builtins.str
     """JSON"""
     by_email: _builtins.str
-    """the person who caused it; "" for the cluster itself"""
+    """the person who caused the event; "" if it was the cluster itself"""
     @_builtins.property
     def coded(self) -> Global___Coded:
-        """may be absent for events from before 0.4.0"""
+        """may be missing for events recorded before version 0.4.0"""
 
     def __init__(
         self,
@@ -5925,9 +5953,11 @@ class ShareWithListRequest(_message.Message):
     session_token: _builtins.str
     file_id: _builtins.str
     addresses: _builtins.str
-    """Up to 200, separated by commas, semicolons, spaces or lines. Names, quotes, brackets and mailto: are ignored."""
+    """Up to 200 email addresses, separated by commas, semicolons, spaces or line breaks. Names, quotes, brackets and
+    mailto: prefixes are ignored.
+    """
     permission: _builtins.str
-    """this field and the next two are as in ShareFileRequest"""
+    """see ShareFileRequest for permission, until and notify"""
     until: _builtins.str
     notify: _builtins.bool
     def __init__(
@@ -5959,15 +5989,15 @@ class ShareWithListResponse(_message.Message):
     success: _builtins.bool
     @_builtins.property
     def shared_with(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
-        """without the caller's own address"""
+        """excludes the caller's own email address"""
 
     @_builtins.property
     def not_understood(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
-        """the parts of the text that should have had an address"""
+        """parts of the text where an email address was expected but not found"""
 
     @_builtins.property
     def not_mailed(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
-        """new shares for which the day's mails did not suffice"""
+        """new recipients who weren't emailed because the daily email limit was reached"""
 
     def __init__(
         self,
@@ -5993,7 +6023,7 @@ class GetInvitationRequest(_message.Message):
     LINK_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     link: _builtins.str
-    """its address, or the token after the #"""
+    """the link's URL, or the token after the #"""
     def __init__(
         self,
         *,
@@ -6025,7 +6055,7 @@ class GetInvitationResponse(_message.Message):
     permission: _builtins.str
     """"read" or "write" """
     is_member: _builtins.bool
-    """the caller has that much access already"""
+    """true if the caller already has at least this level of access"""
     def __init__(
         self,
         *,
@@ -6052,7 +6082,7 @@ class JoinFolderRequest(_message.Message):
     LINK_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     link: _builtins.str
-    """as in GetInvitationRequest"""
+    """see GetInvitationRequest"""
     def __init__(
         self,
         *,
@@ -6069,7 +6099,7 @@ Global___JoinFolderRequest: _TypeAlias = JoinFolderRequest  # noqa: Y015
 
 @_typing.final
 class JoinFolderResponse(_message.Message):
-    """The shared folder, for ListFiles. Joining never lowers a permission that the caller had."""
+    """Contains the shared folder's ID, for use with ListFiles. Joining never reduces the caller's existing permission."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -6101,9 +6131,9 @@ class ListSharesRequest(_message.Message):
     PAGE_TOKEN_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     file_id: _builtins.str
-    """only shares of this file or folder; "" for all"""
+    """only list shares of this file or folder; "" for all"""
     page_size: _builtins.int
-    """1 to 1,000; 0: 1,000"""
+    """1 to 1,000; defaults to 1,000"""
     page_token: _builtins.str
     def __init__(
         self,
@@ -6123,7 +6153,7 @@ Global___ListSharesRequest: _TypeAlias = ListSharesRequest  # noqa: Y015
 
 @_typing.final
 class ListSharesResponse(_message.Message):
-    """One entry for each file or folder and each person."""
+    """Contains one entry for each person that each file or folder is shared with."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -6165,15 +6195,15 @@ class ShareEntry(_message.Message):
     share_token: _builtins.str
     file_id: _builtins.str
     path: _builtins.str
-    """in the caller's drive; "" while it is in the trash"""
+    """path in the caller's drive; "" if the item is in the trash"""
     is_folder: _builtins.bool
     shared_with_email: _builtins.str
     permission: _builtins.str
     shared_at: _builtins.str
     until: _builtins.str
-    """"" for never"""
+    """expiry time; "" if the share never expires"""
     is_suspended: _builtins.bool
-    """by an operator, after a restore; ShareFile resumes it"""
+    """true if an admin suspended it after a restore; call ShareFile to resume it"""
     def __init__(
         self,
         *,
@@ -6206,7 +6236,7 @@ class UnshareFileRequest(_message.Message):
     session_token: _builtins.str
     share_token: _builtins.str
     file_id: _builtins.str
-    """instead of share_token, together with shared_with_email"""
+    """use with shared_with_email as an alternative to share_token"""
     shared_with_email: _builtins.str
     def __init__(
         self,
@@ -6226,7 +6256,7 @@ Global___UnshareFileRequest: _TypeAlias = UnshareFileRequest  # noqa: Y015
 
 @_typing.final
 class UnshareFileResponse(_message.Message):
-    """The member's sync apps may keep their copy for a while: see ListEndedShares."""
+    """The member's sync apps may keep their copy for a while. See ListEndedShares."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -6258,8 +6288,8 @@ class AnswerSharesRequest(_message.Message):
     session_token: _builtins.str
     owner_email: _builtins.str
     answer: _builtins.str
-    """"accept" also holds for later shares. "decline" ends the waiting ones. "block" ends all and hides later ones, which
-    wait after "unblock".
+    """"accept" also accepts future shares from this person. "decline" removes their pending shares. "block" removes all
+    their shares and hides any future ones. After "unblock", those hidden shares become pending.
     """
     def __init__(
         self,
@@ -6278,7 +6308,7 @@ Global___AnswerSharesRequest: _TypeAlias = AnswerSharesRequest  # noqa: Y015
 
 @_typing.final
 class AnswerSharesResponse(_message.Message):
-    """The owner is not told of a block."""
+    """The owner isn't notified when they are blocked."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -6299,7 +6329,7 @@ Global___AnswerSharesResponse: _TypeAlias = AnswerSharesResponse  # noqa: Y015
 
 @_typing.final
 class ListBlockedRequest(_message.Message):
-    """AnswerShares blocks and unblocks."""
+    """To block or unblock someone, use AnswerShares."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -6320,7 +6350,7 @@ Global___ListBlockedRequest: _TypeAlias = ListBlockedRequest  # noqa: Y015
 
 @_typing.final
 class ListBlockedResponse(_message.Message):
-    """Has the present addresses, because a block follows an account to a new one."""
+    """Contains each person's current email address, because a block still applies after they change their address."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -6345,7 +6375,7 @@ Global___ListBlockedResponse: _TypeAlias = ListBlockedResponse  # noqa: Y015
 
 @_typing.final
 class EndedShare(_message.Message):
-    """A share that has ended. The caller's sync apps delete their copy at kept_until."""
+    """A share that is no longer active. The caller's sync apps will delete their copy at kept_until."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -6375,7 +6405,7 @@ Global___EndedShare: _TypeAlias = EndedShare  # noqa: Y015
 
 @_typing.final
 class ListEndedSharesRequest(_message.Message):
-    """Needs a session: a sync app's key cannot list or remove ended shares."""
+    """Requires a session. A sync app's key can't list or remove former shares."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -6396,7 +6426,7 @@ Global___ListEndedSharesRequest: _TypeAlias = ListEndedSharesRequest  # noqa: Y0
 
 @_typing.final
 class ListEndedSharesResponse(_message.Message):
-    """Their contents can no longer be read in the drive."""
+    """The contents of these shares can no longer be viewed in the caller's drive."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -6448,7 +6478,7 @@ Global___RemoveEndedShareRequest: _TypeAlias = RemoveEndedShareRequest  # noqa: 
 
 @_typing.final
 class RemoveEndedShareResponse(_message.Message):
-    """The apps delete their copy at their next sync, with any changes that they have not sent."""
+    """The apps will delete their copy the next time they sync, including any changes they haven't uploaded."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -6469,7 +6499,7 @@ Global___RemoveEndedShareResponse: _TypeAlias = RemoveEndedShareResponse  # noqa
 
 @_typing.final
 class OpenShareRequest(_message.Message):
-    """Takes the share_token of ShareFileResponse, which the owner may have passed on."""
+    """Takes the share_token from ShareFileResponse, which the owner may have sent to the recipient."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -6493,7 +6523,7 @@ Global___OpenShareRequest: _TypeAlias = OpenShareRequest  # noqa: Y015
 
 @_typing.final
 class OpenShareResponse(_message.Message):
-    """Use its file_id with FileService."""
+    """Use the returned file_id with FileService."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -6518,7 +6548,7 @@ Global___OpenShareResponse: _TypeAlias = OpenShareResponse  # noqa: Y015
 
 @_typing.final
 class LinkOptions(_message.Message):
-    """A field that is not set keeps its value, or has the default in a new link."""
+    """Omitted fields are left unchanged, or use their defaults when creating a link."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -6531,23 +6561,24 @@ class LinkOptions(_message.Message):
     NOTIFY_FIELD_NUMBER: _builtins.int
     HIDE_POSITION_FIELD_NUMBER: _builtins.int
     access: _builtins.str
-    """"read"; for folders also "upload" (read and upload) and "drop" (upload only). "join_read" and "join_write" make an
-    invitation link to a folder, which opens nothing to visitors; its visits count the people who joined.
+    """"read" or, for folders only, "upload" (view and upload) or "drop" (upload only). "join_read" and "join_write"
+    create an invitation link to a folder. Visitors can't view anything through an invitation link, and its visit count
+    is the number of people who joined.
     """
     label: _builtins.str
-    """a name that visitors do not see"""
+    """a name for the link; not shown to visitors"""
     until: _builtins.str
-    """"" for never"""
+    """expiry time; "" if the link never expires"""
     password: _builtins.str
-    """"" for none"""
+    """"" for no password"""
     max_downloads: _builtins.int
     """0 for no limit"""
     max_upload_bytes: _builtins.int
-    """for all visitors together"""
+    """total limit across all visitors"""
     notify: _builtins.bool
-    """mail the owner when files arrive"""
+    """email the owner when files are uploaded"""
     hide_position: _builtins.bool
-    """give pictures and videos without where they were taken, or else not at all"""
+    """remove location data from photos and videos; if that isn't possible, don't serve them"""
     def __init__(
         self,
         *,
@@ -6628,18 +6659,19 @@ class LinkInfo(_message.Message):
     HIDE_POSITION_FIELD_NUMBER: _builtins.int
     SENT_BYTES_FIELD_NUMBER: _builtins.int
     link_id: _builtins.str
-    """gives no access"""
+    """an identifier only; doesn't grant access"""
     url: _builtins.str
-    """"" for operators, and after the gateway's digest key was replaced"""
+    """"" for admins, or if the gateway's digest key has since been replaced"""
     file_id: _builtins.str
     name: _builtins.str
     path: _builtins.str
-    """"" while the file or folder is in the trash"""
+    """"" if the file or folder is in the trash"""
     is_folder: _builtins.bool
     owner_email: _builtins.str
     state: _builtins.str
-    """"active", "expired", "used_up", "trashed", "blocked" for a closed or disabled account, or "suspended" by an operator
-    after a restore, until ChangeLink resumes it. After a report: "taken_down", or "all_suspended" for the whole account.
+    """One of "active", "expired", "used_up", "trashed", "blocked" (the account is closed or disabled) or "suspended" (by
+    an admin after a restore, until ChangeLink resumes it). After an abuse report, it can also be "taken_down", or
+    "all_suspended" if all the account's links are suspended.
     """
     access: _builtins.str
     label: _builtins.str
@@ -6655,10 +6687,10 @@ class LinkInfo(_message.Message):
     uploads: _builtins.int
     uploaded_bytes: _builtins.int
     album_id: _builtins.str
-    """set instead of file_id and path, for a link to an album or to several files"""
+    """set instead of file_id and path if the link is to an album or multiple files"""
     hide_position: _builtins.bool
     sent_bytes: _builtins.int
-    """of pages, pictures and files"""
+    """total bytes sent for pages, images and files"""
     def __init__(
         self,
         *,
@@ -6706,14 +6738,14 @@ class CreateLinkRequest(_message.Message):
     FILE_IDS_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     file_id: _builtins.str
-    """or a folder's ID"""
+    """a file or folder ID"""
     album_id: _builtins.str
-    """instead of file_id"""
+    """alternative to file_id"""
     @_builtins.property
     def options(self) -> Global___LinkOptions: ...
     @_builtins.property
     def file_ids(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
-        """instead of file_id: several files and folders, which become a selection"""
+        """alternative to file_id: multiple files and folders, which are grouped into a selection"""
 
     def __init__(
         self,
@@ -6734,7 +6766,7 @@ Global___CreateLinkRequest: _TypeAlias = CreateLinkRequest  # noqa: Y015
 
 @_typing.final
 class CreateLinkResponse(_message.Message):
-    """link.url is the address to pass on. Whoever has it can use the link."""
+    """link.url is the URL to share. Anyone who has it can use the link."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -6768,12 +6800,12 @@ class ListLinksRequest(_message.Message):
     ALBUM_ID_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     file_id: _builtins.str
-    """only the links to this file or folder; "" for all"""
+    """only list links to this file or folder; "" for all"""
     page_size: _builtins.int
-    """at most 500, which 0 means as well"""
+    """up to 500; defaults to 500"""
     page_token: _builtins.str
     album_id: _builtins.str
-    """only the links to this album"""
+    """only list links to this album"""
     def __init__(
         self,
         *,
@@ -6803,9 +6835,9 @@ class ListLinksResponse(_message.Message):
     success: _builtins.bool
     next_page_token: _builtins.str
     enabled: _builtins.bool
-    """false if the operator has turned public links off"""
+    """false if the admin has turned off public links"""
     max_days: _builtins.int
-    """until the latest end that can be chosen; 0 for no limit"""
+    """maximum number of days until a link expires; 0 for no limit"""
     @_builtins.property
     def links(self) -> _containers.RepeatedCompositeFieldContainer[Global___LinkInfo]: ...
     def __init__(
@@ -6827,7 +6859,7 @@ Global___ListLinksResponse: _TypeAlias = ListLinksResponse  # noqa: Y015
 
 @_typing.final
 class ChangeLinkRequest(_message.Message):
-    """A new end revives a link that has expired."""
+    """Setting a new expiry time reactivates an expired link."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -6855,7 +6887,7 @@ Global___ChangeLinkRequest: _TypeAlias = ChangeLinkRequest  # noqa: Y015
 
 @_typing.final
 class ChangeLinkResponse(_message.Message):
-    """The link with all its present options."""
+    """The link with all its current options."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -6880,7 +6912,7 @@ Global___ChangeLinkResponse: _TypeAlias = ChangeLinkResponse  # noqa: Y015
 
 @_typing.final
 class EndLinkRequest(_message.Message):
-    """Takes the link_id of LinkInfo, not the link's address."""
+    """Takes the link_id from LinkInfo, not the link's URL."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -6904,7 +6936,7 @@ Global___EndLinkRequest: _TypeAlias = EndLinkRequest  # noqa: Y015
 
 @_typing.final
 class EndLinkResponse(_message.Message):
-    """Running downloads and uploads through the link stop. People who joined by it stay members."""
+    """Any downloads and uploads in progress through the link are stopped. People who joined through it remain members."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -6943,18 +6975,18 @@ class AlbumInfo(_message.Message):
     album_id: _builtins.str
     name: _builtins.str
     is_selection: _builtins.bool
-    """made by CreateLink; it is not listed, and ends with its last link unless it gets a name"""
+    """true if created by CreateLink; a selection is unlisted, and deleted with its last link unless named"""
     created_at: _builtins.str
     has_link: _builtins.bool
     file_count: _builtins.int
     folder_count: _builtins.int
     size_bytes: _builtins.int
-    """including what is in its folders"""
+    """includes the contents of its folders"""
     cover_file_id: _builtins.str
-    """its first picture or video; "" if it has none"""
+    """the album's first photo or video; "" if there are none"""
     cover_version: _builtins.int
     first_taken_at: _builtins.str
-    """of its oldest picture or video, as in MediaInfo; "" if it has none"""
+    """when its oldest photo or video was taken, as in MediaInfo; "" if there are none"""
     last_taken_at: _builtins.str
     change_token: _builtins.str
     """for if_match in DeleteAlbum"""
@@ -6985,7 +7017,9 @@ Global___AlbumInfo: _TypeAlias = AlbumInfo  # noqa: Y015
 
 @_typing.final
 class CreateAlbumRequest(_message.Message):
-    """file_ids are the caller's own files and folders. They are ordered by date."""
+    """file_ids must be the caller's own files and folders. Folders are placed first, photos and videos are sorted by date,
+    and other files by name.
+    """
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -7013,7 +7047,7 @@ Global___CreateAlbumRequest: _TypeAlias = CreateAlbumRequest  # noqa: Y015
 
 @_typing.final
 class CreateAlbumResponse(_message.Message):
-    """Give album.album_id to CreateLink to share it."""
+    """To share the album, pass album.album_id to CreateLink."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -7038,7 +7072,7 @@ Global___CreateAlbumResponse: _TypeAlias = CreateAlbumResponse  # noqa: Y015
 
 @_typing.final
 class ChangeAlbumResponse(_message.Message):
-    """The album with its new counts and cover."""
+    """The album with its updated counts and cover."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -7071,10 +7105,10 @@ class ListAlbumsRequest(_message.Message):
     WORDS_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     page_size: _builtins.int
-    """at most 100, which 0 means as well"""
+    """up to 100; defaults to 100"""
     page_token: _builtins.str
     words: _builtins.str
-    """only albums whose names have these words, as in PhotoSearch"""
+    """only list albums whose names contain these words, matched as in PhotoSearch"""
     def __init__(
         self,
         *,
@@ -7093,7 +7127,7 @@ Global___ListAlbumsRequest: _TypeAlias = ListAlbumsRequest  # noqa: Y015
 
 @_typing.final
 class ListAlbumsResponse(_message.Message):
-    """Selections, which CreateLink makes for several files, are left out."""
+    """Doesn't include selections, which CreateLink creates for links to multiple files."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -7130,7 +7164,7 @@ class OpenAlbumRequest(_message.Message):
     session_token: _builtins.str
     album_id: _builtins.str
     page_size: _builtins.int
-    """at most 1,000, which 0 means as well"""
+    """up to 1,000; defaults to 1,000"""
     page_token: _builtins.str
     def __init__(
         self,
@@ -7160,7 +7194,7 @@ class OpenAlbumResponse(_message.Message):
     next_page_token: _builtins.str
     @_builtins.property
     def album(self) -> Global___AlbumInfo:
-        """only with the first page"""
+        """first page only"""
 
     @_builtins.property
     def found(self) -> _containers.RepeatedCompositeFieldContainer[Global___FoundEntry]: ...
@@ -7194,7 +7228,7 @@ class ChangeAlbumRequest(_message.Message):
     name: _builtins.str
     @_builtins.property
     def added_ids(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
-        """appended in the order of their dates; members stay where they are"""
+        """appended in date order; items already in the album keep their position"""
 
     @_builtins.property
     def removed_ids(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
@@ -7247,7 +7281,7 @@ Global___DeleteAlbumRequest: _TypeAlias = DeleteAlbumRequest  # noqa: Y015
 
 @_typing.final
 class DeleteAlbumResponse(_message.Message):
-    """No storage is freed, because an album takes none."""
+    """Albums don't use any storage, so none is freed."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -7273,8 +7307,8 @@ class BeginUploadRequest(_message.Message):
     METADATA_FIELD_NUMBER: _builtins.int
     FINGERPRINT_FIELD_NUMBER: _builtins.int
     fingerprint: _builtins.str
-    """Chosen by the client, and returned by ListUploads. It tells the client after a restart which local file an upload
-    belongs to. At most 128 bytes.
+    """A value chosen by the client and returned by ListUploads. After a restart, the client can use it to match an upload
+    to its local file. At most 128 bytes.
     """
     @_builtins.property
     def metadata(self) -> Global___FileMetadata: ...
@@ -7294,7 +7328,7 @@ Global___BeginUploadRequest: _TypeAlias = BeginUploadRequest  # noqa: Y015
 
 @_typing.final
 class BeginUploadResponse(_message.Message):
-    """Send the chunks that upload.stored lacks with PutChunks, then call FinishUpload."""
+    """Use PutChunks to send the chunks that are missing from upload.stored, then call FinishUpload."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -7348,20 +7382,20 @@ class UploadStatus(_message.Message):
     ends_at: _builtins.str
     """when the upload expires, unless more data arrives"""
     file_id: _builtins.str
-    """of the stored file; "" while the upload is unfinished"""
+    """the stored file's ID; "" until the upload is finished"""
     sender_email: _builtins.str
-    """The following are set only by ListUploads with whole_drive.
-    of another person who sends it to the caller's drive
+    """The following fields are only set by ListUploads with whole_drive.
+    set if someone else is uploading to the caller's drive
     """
     is_through_link: _builtins.bool
-    """a visitor of the caller's link sends it"""
+    """a visitor is uploading through the caller's link"""
     is_single_stream: _builtins.bool
-    """UploadService cannot resume it: it is one stream, or comes in parts from a sync app"""
+    """UploadService can't resume it: it's a single stream, or a sync app is sending it in parts"""
     is_in_other_drive: _builtins.bool
-    """the caller sends it to a share, so it holds the quota of that drive"""
+    """the caller is uploading to a share, so it uses that drive's quota"""
     @_builtins.property
     def stored(self) -> _containers.RepeatedCompositeFieldContainer[Global___ChunkSpan]:
-        """in order; all other chunks must still be sent"""
+        """in order; all other chunks still need to be sent"""
 
     def __init__(
         self,
@@ -7392,7 +7426,7 @@ Global___UploadStatus: _TypeAlias = UploadStatus  # noqa: Y015
 
 @_typing.final
 class ChunkSpan(_message.Message):
-    """`count` consecutive chunks, beginning with number `first`. A file's first chunk has the number 0."""
+    """A range of `count` consecutive chunks, starting at index `first`. A file's chunks are numbered from 0."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -7416,7 +7450,7 @@ Global___ChunkSpan: _TypeAlias = ChunkSpan  # noqa: Y015
 
 @_typing.final
 class PutChunksRequest(_message.Message):
-    """The first message of the stream has the header. The others have the content, in order."""
+    """The first message in the stream contains the header. The remaining messages contain the content, in order."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -7452,9 +7486,9 @@ class PutChunksHeader(_message.Message):
     session_token: _builtins.str
     upload_id: _builtins.str
     first: _builtins.int
-    """number of the first chunk that follows"""
+    """index of the first chunk in this stream"""
     count: _builtins.int
-    """number of chunks that follow"""
+    """number of chunks in this stream"""
     def __init__(
         self,
         *,
@@ -7473,7 +7507,7 @@ Global___PutChunksHeader: _TypeAlias = PutChunksHeader  # noqa: Y015
 
 @_typing.final
 class PutChunksResponse(_message.Message):
-    """The chunks are on the nodes. The file appears only with FinishUpload."""
+    """The chunks are now stored on the nodes. The file doesn't appear until you call FinishUpload."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -7521,7 +7555,7 @@ Global___GetUploadRequest: _TypeAlias = GetUploadRequest  # noqa: Y015
 
 @_typing.final
 class GetUploadResponse(_message.Message):
-    """After a break, upload.stored tells which chunks need not be sent again."""
+    """After an interruption, upload.stored shows which chunks you don't need to send again."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -7554,10 +7588,10 @@ class ListUploadsRequest(_message.Message):
     WHOLE_DRIVE_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     page_size: _builtins.int
-    """1 to 100; 0: 100"""
+    """1 to 100; 0 means 100"""
     page_token: _builtins.str
     whole_drive: _builtins.bool
-    """also list all other uploads that hold the caller's quota; ignored with an access key"""
+    """also list all other uploads that use the caller's quota; ignored with an access key"""
     def __init__(
         self,
         *,
@@ -7576,7 +7610,7 @@ Global___ListUploadsRequest: _TypeAlias = ListUploadsRequest  # noqa: Y015
 
 @_typing.final
 class ListUploadsResponse(_message.Message):
-    """Each of them holds quota until it is finished, is cancelled or expires."""
+    """Each upload reserves quota until it finishes, is cancelled or expires."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -7615,16 +7649,17 @@ class FinishUploadRequest(_message.Message):
     session_token: _builtins.str
     upload_id: _builtins.str
     checksum: _builtins.str
-    """"blake3:<hex>" of the content; "" if unknown"""
+    """the content's checksum, as "blake3:<hex>"; "" if unknown"""
     expected_version: _builtins.int
-    """replaces the value from BeginUpload; as in FileMetadata"""
+    """overrides the value given to BeginUpload; see FileMetadata"""
     chunk_ids_digest: _builtins.bytes
-    """BLAKE3 of all chunk IDs in order, from a client that hashed exactly the bytes that it encrypted under them. If these
-    are the upload's chunks, the gateway accepts `checksum` without reading the content back.
+    """The BLAKE3 hash of all chunk IDs, in order. Sent by a client that hashed exactly the same bytes that it encrypted
+    under those IDs. If the IDs match the upload's chunks, the gateway accepts `checksum` without reading the content
+    back.
     """
     @_builtins.property
     def attributes(self) -> Global___FileAttributes:
-        """a time or mode replaces that from BeginUpload; link_target is ignored"""
+        """a time or mode overrides the one given to BeginUpload; link_target is ignored"""
 
     def __init__(
         self,
@@ -7708,7 +7743,7 @@ Global___CancelUploadRequest: _TypeAlias = CancelUploadRequest  # noqa: Y015
 
 @_typing.final
 class CancelUploadResponse(_message.Message):
-    """The quota that the upload had reserved is free again."""
+    """The quota reserved for the upload has been released."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -7739,9 +7774,9 @@ class LocalContent(_message.Message):
     CHECKSUM_FIELD_NUMBER: _builtins.int
     size: _builtins.int
     modified_ns: _builtins.int
-    """of one size, 100 versions with this time and 100 others are compared"""
+    """among versions of this size, 100 with this modification time and 100 others are compared"""
     checksum: _builtins.str
-    """"blake3:<hex>"; "" asks for any content of this size"""
+    """"blake3:<hex>"; "" matches any content of this size"""
     def __init__(
         self,
         *,
@@ -7786,7 +7821,7 @@ Global___FindContentsRequest: _TypeAlias = FindContentsRequest  # noqa: Y015
 
 @_typing.final
 class FindContentsResponse(_message.Message):
-    """One answer for each of the contents, in the same order."""
+    """One result for each item in `contents`, in the same order."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -7821,7 +7856,7 @@ class CopyContentRequest(_message.Message):
     """"blake3:<hex>" """
     @_builtins.property
     def metadata(self) -> Global___FileMetadata:
-        """as for any upload; its session_token is ignored"""
+        """same as for any upload; its session_token is ignored"""
 
     def __init__(
         self,
@@ -7847,7 +7882,7 @@ class CopyContentResponse(_message.Message):
     VERSION_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     file_id: _builtins.str
-    """"" if nothing was stored, so that the file must be sent"""
+    """"" if nothing was stored, in which case you need to upload the file"""
     version: _builtins.int
     def __init__(
         self,
@@ -7872,7 +7907,7 @@ class DeviceFile(_message.Message):
     SIZE_FIELD_NUMBER: _builtins.int
     CHECKSUM_FIELD_NUMBER: _builtins.int
     mark: _builtins.str
-    """What the device recognizes the unchanged file by without reading all of it. At most 128 printable bytes."""
+    """A value that lets the device recognise an unchanged file without reading all of it. At most 128 printable bytes."""
     size: _builtins.int
     checksum: _builtins.str
     """"blake3:<hex>", or "" if the device has not computed it"""
@@ -7934,24 +7969,28 @@ class CheckBackupResponse(_message.Message):
     success: _builtins.bool
     @_builtins.property
     def states(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
-        """For each file: "safe"; "smaller" if the drive has a smaller copy; "unreachable" while its nodes are offline;
-        "deleted" if it was deleted or replaced in the drive; "absent"; or "unsure": ask again with the checksum.
+        """The state of each file: "safe"; "smaller" if the drive has a smaller copy; "unreachable" while its nodes are
+        offline; "deleted" if it was deleted or replaced in the drive; "absent"; or "unsure", which means you should ask
+        again with the checksum.
         """
 
     @_builtins.property
     def is_durable(self) -> _containers.RepeatedScalarFieldContainer[_builtins.bool]:
-        """For each file, with_durability: it is "safe" or "smaller", has all its copies, and would survive the loss of the
-        server. Empty if no file can: there is no second copy, no node on another machine, or no saved recovery kit.
+        """Returned if with_durability is set. For each file, whether it is "safe" or "smaller", has all its copies, and would
+        survive the loss of the server. Empty if no file can be durable because there is no second copy, no node on another
+        machine, or no saved recovery kit.
         """
 
     @_builtins.property
     def file_ids(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
-        """For each file, with_file_ids: the file of the drive that makes it "safe" or "smaller", or else ""."""
+        """Returned if with_file_ids is set. For each file that is "safe" or "smaller", the ID of the matching file in the
+        drive. For any other file, "".
+        """
 
     @_builtins.property
     def obstacles(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
-        """With with_durability, what keeps new files from becoming durable until the operator acts: "no_remote_node",
-        "one_copy", "nodes_offline", "nodes_full", "no_backups" or "key_unsaved".
+        """Returned if with_durability is set. The problems that the admin must fix before new files can become durable:
+        "no_remote_node", "one_copy", "nodes_offline", "nodes_full", "no_backups" or "key_unsaved".
         """
 
     def __init__(
@@ -7982,7 +8021,7 @@ class BackedUpFile(_message.Message):
     version: _builtins.int
     @_builtins.property
     def file(self) -> Global___DeviceFile:
-        """needs its checksum only if a smaller copy was uploaded"""
+        """its checksum is only required if a smaller copy was uploaded"""
 
     def __init__(
         self,
@@ -8026,7 +8065,7 @@ Global___RecordBackupRequest: _TypeAlias = RecordBackupRequest  # noqa: Y015
 
 @_typing.final
 class RecordBackupResponse(_message.Message):
-    """CheckBackup now knows these files by their marks, without a checksum."""
+    """CheckBackup now recognises these files by their `mark`, without a checksum."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -8047,7 +8086,7 @@ Global___RecordBackupResponse: _TypeAlias = RecordBackupResponse  # noqa: Y015
 
 @_typing.final
 class StorageInfoRequest(_message.Message):
-    """An access key for one folder gets the quota of the whole account, too."""
+    """Returns the whole account's quota, even for an access key that is limited to one folder."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -8088,7 +8127,7 @@ class StorageInfoResponse(_message.Message):
     """the part of used_bytes that gives way to an upload: by auto_free, or others' unsent bytes"""
     @_builtins.property
     def mass_deletions(self) -> _containers.RepeatedCompositeFieldContainer[Global___MassDeletion]:
-        """not for access keys"""
+        """not returned for access keys"""
 
     def __init__(
         self,
@@ -8112,8 +8151,8 @@ Global___StorageInfoResponse: _TypeAlias = StorageInfoResponse  # noqa: Y015
 
 @_typing.final
 class MassDeletion(_message.Message):
-    """A device has deleted or overwritten a large part of the drive. Rewind to since undoes that. RestoreSince with key_id
-    and since undoes only its deletions.
+    """Reports that a device has deleted or overwritten a large part of the drive. To undo this, call Rewind with the time
+    in `since`. To undo only the device's deletions, call RestoreSince with `key_id` and `since`.
     """
 
     DESCRIPTOR: _descriptor.Descriptor
@@ -8125,15 +8164,15 @@ class MassDeletion(_message.Message):
     TOTAL_BYTES_FIELD_NUMBER: _builtins.int
     OVERWRITTEN_FIELD_NUMBER: _builtins.int
     key_id: _builtins.str
-    """of an access key, or of the session of a shell"""
+    """ID of an access key or a shell session"""
     device: _builtins.str
-    """the name of its key or shell, or the address of the person with whom the files are shared"""
+    """name of the key or shell, or email address of the person the files are shared with"""
     since: _builtins.str
     entries: _builtins.int
-    """files and folders, with their contents, that are in the trash"""
+    """number of files and folders in the trash, including folder contents"""
     total_bytes: _builtins.int
     overwritten: _builtins.int
-    """files"""
+    """number of files"""
     def __init__(
         self,
         *,
@@ -8154,7 +8193,7 @@ Global___MassDeletion: _TypeAlias = MassDeletion  # noqa: Y015
 
 @_typing.final
 class SetAutoFreeRequest(_message.Message):
-    """Applies to the owner and the owner's access keys. Members and visitors get only the free storage."""
+    """Applies to the owner and the owner's access keys. Members and visitors can only use storage that is already free."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -8178,7 +8217,7 @@ Global___SetAutoFreeRequest: _TypeAlias = SetAutoFreeRequest  # noqa: Y015
 
 @_typing.final
 class SetAutoFreeResponse(_message.Message):
-    """Nothing is deleted now, only when a later upload needs the storage."""
+    """Nothing is deleted until a later upload needs the space."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -8199,7 +8238,7 @@ Global___SetAutoFreeResponse: _TypeAlias = SetAutoFreeResponse  # noqa: Y015
 
 @_typing.final
 class DeletableFile(_message.Message):
-    """A file outside the trash, with the effects of its deletion."""
+    """A file that isn't in the trash, and what deleting it would affect."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -8216,27 +8255,27 @@ class DeletableFile(_message.Message):
     IS_NEEDED_BY_MEMBERS_FIELD_NUMBER: _builtins.int
     path: _builtins.str
     freed_bytes: _builtins.int
-    """of all its versions that count in the quota; they are free once it has left the trash"""
+    """total size of its versions that count towards the quota; freed once it's deleted from the trash"""
     older_versions: _builtins.int
     has_link: _builtins.bool
-    """to the file, to a folder above it, or to an album with one of these"""
+    """there is a link to the file, a parent folder, or an album that contains either"""
     is_shared: _builtins.bool
-    """the file, or a folder above it"""
+    """the file or a parent folder is shared"""
     is_in_album: _builtins.bool
-    """the file, or a folder above it"""
+    """the file or a parent folder is in an album"""
     is_deletable_by_others: _builtins.bool
-    """a share allows somebody to change or delete it"""
+    """a share lets someone else edit or delete it"""
     folder_entry_count: _builtins.int
-    """only in ListDuplicates: the files and folders in its folder, itself included, but no side files"""
+    """ListDuplicates only: number of files and folders in its folder, including itself but not sidecar files"""
     is_needed_by_members: _builtins.bool
-    """only in ListDuplicates: a member has starred it, or one of its shares lacks the group's first file"""
+    """ListDuplicates only: a member has starred it, or it's in a share that doesn't contain the group's first file"""
     @_builtins.property
     def file(self) -> Global___FileEntry:
         """without a checksum"""
 
     @_builtins.property
     def motions(self) -> _containers.RepeatedCompositeFieldContainer[Global___FileEntry]:
-        """only in ListDuplicates: a Live Photo's video, which the other fields then cover"""
+        """ListDuplicates only: a Live Photo's video, which the other fields then include"""
 
     def __init__(
         self,
@@ -8272,7 +8311,7 @@ class ListLargestFilesRequest(_message.Message):
     session_token: _builtins.str
     only_videos: _builtins.bool
     page_size: _builtins.int
-    """at most 200; 0: 50"""
+    """at most 200; 0 means 50"""
     page_token: _builtins.str
     def __init__(
         self,
@@ -8301,7 +8340,7 @@ class ListLargestFilesResponse(_message.Message):
     next_page_token: _builtins.str
     @_builtins.property
     def files(self) -> _containers.RepeatedCompositeFieldContainer[Global___DeletableFile]:
-        """by the size of the newest version; without empty files"""
+        """sorted by the size of the latest version; excludes empty files"""
 
     def __init__(
         self,
@@ -8327,7 +8366,7 @@ class ListDuplicatesRequest(_message.Message):
     PAGE_TOKEN_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     page_size: _builtins.int
-    """the page ends with the size at which it has this many files; at most 200; 0: 50"""
+    """once the page has this many files, it ends after the current file size; at most 200; 0 means 50"""
     page_token: _builtins.str
     def __init__(
         self,
@@ -8355,7 +8394,7 @@ class ListDuplicatesResponse(_message.Message):
     next_page_token: _builtins.str
     @_builtins.property
     def groups(self) -> _containers.RepeatedCompositeFieldContainer[Global___DuplicateGroup]:
-        """an empty page is not necessarily the last"""
+        """an empty page isn't necessarily the last one"""
 
     def __init__(
         self,
@@ -8374,14 +8413,14 @@ Global___ListDuplicatesResponse: _TypeAlias = ListDuplicatesResponse  # noqa: Y0
 
 @_typing.final
 class DuplicateGroup(_message.Message):
-    """Two or more files whose newest versions are equal. Empty files and symbolic links form no group."""
+    """Two or more files whose latest versions are identical. Empty files and symbolic links are never grouped."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
     FILES_FIELD_NUMBER: _builtins.int
     @_builtins.property
     def files(self) -> _containers.RepeatedCompositeFieldContainer[Global___DeletableFile]:
-        """the first is best kept: one that nobody else may delete, is in use, or is the oldest"""
+        """the first is the best to keep: one that no one else can delete, one that's in use, or the oldest"""
 
     def __init__(
         self,
@@ -8406,7 +8445,7 @@ class TrashDuplicateRequest(_message.Message):
     session_token: _builtins.str
     file_id: _builtins.str
     kept_file_id: _builtins.str
-    """fails with last_copy if this file is deleted, has another content, or has lost a chunk"""
+    """fails with last_copy if this file has been deleted, has different content or has lost a chunk"""
     def __init__(
         self,
         *,
@@ -8424,7 +8463,7 @@ Global___TrashDuplicateRequest: _TypeAlias = TrashDuplicateRequest  # noqa: Y015
 
 @_typing.final
 class TrashDuplicateResponse(_message.Message):
-    """The file is in the trash, from which RestoreFile brings it back."""
+    """The file is now in the trash. Use RestoreFile to restore it."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -8445,7 +8484,7 @@ Global___TrashDuplicateResponse: _TypeAlias = TrashDuplicateResponse  # noqa: Y0
 
 @_typing.final
 class StorageUsageRequest(_message.Message):
-    """An access key for one folder gets the use of that folder."""
+    """For an access key that is limited to one folder, returns that folder's usage."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -8500,13 +8539,13 @@ class StorageUsageResponse(_message.Message):
     total_files: _builtins.int
     total_folders: _builtins.int
     live_bytes: _builtins.int
-    """newest versions of files that are not in the trash"""
+    """latest versions of files that aren't in the trash"""
     trash_bytes: _builtins.int
     """files in the trash, with all their versions"""
     version_bytes: _builtins.int
-    """older versions of files that are not in the trash"""
+    """previous versions of files that aren't in the trash"""
     reserved_bytes: _builtins.int
-    """for unfinished uploads"""
+    """reserved for unfinished uploads"""
     @_builtins.property
     def usage_by_type(self) -> _containers.ScalarMap[_builtins.str, _builtins.int]: ...
     def __init__(
@@ -8537,11 +8576,11 @@ class GetStorageTiersRequest(_message.Message):
     WAITING_BYTES_FIELD_NUMBER: _builtins.int
     SHOWS_CURRENCY_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
-    """optional; without it, the reply has no data about the caller"""
+    """optional; without it, the response has no data about the caller"""
     waiting_bytes: _builtins.int
-    """of files that the caller wants to add; needed_bytes counts them"""
+    """size of the files that the caller wants to add; counted in needed_bytes"""
     shows_currency: _builtins.bool
-    """only for the shell: without it, it gets no amount that it would mislabel as XAF"""
+    """shell only: if unset, the shell gets no amounts that it would mislabel as XAF"""
     def __init__(
         self,
         *,
@@ -8582,49 +8621,49 @@ class GetStorageTiersResponse(_message.Message):
     HAS_UNUSED_VOUCHERS_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     quota_bytes: _builtins.int
-    """the caller's"""
+    """the caller's quota"""
     used_bytes: _builtins.int
     mode: _builtins.str
-    """"production", "demo" or "sandbox"; "" if nothing can be bought now"""
+    """"production", "demo" or "sandbox"; "" if purchases are currently unavailable"""
     needed_bytes: _builtins.int
-    """How much more quota holds the caller's files, those that wait or that devices were refused, and the next photos.
-    0 unless the drive is nearly full with them.
+    """The additional quota needed to store the caller's files, any files that are waiting or whose upload from a device
+    was rejected, and upcoming photos. 0 unless the drive would be nearly full with all of these.
     """
     is_freeing_enough: _builtins.bool
-    """SetAutoFree would do instead"""
+    """turning on SetAutoFree would make a purchase unnecessary"""
     has_campay: _builtins.bool
-    """"mtn_momo" and "orange_money" can pay; with places alone, the mode is "transfer" """
+    """"mtn_momo" and "orange_money" are available; with only payment numbers, the mode is "transfer" """
     currency: _builtins.str
-    """the drive's, by ISO 4217, such as "KES" """
+    """the server's currency as an ISO 4217 code, such as "KES" """
     country: _builtins.str
-    """the drive's, by ISO 3166, such as "KE" """
+    """the server's country as an ISO 3166 code, such as "KE" """
     has_no_shop: _builtins.bool
-    """the drive sells nothing: there are no tiers, and the operator gives quota"""
+    """the server doesn't sell storage: there are no tiers, and the admin assigns quota"""
     operator_contact: _builtins.str
-    """only with has_no_shop and a session: her name and how to reach her, or "" """
+    """only with has_no_shop and a session: the admin's name and contact details, or "" """
     operator_name: _builtins.str
-    """likewise: her name alone, or "" """
+    """only with has_no_shop and a session: the admin's name, or "" """
     has_unused_vouchers: _builtins.bool
-    """likewise: vouchers from the time when the drive sold can still be redeemed"""
+    """only with has_no_shop and a session: vouchers from when the server sold storage can still be redeemed"""
     @_builtins.property
     def tiers(self) -> _containers.RepeatedCompositeFieldContainer[Global___StorageTier]: ...
     @_builtins.property
     def mtn_prefixes(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
-        """how the nine digits of its numbers begin: "67", "650-654" """
+        """prefixes of the network's nine-digit numbers, such as "67" or "650-654" """
 
     @_builtins.property
     def orange_prefixes(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     @_builtins.property
     def sources(self) -> _containers.RepeatedCompositeFieldContainer[Global___StorageSource]:
-        """what the caller's quota consists of, and the periods that follow"""
+        """the parts that make up the caller's quota, plus upcoming periods"""
 
     @_builtins.property
     def plan(self) -> Global___StoragePlan:
-        """only if the caller has bought a tier with a duration"""
+        """only set if the caller has bought a time-limited tier"""
 
     @_builtins.property
     def places(self) -> _containers.RepeatedCompositeFieldContainer[Global___PaymentPlace]:
-        """where a transfer can be sent; only with a session"""
+        """payment numbers for transfers; only returned with a session"""
 
     def __init__(
         self,
@@ -8659,7 +8698,7 @@ Global___GetStorageTiersResponse: _TypeAlias = GetStorageTiersResponse  # noqa: 
 
 @_typing.final
 class PaymentPlace(_message.Message):
-    """A number or till of the operator, to which buyers send money themselves."""
+    """A payment number: one of the admin's numbers or tills, to which customers send the money on their own."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -8669,12 +8708,12 @@ class PaymentPlace(_message.Message):
     HOLDER_FIELD_NUMBER: _builtins.int
     INSTRUCTION_FIELD_NUMBER: _builtins.int
     place_id: _builtins.str
-    """follows from the name and the number"""
+    """derived from the name and number"""
     name: _builtins.str
-    """"M-Pesa till" """
+    """such as "M-Pesa till" """
     number: _builtins.str
     holder: _builtins.str
-    """the name that the buyer's phone shows for that number"""
+    """the name that the customer's phone shows for this number"""
     instruction: _builtins.str
     """may be "" """
     def __init__(
@@ -8716,32 +8755,32 @@ class StorageTier(_message.Message):
     AMOUNT_FIELD_NUMBER: _builtins.int
     tier_id: _builtins.str
     name: _builtins.str
-    """the short name, equal to tier_id: "starter" """
+    """short name, same as tier_id, such as "starter" """
     display_name: _builtins.str
-    """for people: "Starter (250.0 MB)" """
+    """human-readable name, such as "Starter (250.0 MB)" """
     storage_bytes: _builtins.int
     price_xaf: _builtins.int
     description: _builtins.str
     amount_xaf: _builtins.int
-    """what is charged; can be less than the price in demo and sandbox mode"""
+    """the amount charged; can be less than the price in demo and sandbox mode"""
     bought: _builtins.int
-    """how often the caller bought it"""
+    """number of times the caller has bought it"""
     open_payment_id: _builtins.str
     """the caller's open payment for this tier"""
     title: _builtins.str
-    """display_name without the size: "Starter" """
+    """display_name without the size, such as "Starter" """
     days: _builtins.int
-    """how long it lasts, which `description` also says; 0 for ever"""
+    """duration, also stated in `description`; 0 means it never expires"""
     plain_description: _builtins.str
-    """without the duration"""
+    """the description without the duration"""
     open_gift_payment_id: _builtins.str
     """the caller's open payment for this tier as a gift, until it is claimed"""
     currency: _builtins.str
-    """of all amounts here, such as "KES"; the fields that end in _xaf count its units, too"""
+    """currency of all amounts here, including the _xaf fields, such as "KES" """
     price: _builtins.int
-    """the same as price_xaf"""
+    """same as price_xaf"""
     amount: _builtins.int
-    """the same as amount_xaf"""
+    """same as amount_xaf"""
     def __init__(
         self,
         *,
@@ -8781,10 +8820,10 @@ class StorageSource(_message.Message):
     VALID_UNTIL_FIELD_NUMBER: _builtins.int
     storage_bytes: _builtins.int
     tier_name: _builtins.str
-    """"" for what the account has without a purchase"""
+    """"" for storage that the account has without a purchase"""
     payment_id: _builtins.str
     valid_from: _builtins.str
-    """both "" if it lasts for ever; periods follow each other, and do not add up"""
+    """both dates are "" if it never expires; periods run one after another and don't stack"""
     valid_until: _builtins.str
     def __init__(
         self,
@@ -8805,8 +8844,9 @@ Global___StorageSource: _TypeAlias = StorageSource  # noqa: Y015
 
 @_typing.final
 class StoragePlan(_message.Message):
-    """What the purchases with a duration give an account. Buying the same size adds to the end, a smaller one begins
-    afterwards, and a larger one begins at once and gets what is left as further days.
+    """The storage that an account gets from time-limited purchases. Buying the same size extends the plan. A smaller size
+    starts when the current one expires. A larger size starts immediately, and the remaining time is converted into extra
+    days.
     """
 
     DESCRIPTOR: _descriptor.Descriptor
@@ -8822,22 +8862,22 @@ class StoragePlan(_message.Message):
     IS_EXTENDED_FIELD_NUMBER: _builtins.int
     PLACE_NAME_FIELD_NUMBER: _builtins.int
     storage_bytes: _builtins.int
-    """its part of the quota now"""
+    """the plan's current share of the quota"""
     until: _builtins.str
-    """when that ends; "" if it has none"""
+    """when that storage expires; "" if there is none"""
     ended_at: _builtins.str
-    """when storage ran out that no purchase has replaced since"""
+    """when the storage expired, if no purchase has replaced it since"""
     is_ending: _builtins.bool
-    """it is time to remind of the end"""
+    """it's time to remind the customer that the plan is expiring"""
     tier_id: _builtins.str
-    """these four repeat the last purchase; the tier may be gone, and the number "" """
+    """this and the next three fields describe the last purchase; the tier may no longer exist, and the number may be "" """
     quantity: _builtins.int
     provider: _builtins.str
     phone_number: _builtins.str
     is_extended: _builtins.bool
-    """its period is over, and it is kept while a claimed renewal waits for the operator"""
+    """the period has expired, but the storage is kept while a claimed renewal is waiting for the admin"""
     place_name: _builtins.str
-    """where the last purchase was paid, if it was a transfer; the place may be gone"""
+    """name of the payment number used, if the last purchase was a transfer; it may no longer exist"""
     def __init__(
         self,
         *,
@@ -8862,7 +8902,9 @@ Global___StoragePlan: _TypeAlias = StoragePlan  # noqa: Y015
 
 @_typing.final
 class IssueGiftVoucherRequest(_message.Message):
-    """Takes the code as it was handed out. PreviewVoucher shows the effect first."""
+    """Takes the payment_id of a gift. Pass the returned code to RedeemVoucher as it was issued. Use PreviewVoucher to see
+    its effect first.
+    """
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -8895,7 +8937,7 @@ class IssueGiftVoucherResponse(_message.Message):
     code: _builtins.str
     """for RedeemVoucher"""
     url: _builtins.str
-    """of the page that redeems the code; "" if the gateway serves no page"""
+    """URL of the page that redeems the code; "" if the gateway doesn't serve the web app"""
     def __init__(
         self,
         *,
@@ -8921,7 +8963,7 @@ class RedeemVoucherRequest(_message.Message):
     session_token: _builtins.str
     code: _builtins.str
     shows_currency: _builtins.bool
-    """only for the shell: without it, it gets no amount that it would mislabel as XAF"""
+    """shell only: if unset, the shell gets no amounts that it would mislabel as XAF"""
     def __init__(
         self,
         *,
@@ -8967,7 +9009,7 @@ Global___RedeemVoucherResponse: _TypeAlias = RedeemVoucherResponse  # noqa: Y015
 
 @_typing.final
 class PreviewVoucherRequest(_message.Message):
-    """Does not use the code up."""
+    """Doesn't redeem the code."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -9004,14 +9046,14 @@ class PreviewVoucherResponse(_message.Message):
     tier_name: _builtins.str
     storage_bytes: _builtins.int
     days: _builtins.int
-    """0 for ever"""
+    """0 means it never expires"""
     former_until: _builtins.str
-    """the present end of that storage, if redeeming brings it forward; never for a gift"""
+    """that storage's current expiry, if redeeming would make it expire sooner; never set for a gift"""
     payment_id: _builtins.str
-    """if the caller has redeemed it before"""
+    """set if the caller has already redeemed it"""
     @_builtins.property
     def periods(self) -> _containers.RepeatedCompositeFieldContainer[Global___StorageSource]:
-        """the caller's storage with a duration after redeeming; only sizes and times"""
+        """the caller's time-limited storage after redeeming; sizes and dates only"""
 
     def __init__(
         self,
@@ -9050,21 +9092,21 @@ class VoucherInfo(_message.Message):
     AMOUNT_FIELD_NUMBER: _builtins.int
     voucher_id: _builtins.str
     code: _builtins.str
-    """only when it is created"""
+    """only returned when the voucher is created"""
     tier_id: _builtins.str
     tier_name: _builtins.str
     storage_bytes: _builtins.int
     days: _builtins.int
     amount_xaf: _builtins.int
-    """counts as revenue when it is redeemed; 0 for a gift"""
+    """counted as revenue when the voucher is redeemed; 0 for a gift"""
     note: _builtins.str
     created_at: _builtins.str
     payment_id: _builtins.str
     """"" until it is redeemed"""
     currency: _builtins.str
-    """of all amounts here, such as "KES"; the fields that end in _xaf count its units, too"""
+    """currency of all amounts here, including the _xaf fields, such as "KES" """
     amount: _builtins.int
-    """the same as amount_xaf"""
+    """same as amount_xaf"""
     def __init__(
         self,
         *,
@@ -9104,7 +9146,7 @@ class CreateVouchersRequest(_message.Message):
     """1 to 500"""
     note: _builtins.str
     is_gift: _builtins.bool
-    """otherwise they are sold for the tier's price"""
+    """if false, the vouchers are sold at the tier's price"""
     def __init__(
         self,
         *,
@@ -9124,7 +9166,7 @@ Global___CreateVouchersRequest: _TypeAlias = CreateVouchersRequest  # noqa: Y015
 
 @_typing.final
 class CreateVouchersResponse(_message.Message):
-    """Keep the codes: no later call returns them."""
+    """Save the codes. You can't retrieve them later."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -9149,7 +9191,7 @@ Global___CreateVouchersResponse: _TypeAlias = CreateVouchersResponse  # noqa: Y0
 
 @_typing.final
 class ListVouchersRequest(_message.Message):
-    """page_token is "" for the first page, and then the next_page_token of the previous one."""
+    """Set page_token to "" for the first page, then to the previous page's next_page_token."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -9173,7 +9215,7 @@ Global___ListVouchersRequest: _TypeAlias = ListVouchersRequest  # noqa: Y015
 
 @_typing.final
 class ListVouchersResponse(_message.Message):
-    """The vouchers have no codes here."""
+    """Voucher codes aren't included."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -9201,7 +9243,7 @@ Global___ListVouchersResponse: _TypeAlias = ListVouchersResponse  # noqa: Y015
 
 @_typing.final
 class RevokeVoucherRequest(_message.Message):
-    """Takes the ID of a voucher that was not redeemed, not its code."""
+    """Takes the ID of an unredeemed voucher, not its code."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -9225,7 +9267,7 @@ Global___RevokeVoucherRequest: _TypeAlias = RevokeVoucherRequest  # noqa: Y015
 
 @_typing.final
 class RevokeVoucherResponse(_message.Message):
-    """Its code is refused from now on."""
+    """The voucher's code is rejected from now on."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -9246,7 +9288,7 @@ Global___RevokeVoucherResponse: _TypeAlias = RevokeVoucherResponse  # noqa: Y015
 
 @_typing.final
 class ShopReportRequest(_message.Message):
-    """Has no filter. GetPaymentTotals selects by account and time."""
+    """This report can't be filtered. To filter by account and time, use GetPaymentTotals."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -9267,7 +9309,7 @@ Global___ShopReportRequest: _TypeAlias = ShopReportRequest  # noqa: Y015
 
 @_typing.final
 class ShopMonth(_message.Message):
-    """A month in UTC, such as "2027-01". A refund counts in the month in which it was made."""
+    """The figures for one month in UTC, such as "2027-01". Refunds count towards the month they were made in."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -9288,7 +9330,7 @@ class ShopMonth(_message.Message):
     currency: _builtins.str
     """a month with sales in two currencies has two entries"""
     revenue: _builtins.int
-    """these three are the same as their twins that end in _xaf"""
+    """this and the next two fields are the same as their _xaf equivalents"""
     refunded: _builtins.int
     fees: _builtins.float
     def __init__(
@@ -9314,7 +9356,7 @@ Global___ShopMonth: _TypeAlias = ShopMonth  # noqa: Y015
 
 @_typing.final
 class EndingPlan(_message.Message):
-    """An account whose storage with a duration ends at `until`."""
+    """An account whose time-limited storage expires at `until`."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -9341,7 +9383,7 @@ Global___EndingPlan: _TypeAlias = EndingPlan  # noqa: Y015
 
 @_typing.final
 class AccountGroup(_message.Message):
-    """The number of accounts in a group, with the sums of their quotas and of their use."""
+    """The number of accounts in a group, with their total quota and total usage."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -9379,22 +9421,22 @@ class ShopReportResponse(_message.Message):
     PAYING_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     periods_ended: _builtins.int
-    """in the last year"""
+    """periods that expired in the last year"""
     periods_renewed: _builtins.int
-    """those that another purchase followed, at the latest 30 days after their end"""
+    """those followed by another purchase no later than 30 days after they expired"""
     @_builtins.property
     def months(self) -> _containers.RepeatedCompositeFieldContainer[Global___ShopMonth]: ...
     @_builtins.property
     def ending(self) -> _containers.RepeatedCompositeFieldContainer[Global___EndingPlan]:
-        """the first 200 that end within 14 days"""
+        """the first 200 plans that expire within 14 days"""
 
     @_builtins.property
     def free(self) -> Global___AccountGroup:
-        """never paid, and have no more than new accounts get"""
+        """accounts that have never paid and have no more storage than a new account"""
 
     @_builtins.property
     def paying(self) -> Global___AccountGroup:
-        """all others"""
+        """all other accounts"""
 
     def __init__(
         self,
@@ -9435,21 +9477,21 @@ class InitiatePaymentRequest(_message.Message):
     provider: _builtins.str
     """"mtn_momo", "orange_money", or "transfer" with a place_id"""
     phone_number: _builtins.str
-    """237XXXXXXXXX, or in another common notation"""
+    """237XXXXXXXXX or another common format"""
     request_id: _builtins.str
-    """a request with the same ID returns the first one's payment"""
+    """a retry with the same ID returns the original payment"""
     expected_amount_xaf: _builtins.int
-    """the amount that the buyer accepted; any other is refused; 0: not checked"""
+    """the amount the customer agreed to; any other amount is rejected; 0 skips the check"""
     quantity: _builtins.int
-    """this many times the storage and the price, for the same duration; 0 for one; at most 100"""
+    """multiplies the storage and price, but not the duration; at most 100; 0 means 1"""
     place_id: _builtins.str
-    """of a transfer, which needs no phone_number, and stays pending until ClaimPayment"""
+    """ID of the payment number for a transfer, which needs no phone_number and stays pending until ClaimPayment"""
     is_gift: _builtins.bool
-    """the payment adds no storage, but buys a voucher: see IssueGiftVoucher"""
+    """buy a voucher instead of adding storage; see IssueGiftVoucher"""
     currency: _builtins.str
-    """in which the buyer saw the price; any other is refused; "" means XAF"""
+    """the currency the customer saw the price in; any other currency is rejected; "" means XAF"""
     expected_amount: _builtins.int
-    """takes the place of expected_amount_xaf"""
+    """replaces expected_amount_xaf"""
     def __init__(
         self,
         *,
@@ -9493,13 +9535,13 @@ class InitiatePaymentResponse(_message.Message):
     transaction_ref: _builtins.str
     amount_xaf: _builtins.int
     charged_xaf: _builtins.int
-    """the same amount, for clients that read it from this number"""
+    """the same amount, for clients that read it from this field number"""
     is_repeat: _builtins.bool
     """the payment already existed; no new one was started"""
     currency: _builtins.str
-    """of all amounts here, such as "KES"; the fields that end in _xaf count its units, too"""
+    """currency of all amounts here, including the _xaf fields, such as "KES" """
     amount: _builtins.int
-    """the same as amount_xaf"""
+    """same as amount_xaf"""
     @_builtins.property
     def payment(self) -> Global___PaymentRecord: ...
     def __init__(
@@ -9526,7 +9568,7 @@ Global___InitiatePaymentResponse: _TypeAlias = InitiatePaymentResponse  # noqa: 
 
 @_typing.final
 class CheckPaymentStatusRequest(_message.Message):
-    """Repeat it while the payment is "pending" or "processing". The storage is added without it, too."""
+    """Poll while the payment is "pending" or "processing". The storage is added even if you don't poll."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -9536,7 +9578,7 @@ class CheckPaymentStatusRequest(_message.Message):
     session_token: _builtins.str
     payment_id: _builtins.str
     shows_currency: _builtins.bool
-    """only for the shell: without it, it gets no amount that it would mislabel as XAF"""
+    """shell only: if unset, the shell gets no amounts that it would mislabel as XAF"""
     def __init__(
         self,
         *,
@@ -9602,10 +9644,10 @@ class GetPaymentHistoryRequest(_message.Message):
     SHOWS_CURRENCY_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     limit: _builtins.int
-    """payments per page; 0: as many as fit in a reply"""
+    """payments per page; 0 means as many as fit in a response"""
     page_token: _builtins.str
     shows_currency: _builtins.bool
-    """only for the shell: without it, it gets no amount that it would mislabel as XAF"""
+    """shell only: if unset, the shell gets no amounts that it would mislabel as XAF"""
     def __init__(
         self,
         *,
@@ -9633,7 +9675,7 @@ class GetPaymentHistoryResponse(_message.Message):
     next_page_token: _builtins.str
     @_builtins.property
     def payments(self) -> _containers.RepeatedCompositeFieldContainer[Global___PaymentRecord]:
-        """the newest first"""
+        """newest first"""
 
     def __init__(
         self,
@@ -9713,79 +9755,79 @@ class PaymentRecord(_message.Message):
     completed_at: _builtins.str
     tier_id: _builtins.str
     price_xaf: _builtins.int
-    """of the tier at that time; amount_xaf is what is charged"""
+    """the tier's price at the time; amount_xaf is the amount charged"""
     phone_number: _builtins.str
     """masked: 23767*****01"""
     transaction_ref: _builtins.str
     """Campay's reference; "" if there is none yet"""
     ussd_code: _builtins.str
-    """the code to dial if the phone shows no request to confirm"""
+    """the code to dial if no confirmation prompt appears on the phone"""
     mode: _builtins.str
     """"production", "demo" or "sandbox" """
     is_unclear: _builtins.bool
-    """it is not known yet whether money moved"""
+    """it isn't known yet whether any money was transferred"""
     message: _builtins.str
-    """the payment's state in words"""
+    """human-readable description of the payment's status"""
     storage_added: _builtins.int
     refunded_at: _builtins.str
     refund_reason: _builtins.str
     email: _builtins.str
-    """of the buyer; only for operators"""
+    """the customer's email address; admins only"""
     user_id: _builtins.str
-    """only for operators"""
+    """admins only"""
     attention: _builtins.str
-    """why it needs an operator; "" if it does not; only for operators"""
+    """why it needs an admin's attention, or "" if it doesn't; admins only"""
     looks_again_at: _builtins.str
-    """next automatic check with Campay; "" for never; only for operators"""
+    """time of the next automatic check with Campay, or "" if there won't be one; admins only"""
     request_id: _builtins.str
-    """of the request that started it"""
+    """ID of the request that started the payment"""
     reason: _builtins.str
-    """why it failed, in English; "" in every other state"""
+    """why it failed, in English; "" for any other status"""
     days: _builtins.int
-    """0 for ever"""
+    """0 means it never expires"""
     quantity: _builtins.int
-    """storage and price are those of this many of the tier"""
+    """number of units of the tier that the storage and price cover"""
     valid_from: _builtins.str
-    """the period at the time of the payment, with credited days; "" without a duration"""
+    """the period as of the time of payment, including credited days; "" if it never expires"""
     valid_until: _builtins.str
     receipt_number: _builtins.int
     """0 unless real money was paid"""
     seller_name: _builtins.str
-    """these three as they were at the purchase; "" for payments of earlier versions"""
+    """the three seller fields are as of the purchase; "" for payments made in earlier versions"""
     seller_address: _builtins.str
     seller_tax_id: _builtins.str
     operator_reference: _builtins.str
-    """the ID in the SMS of the payer's mobile operator; "" if Campay gave none"""
+    """the ID in the SMS from the payer's mobile network; "" if Campay didn't provide one"""
     fee_xaf: _builtins.float
-    """what Campay kept; absent if it did not say; only for operators"""
+    """the fee that Campay kept; absent if Campay didn't report it; admins only"""
     place_name: _builtins.str
-    """these are only for a transfer, whose mode and provider are "transfer" """
+    """this group of fields is only for transfers, whose mode and provider are "transfer" """
     place_number: _builtins.str
     payer: _builtins.str
-    """the name or number from which the buyer says to have paid"""
+    """the name or number that the customer says they paid from"""
     claimed_at: _builtins.str
     """the claimed transaction ID is in operator_reference"""
     received_amount: _builtins.int
-    """what the operator found in the statement; 0 until then"""
+    """the amount that the admin found in the statement; 0 until then"""
     is_gift: _builtins.bool
-    """it bought a voucher, and added no storage"""
+    """the payment bought a voucher instead of adding storage"""
     is_gift_used: _builtins.bool
-    """somebody has redeemed that voucher"""
+    """someone has redeemed that voucher"""
     currency: _builtins.str
-    """of all amounts here, such as "KES"; the fields that end in _xaf count its units, too"""
+    """currency of all amounts here, including the _xaf fields, such as "KES" """
     price: _builtins.int
-    """the same as price_xaf"""
+    """same as price_xaf"""
     amount: _builtins.int
-    """the same as amount_xaf"""
+    """same as amount_xaf"""
     fee: _builtins.float
-    """the same as fee_xaf"""
+    """same as fee_xaf"""
     @_builtins.property
     def joined_request_ids(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
-        """of later requests that got it while it was open; only in the history"""
+        """IDs of later requests that returned this payment while it was open; payment history only"""
 
     @_builtins.property
     def failure(self) -> Global___Coded:
-        """what reason says; may be absent if it failed before 0.4.0"""
+        """`reason` in coded form; may be absent for payments that failed before 0.4.0"""
 
     @_builtins.property
     def attention_coded(self) -> Global___Coded: ...
@@ -9870,9 +9912,9 @@ class ClaimPaymentRequest(_message.Message):
     session_token: _builtins.str
     payment_id: _builtins.str
     text: _builtins.str
-    """the transaction ID, or the whole confirmation SMS; only the ID is kept. "": `payer` must be a number"""
+    """transaction ID or full confirmation SMS; only the ID is stored; if "", `payer` must be a phone number"""
     payer: _builtins.str
-    """optional: the name or number from which the money was sent"""
+    """optional: the name or number that the money was sent from"""
     def __init__(
         self,
         *,
@@ -9891,7 +9933,7 @@ Global___ClaimPaymentRequest: _TypeAlias = ClaimPaymentRequest  # noqa: Y015
 
 @_typing.final
 class ClaimPaymentResponse(_message.Message):
-    """The payment is processing until an operator decides."""
+    """The payment stays in "processing" until an admin confirms or rejects it."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -9943,7 +9985,7 @@ Global___CancelPaymentRequest: _TypeAlias = CancelPaymentRequest  # noqa: Y015
 
 @_typing.final
 class CancelPaymentResponse(_message.Message):
-    """If the money arrives after all, the storage is still added."""
+    """If the money arrives later, the storage will still be added."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -9996,20 +10038,20 @@ class RegisterNodeRequest(_message.Message):
     storage_capacity: _builtins.int
     cpu_cores: _builtins.int
     instance_id: _builtins.str
-    """of the data folder; no other folder can use the ID of an online node"""
+    """identifies the data folder; a different folder can't use an online node's ID"""
     cluster_id: _builtins.str
-    """of the cluster that the data folder belongs to; empty for a new folder"""
+    """the cluster that the data folder belongs to; empty for a new folder"""
     storage_used: _builtins.int
     chunk_count: _builtins.int
     read_only: _builtins.bool
     """as in HeartbeatRequest"""
     read_only_reason: _builtins.str
     zone: _builtins.str
-    """nodes that can fail together, e.g. on one power line; empty: its machine is its zone"""
+    """a group of nodes that can fail together, e.g. on the same power supply; if empty, the machine is the zone"""
     metrics_address: _builtins.str
-    """of the node's HTTP port for metrics; empty if it has none"""
+    """address of the node's HTTP metrics port; empty if it has none"""
     opens_tunnels: _builtins.bool
-    """the gateway then tries host and port before it answers"""
+    """if true, the gateway tests host and port before it responds"""
     clock_id: _builtins.str
     """as in HeartbeatRequest"""
     @_builtins.property
@@ -10063,11 +10105,11 @@ class RegisterNodeResponse(_message.Message):
     cluster_id: _builtins.str
     """the data folder now belongs to this cluster"""
     pool_capacity_bytes: _builtins.int
-    """of all nodes, this one included"""
+    """total for all nodes, including this one"""
     heartbeat_s: _builtins.float
-    """seconds between the heartbeats that the node must send"""
+    """required interval between the node's heartbeats, in seconds"""
     way: _builtins.str
-    """this and the next two: as in HeartbeatResponse"""
+    """this and the next two fields are as in HeartbeatResponse"""
     peer: _builtins.str
     @_builtins.property
     def revoked_serials(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
@@ -10122,30 +10164,30 @@ class HeartbeatRequest(_message.Message):
     read_only: _builtins.bool
     """the disk is full or failing; chunks can only be read and deleted"""
     read_only_reason: _builtins.str
-    """shown to operators"""
+    """shown to admins"""
     authorities_digest: _builtins.str
-    """of the authorities that the node trusts; empty without TLS"""
+    """digest of the certificate authorities that the node trusts; empty without TLS"""
     clock_us: _builtins.int
     """the node's time in microseconds since 1970"""
     clock_id: _builtins.str
-    """equal for all processes that share a clock, and so for the nodes of one machine"""
+    """the same for all processes that share a clock, and therefore for all nodes on one machine"""
     gateway_host: _builtins.str
-    """by which the node calls the gateway; empty before 0.4.0"""
+    """the host that the node uses to reach the gateway; empty before 0.4.0"""
     storage_capacity: _builtins.int
-    """follows the space on its disk; 0: as it registered"""
+    """tracks the space on the node's disk; 0 means the capacity it registered with"""
     @_builtins.property
     def problem(self) -> Global___Coded:
-        """what read_only_reason says; nodes before 0.4.0 send none"""
+        """read_only_reason in coded form; not sent by nodes before 0.4.0"""
 
     @_builtins.property
     def refused(self) -> _containers.RepeatedCompositeFieldContainer[Global___RefusedCall]:
-        """refused by the node since its last heartbeat"""
+        """requests that the node has rejected since its last heartbeat"""
 
     @_builtins.property
     def program(self) -> Global___NodeProgram: ...
     @_builtins.property
     def kit(self) -> Global___HeldKit:
-        """absent if the node takes no sealed kit now, as with all nodes up to 0.5.0"""
+        """absent if the node isn't accepting a sealed recovery kit; always absent up to 0.5.0"""
 
     def __init__(
         self,
@@ -10176,7 +10218,9 @@ Global___HeartbeatRequest: _TypeAlias = HeartbeatRequest  # noqa: Y015
 
 @_typing.final
 class HeldKit(_message.Message):
-    """The sealed recovery kit beside a node's chunks. Both fields are empty if it has no intact one."""
+    """The sealed recovery kit stored alongside a node's chunks. Both fields are empty if the node doesn't have an intact
+    kit.
+    """
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -10184,7 +10228,7 @@ class HeldKit(_message.Message):
     CODE_MADE_AT_FIELD_NUMBER: _builtins.int
     kit_id: _builtins.bytes
     code_made_at: _builtins.int
-    """when its recovery code was made, in seconds since 1970"""
+    """when its recovery code was created, in seconds since 1970"""
     def __init__(
         self,
         *,
@@ -10217,28 +10261,28 @@ class HeartbeatResponse(_message.Message):
     success: _builtins.bool
     message: _builtins.str
     new_host: _builtins.str
-    """to call from now on, if gateway_host is a former name of the drive"""
+    """the host to use from now on, if gateway_host is one of the server's old hostnames"""
     is_stopped: _builtins.bool
-    """the drive moves, so the node should look its name up again"""
+    """the server is being moved, so the node should resolve its hostname again"""
     authorities: _builtins.bytes
-    """to trust from now on (PEM); empty if the node already trusts them"""
+    """certificate authorities to trust from now on (PEM); empty if the node already trusts them"""
     way: _builtins.str
     """how this gateway reaches the node, as in NodeInfo"""
     peer: _builtins.str
-    """the address from which this call came; the node registers again when it changes"""
+    """the address this request came from; the node registers again when it changes"""
     sealed_kit: _builtins.bytes
-    """to store in place of the held one; empty if that stays"""
+    """a recovery kit to replace the stored one; empty to keep the stored one"""
     @_builtins.property
     def revoked_serials(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
         """serial numbers of revoked certificates, in hex"""
 
     @_builtins.property
     def other_gateways(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
-        """HOST:PORT of each, to which the node should open tunnels, too"""
+        """HOST:PORT of each other gateway that the node should also open tunnels to"""
 
     @_builtins.property
     def upgrade(self) -> Global___UpgradeOrder:
-        """sent with every answer until the upgrade is over"""
+        """included in every response until the upgrade is over"""
 
     def __init__(
         self,
@@ -10265,7 +10309,7 @@ Global___HeartbeatResponse: _TypeAlias = HeartbeatResponse  # noqa: Y015
 
 @_typing.final
 class NodeProgram(_message.Message):
-    """Nodes before 0.4.0 send none."""
+    """Not sent by nodes before 0.4.0."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -10303,7 +10347,7 @@ class UpgradeOrder(_message.Message):
     """"fetch", "switch" or "keep" """
     version: _builtins.str
     command: _builtins.str
-    """for sh: fetches and checks the script box.sh"""
+    """an sh command that downloads and verifies the box.sh script"""
     def __init__(
         self,
         *,
@@ -10328,12 +10372,12 @@ class TunnelRequest(_message.Message):
     DIALED_FIELD_NUMBER: _builtins.int
     LINE_ID_FIELD_NUMBER: _builtins.int
     data: _builtins.bytes
-    """empty: the end of this direction; the first message has only the other fields"""
+    """empty closes this direction; the first message contains only the other fields"""
     instance_id: _builtins.str
     dialed: _builtins.str
-    """the gateway's address as the node names it"""
+    """the address that the node uses for the gateway"""
     line_id: _builtins.str
-    """another one than before: the node has given up its earlier tunnels to that address"""
+    """a new value means the node has dropped its earlier tunnels to that address"""
     def __init__(
         self,
         *,
@@ -10381,7 +10425,7 @@ class RefusedCall(_message.Message):
     message: _builtins.str
     method: _builtins.str
     peer: _builtins.str
-    """address of the caller"""
+    """the caller's address"""
     def __init__(
         self,
         *,
@@ -10406,7 +10450,7 @@ class RenewCertificateRequest(_message.Message):
     CSR_FIELD_NUMBER: _builtins.int
     node_id: _builtins.str
     csr: _builtins.bytes
-    """PKCS #10 (PEM), for a new key that the node created"""
+    """PKCS #10 request (PEM) for a new key that the node generated"""
     def __init__(
         self,
         *,
@@ -10434,7 +10478,7 @@ class RenewCertificateResponse(_message.Message):
     certificate: _builtins.bytes
     """PEM"""
     authorities: _builtins.bytes
-    """to trust (PEM); the first one signs certificates"""
+    """certificate authorities to trust (PEM); the first one signs certificates"""
     def __init__(
         self,
         *,
@@ -10462,7 +10506,7 @@ class StoreChunkRequest(_message.Message):
     """32 hexadecimal digits"""
     chunk_data: _builtins.bytes
     checksum: _builtins.str
-    """XXH3-128 of chunk_data, in hex; the node refuses data that does not match"""
+    """XXH3-128 of chunk_data, in hex; the node rejects data that doesn't match"""
     def __init__(
         self,
         *,
@@ -10480,7 +10524,7 @@ Global___StoreChunkRequest: _TypeAlias = StoreChunkRequest  # noqa: Y015
 
 @_typing.final
 class StoreChunkResponse(_message.Message):
-    """The chunk is flushed to the node's disk or object store."""
+    """The chunk has been flushed to the node's disk or object store."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -10549,7 +10593,7 @@ Global___RetrieveChunksResponse: _TypeAlias = RetrieveChunksResponse  # noqa: Y0
 
 @_typing.final
 class RetrievedChunk(_message.Message):
-    """The data and its XXH3-128 checksum, unless the outcome has an error_code."""
+    """Contains the data and its XXH3-128 checksum, unless the outcome has an error_code."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -10577,7 +10621,7 @@ Global___RetrievedChunk: _TypeAlias = RetrievedChunk  # noqa: Y015
 
 @_typing.final
 class RetrieveChunkRequest(_message.Message):
-    """Sent by a gateway, or by another node that copies the chunk."""
+    """Sent by a gateway, or by another node that is copying the chunk."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -10679,7 +10723,7 @@ class ListChunksRequest(_message.Message):
     PAGE_TOKEN_FIELD_NUMBER: _builtins.int
     node_id: _builtins.str
     page_size: _builtins.int
-    """0: everything, or RESOURCE_EXHAUSTED if that exceeds 4 MiB; at most 50,000"""
+    """at most 50,000; 0 returns everything, or RESOURCE_EXHAUSTED if that exceeds 4 MiB"""
     page_token: _builtins.str
     """the last ID of the previous page; IDs are sorted"""
     def __init__(
@@ -10726,7 +10770,7 @@ Global___ListChunksResponse: _TypeAlias = ListChunksResponse  # noqa: Y015
 
 @_typing.final
 class StoreChunksRequest(_message.Message):
-    """Small chunks, which the node flushes together."""
+    """A batch of small chunks, which the node flushes together."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -10825,7 +10869,7 @@ class DeleteChunksResponse(_message.Message):
     success: _builtins.bool
     @_builtins.property
     def failed_chunk_ids(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
-        """could not be deleted; all others were"""
+        """chunks that couldn't be deleted; all others were deleted"""
 
     def __init__(
         self,
@@ -10856,7 +10900,7 @@ class CopyChunkRequest(_message.Message):
     source_host: _builtins.str
     source_port: _builtins.int
     source_node_id: _builtins.str
-    """the source must present this node's certificate; empty without TLS"""
+    """the source must present the certificate for this node ID; empty without TLS"""
     def __init__(
         self,
         *,
@@ -10900,7 +10944,7 @@ Global___CopyChunkResponse: _TypeAlias = CopyChunkResponse  # noqa: Y015
 
 @_typing.final
 class GetUpkeepLimitsRequest(_message.Message):
-    """The limits depend on the node's hours, so a gateway asks repeatedly."""
+    """The limits depend on the node's maintenance hours, so gateways poll for them."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -10925,11 +10969,11 @@ class GetUpkeepLimitsResponse(_message.Message):
     SCRUB_MIB_S_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     paused: _builtins.bool
-    """it is outside the node's hours"""
+    """the current time is outside the node's maintenance hours"""
     repair_mib_s: _builtins.float
-    """for copies from and to the node together; 0: no limit"""
+    """combined limit for copies to and from the node; 0 means no limit"""
     scrub_mib_s: _builtins.float
-    """0: no limit"""
+    """0 means no limit"""
     def __init__(
         self,
         *,
@@ -10974,7 +11018,7 @@ class ChunkClaim(_message.Message):
     CHECKSUM_FIELD_NUMBER: _builtins.int
     chunk_id: _builtins.str
     checksum: _builtins.str
-    """the expected checksum; empty: the one in the chunk's own file"""
+    """the expected checksum; if empty, the one in the chunk's own file is used"""
     def __init__(
         self,
         *,
@@ -11000,7 +11044,7 @@ class VerifyChunksResponse(_message.Message):
     bytes_read: _builtins.int
     @_builtins.property
     def outcomes(self) -> _containers.RepeatedCompositeFieldContainer[Global___StoreOutcome]:
-        """one for each chunk, in the same order; no error_code: it is intact"""
+        """one for each chunk, in the same order; a chunk with no error_code is intact"""
 
     def __init__(
         self,
@@ -11025,11 +11069,11 @@ class RejoinRequest(_message.Message):
     CSR_FIELD_NUMBER: _builtins.int
     SIGNATURE_FIELD_NUMBER: _builtins.int
     certificate: _builtins.bytes
-    """the node's present one (PEM)"""
+    """the node's current certificate (PEM)"""
     csr: _builtins.bytes
-    """PKCS #10 (PEM), for a new key that the node created"""
+    """PKCS #10 request (PEM) for a new key that the node generated"""
     signature: _builtins.bytes
-    """ECDSA with SHA-256 by the certificate's key, over "cloudgrpc rejoin", a zero byte and csr"""
+    """ECDSA with SHA-256, using the certificate's key, over "cloudgrpc rejoin", a zero byte and csr"""
     def __init__(
         self,
         *,
@@ -11082,7 +11126,9 @@ class JoinRequest(_message.Message):
     """from the join code"""
     node_id: _builtins.str
     csr: _builtins.bytes
-    """PKCS #10 (PEM), for a key that the node created. If the reply was lost, a retry with the same key gets it again."""
+    """A PKCS #10 request (PEM) for a key that the node generated. If the response is lost, retry with the same key to get
+    it again.
+    """
     def __init__(
         self,
         *,
@@ -11114,11 +11160,11 @@ class JoinResponse(_message.Message):
     certificate: _builtins.bytes
     """PEM"""
     authorities: _builtins.bytes
-    """to trust (PEM); the first one signs certificates"""
+    """certificate authorities to trust (PEM); the first one signs certificates"""
     cluster_port: _builtins.int
-    """the gateway's port for nodes"""
+    """the gateway port that nodes connect to"""
     cluster_host: _builtins.str
-    """the gateway's host for nodes; empty: the host that the node just called"""
+    """the gateway host that nodes connect to; empty means the host that this request was sent to"""
     @_builtins.property
     def cluster_secrets(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
         """the node sends the first one and accepts all of them"""
@@ -11144,7 +11190,7 @@ Global___JoinResponse: _TypeAlias = JoinResponse  # noqa: Y015
 
 @_typing.final
 class ListMasterKeysRequest(_message.Message):
-    """The answer is that of the gateway that is asked: see is_here."""
+    """The response depends on which gateway you ask. See is_here."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -11228,9 +11274,9 @@ class InviteNodeRequest(_message.Message):
     admin_key: _builtins.str
     node_id: _builtins.str
     address: _builtins.str
-    """HOST:PORT at which the other machine reaches this gateway; empty: the gateway chooses"""
+    """HOST:PORT that the other machine uses to reach this gateway; if empty, the gateway chooses"""
     limit_bytes: _builtins.int
-    """the most capacity that the node may offer; 0: no new limit"""
+    """maximum capacity that the node may offer; 0 sets no new limit"""
     def __init__(
         self,
         *,
@@ -11260,11 +11306,11 @@ class InviteNodeResponse(_message.Message):
     success: _builtins.bool
     message: _builtins.str
     code: _builtins.str
-    """returned only this once"""
+    """only returned once"""
     address: _builtins.str
     expires_at: _builtins.str
     line: _builtins.str
-    """installs a node on Debian or Ubuntu, and contains the code"""
+    """a command that installs a node on Debian or Ubuntu; includes the code"""
     def __init__(
         self,
         *,
@@ -11321,7 +11367,7 @@ class RevokeNodeResponse(_message.Message):
     """number of join codes that were revoked"""
     @_builtins.property
     def serials(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
-        """of the certificates that were valid until now"""
+        """serial numbers of the certificates that were valid until now"""
 
     def __init__(
         self,
@@ -11341,7 +11387,7 @@ Global___RevokeNodeResponse: _TypeAlias = RevokeNodeResponse  # noqa: Y015
 
 @_typing.final
 class ListCertificatesRequest(_message.Message):
-    """The reply is about nodes' certificates, and has no private key or join code."""
+    """The response describes node certificates. It doesn't contain any private keys or join codes."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -11372,19 +11418,19 @@ class ListCertificatesResponse(_message.Message):
     success: _builtins.bool
     @_builtins.property
     def certificates(self) -> _containers.RepeatedCompositeFieldContainer[Global___CertificateInfo]:
-        """by node, the newest last; expired ones are listed for a while"""
+        """sorted by node, newest last; expired certificates stay listed for a while"""
 
     @_builtins.property
     def invites(self) -> _containers.RepeatedCompositeFieldContainer[Global___InviteInfo]:
-        """not used yet"""
+        """unused join codes"""
 
     @_builtins.property
     def authorities(self) -> _containers.RepeatedCompositeFieldContainer[Global___AuthorityInfo]:
-        """trusted authorities; the first one signs certificates"""
+        """trusted certificate authorities; the first one signs certificates"""
 
     @_builtins.property
     def nodes_behind(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
-        """nodes with a valid certificate that may not trust these authorities yet"""
+        """nodes with a valid certificate that might not trust these certificate authorities yet"""
 
     def __init__(
         self,
@@ -11417,7 +11463,7 @@ class CertificateInfo(_message.Message):
     serial: _builtins.str
     node_id: _builtins.str
     authority_id: _builtins.str
-    """the authority that signed it"""
+    """the certificate authority that signed it"""
     issued_at: _builtins.str
     expires_at: _builtins.str
     revoked_at: _builtins.str
@@ -11444,7 +11490,7 @@ Global___CertificateInfo: _TypeAlias = CertificateInfo  # noqa: Y015
 
 @_typing.final
 class InviteInfo(_message.Message):
-    """A join code that was not used yet, without the code itself."""
+    """An unused join code. The code itself isn't included."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -11474,7 +11520,7 @@ Global___InviteInfo: _TypeAlias = InviteInfo  # noqa: Y015
 
 @_typing.final
 class AuthorityInfo(_message.Message):
-    """A certificate authority that the cluster trusts. The one that `signs` issues new certificates."""
+    """A certificate authority that the cluster trusts. The one with `signs` set issues new certificates."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -11510,12 +11556,12 @@ class SetQuotaRequest(_message.Message):
     FOLLOWS_DISKS_FIELD_NUMBER: _builtins.int
     admin_key: _builtins.str
     user: _builtins.str
-    """an ID or an e-mail address"""
+    """an ID or email address"""
     quota_bytes: _builtins.int
     expected_bytes: _builtins.int
-    """refused if the current quota differs, e.g. after a purchase"""
+    """the request is rejected if the current quota is different, e.g. after a purchase"""
     follows_disks: _builtins.bool
-    """in place of quota_bytes, on a drive with shared space"""
+    """use instead of quota_bytes on a server with shared space"""
     def __init__(
         self,
         *,
@@ -11550,7 +11596,7 @@ class SetQuotaResponse(_message.Message):
     promised_bytes: _builtins.int
     """the sum of all quotas"""
     promisable_bytes: _builtins.int
-    """the limit for this sum"""
+    """the upper limit for that sum"""
     has_shared_space: _builtins.bool
     """as in SystemStatusResponse"""
     @_builtins.property
@@ -11584,11 +11630,11 @@ class ListAllLinksRequest(_message.Message):
     PAGE_TOKEN_FIELD_NUMBER: _builtins.int
     admin_key: _builtins.str
     user: _builtins.str
-    """an account's ID or e-mail address; "" for all"""
+    """an account's ID or email address; "" for all"""
     link: _builtins.str
-    """a link's ID or address; "" for all"""
+    """a link's ID or URL; "" for all"""
     page_size: _builtins.int
-    """at most 500, which 0 means as well"""
+    """at most 500; 0 means 500"""
     page_token: _builtins.str
     def __init__(
         self,
@@ -11609,7 +11655,7 @@ Global___ListAllLinksRequest: _TypeAlias = ListAllLinksRequest  # noqa: Y015
 
 @_typing.final
 class ListAllLinksResponse(_message.Message):
-    """Each url is "", so that an operator cannot open a link."""
+    """Every url is "", so that admins can't open the links."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -11637,7 +11683,7 @@ Global___ListAllLinksResponse: _TypeAlias = ListAllLinksResponse  # noqa: Y015
 
 @_typing.final
 class EndLinksRequest(_message.Message):
-    """`user` and `link` select as in ListAllLinksRequest. One of them is required."""
+    """`user` and `link` work as in ListAllLinksRequest. One of them is required."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -11664,7 +11710,7 @@ Global___EndLinksRequest: _TypeAlias = EndLinksRequest  # noqa: Y015
 
 @_typing.final
 class EndLinksResponse(_message.Message):
-    """`ended` is the number of links that this call has ended."""
+    """`ended` is the number of links that this request disabled."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -11688,7 +11734,7 @@ Global___EndLinksResponse: _TypeAlias = EndLinksResponse  # noqa: Y015
 
 @_typing.final
 class ListReportsRequest(_message.Message):
-    """`user`, an ID or an e-mail address, selects one account."""
+    """To filter by account, set `user` to an ID or email address."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -11712,7 +11758,7 @@ Global___ListReportsRequest: _TypeAlias = ListReportsRequest  # noqa: Y015
 
 @_typing.final
 class ListReportsResponse(_message.Message):
-    """`busiest`: the accounts whose links have sent the most."""
+    """`busiest` lists the accounts with the most link traffic."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -11754,7 +11800,7 @@ class LinkReport(_message.Message):
     ARE_LINKS_SUSPENDED_FIELD_NUMBER: _builtins.int
     PATHS_FIELD_NUMBER: _builtins.int
     link_id: _builtins.str
-    """the link may have ended since"""
+    """the link may no longer be active"""
     name: _builtins.str
     owner_email: _builtins.str
     count: _builtins.int
@@ -11764,11 +11810,11 @@ class LinkReport(_message.Message):
     are_links_suspended: _builtins.bool
     @_builtins.property
     def notes(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
-        """the latest, as visitors typed them"""
+        """the most recent notes, as visitors typed them"""
 
     @_builtins.property
     def paths(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
-        """up to 5 of the paths below the link that were reported; "/" is the whole link"""
+        """up to 5 reported paths within the link; "/" means the whole link"""
 
     def __init__(
         self,
@@ -11794,7 +11840,7 @@ Global___LinkReport: _TypeAlias = LinkReport  # noqa: Y015
 
 @_typing.final
 class LinkTraffic(_message.Message):
-    """What the links of one account have sent: since midnight UTC, and in all."""
+    """The amount of data sent through one account's links, both since midnight UTC and in total."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -11830,15 +11876,16 @@ class HandleReportRequest(_message.Message):
     PATHS_FIELD_NUMBER: _builtins.int
     admin_key: _builtins.str
     link: _builtins.str
-    """its ID or address"""
+    """the link's ID or URL"""
     action: _builtins.str
-    """"review", "dismiss", "take_down", "suspend", or "restore" and "resume", which undo those two"""
+    """"review", "dismiss", "take_down" (undone by "restore") or "suspend" (undone by "resume")"""
     reason: _builtins.str
-    """the owner is told it; required to take down and to suspend"""
+    """shown to the owner; required for "take_down" and "suspend" """
     @_builtins.property
     def paths(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
-        """For "take_down": the files and folders below the link whose contents are blocked; "/" is all. Without paths, the
-        reported ones are blocked, or all if none was reported. With paths, a second takedown replaces what the first blocked.
+        """For "take_down", the files and folders within the link whose content should be blocked. "/" means everything. If
+        you give no paths, the reported paths are blocked, or everything if no path was reported. A second takedown with
+        paths replaces what the first one blocked.
         """
 
     def __init__(
@@ -11860,8 +11907,8 @@ Global___HandleReportRequest: _TypeAlias = HandleReportRequest  # noqa: Y015
 
 @_typing.final
 class HandleReportResponse(_message.Message):
-    """`url`: for "review". It opens the link for an hour, whatever its password, limit and state.
-    `blocked_count`: how many contents the link's takedown blocks now.
+    """`url` is returned for "review". It opens the link for one hour, regardless of the link's password, limit and state.
+    `blocked_count` is the number of content items that the link's takedown now blocks.
     """
 
     DESCRIPTOR: _descriptor.Descriptor
@@ -11889,7 +11936,7 @@ Global___HandleReportResponse: _TypeAlias = HandleReportResponse  # noqa: Y015
 
 @_typing.final
 class AddUserKeyRequest(_message.Message):
-    """`user` is an ID or an e-mail address. Refused once somebody has signed in to the account."""
+    """`user` is an ID or email address. The request is rejected if anyone has ever signed in to the account."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -11917,7 +11964,7 @@ Global___AddUserKeyRequest: _TypeAlias = AddUserKeyRequest  # noqa: Y015
 
 @_typing.final
 class ListUserKeysRequest(_message.Message):
-    """`user` is an ID or an e-mail address."""
+    """`user` is an ID or email address."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -11941,7 +11988,7 @@ Global___ListUserKeysRequest: _TypeAlias = ListUserKeysRequest  # noqa: Y015
 
 @_typing.final
 class AddUserKeyResponse(_message.Message):
-    """Only this reply has the key itself."""
+    """The key itself is only returned in this response."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -11969,7 +12016,7 @@ Global___AddUserKeyResponse: _TypeAlias = AddUserKeyResponse  # noqa: Y015
 
 @_typing.final
 class ListUserKeysResponse(_message.Message):
-    """Never has a key's secret, or what a device has backed up."""
+    """Never includes a key's secret or what a device has backed up."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -11994,7 +12041,7 @@ Global___ListUserKeysResponse: _TypeAlias = ListUserKeysResponse  # noqa: Y015
 
 @_typing.final
 class EndUserKeyResponse(_message.Message):
-    """The key has ended on all gateways, as with EndAccessKey."""
+    """The key has been revoked on all gateways, as with EndAccessKey."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -12015,7 +12062,7 @@ Global___EndUserKeyResponse: _TypeAlias = EndUserKeyResponse  # noqa: Y015
 
 @_typing.final
 class EndUserKeyRequest(_message.Message):
-    """`user` is an ID or an e-mail address. key_id is from ListUserKeys."""
+    """`user` is an ID or email address. Get key_id from ListUserKeys."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -12071,7 +12118,7 @@ Global___SetUserDisabledRequest: _TypeAlias = SetUserDisabledRequest  # noqa: Y0
 
 @_typing.final
 class SetUserDisabledResponse(_message.Message):
-    """user.disabled_at is "" if the account is enabled now."""
+    """user.disabled_at is "" if the account is now enabled."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -12110,9 +12157,9 @@ class CreateUserRequest(_message.Message):
     email: _builtins.str
     full_name: _builtins.str
     quota_bytes: _builtins.int
-    """if absent: that of every new account"""
+    """defaults to the quota for new accounts"""
     notify: _builtins.bool
-    """tell the person by mail"""
+    """notify the user by email"""
     def __init__(
         self,
         *,
@@ -12134,7 +12181,7 @@ Global___CreateUserRequest: _TypeAlias = CreateUserRequest  # noqa: Y015
 
 @_typing.final
 class CreateUserResponse(_message.Message):
-    """The account has no session yet, so AddUserKey can make it a service account."""
+    """The account has no sessions yet, so you can use AddUserKey to make it a service account."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -12169,7 +12216,7 @@ class BeginImportRequest(_message.Message):
     user: _builtins.str
     folder_name: _builtins.str
     server_proof: _builtins.bytes
-    """HMAC-SHA256 of "import:" and `user`, under the digest key"""
+    """HMAC-SHA256 of "import:" followed by `user`, keyed with the digest key"""
     def __init__(
         self,
         *,
@@ -12188,7 +12235,7 @@ Global___BeginImportRequest: _TypeAlias = BeginImportRequest  # noqa: Y015
 
 @_typing.final
 class BeginImportResponse(_message.Message):
-    """The session ends with Logout, or a day after its last use."""
+    """The session lasts until you call Logout, or expires one day after it was last used."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -12219,9 +12266,9 @@ class MakeSignInLinkRequest(_message.Message):
     FULL_NAME_FIELD_NUMBER: _builtins.int
     admin_key: _builtins.str
     email: _builtins.str
-    """or a user name such as "lea", which stands for lea@no-mail.invalid"""
+    """or a username such as "lea", which is short for lea@no-mail.invalid"""
     full_name: _builtins.str
-    """only for a new account; "" takes the part before the @"""
+    """new accounts only; if "", the part before the @ is used"""
     def __init__(
         self,
         *,
@@ -12239,7 +12286,7 @@ Global___MakeSignInLinkRequest: _TypeAlias = MakeSignInLinkRequest  # noqa: Y015
 
 @_typing.final
 class MakeSignInLinkResponse(_message.Message):
-    """The link is shown only this once. It replaces the account's earlier one."""
+    """The link is only shown once. It replaces the account's previous sign-in link."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -12253,14 +12300,14 @@ class MakeSignInLinkResponse(_message.Message):
     success: _builtins.bool
     email: _builtins.str
     url: _builtins.str
-    """"" if the drive has no page"""
+    """"" if the server has no web app"""
     code: _builtins.str
-    """the link's secret, which VerifyOTP takes as otp"""
+    """the link's secret; pass it to VerifyOTP as otp"""
     expires_at: _builtins.str
     is_new_account: _builtins.bool
     @_builtins.property
     def other_urls(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
-        """the same link at each of [web] other_urls"""
+        """the same link for each URL in [web] other_urls"""
 
     def __init__(
         self,
@@ -12291,11 +12338,11 @@ class RenameUserRequest(_message.Message):
     NEW_EMAIL_FIELD_NUMBER: _builtins.int
     admin_key: _builtins.str
     user: _builtins.str
-    """an ID or an e-mail address"""
+    """an ID or email address"""
     full_name: _builtins.str
-    """"" keeps the name"""
+    """"" keeps the current name"""
     new_email: _builtins.str
-    """"" keeps the address"""
+    """"" keeps the current email address"""
     def __init__(
         self,
         *,
@@ -12314,7 +12361,7 @@ Global___RenameUserRequest: _TypeAlias = RenameUserRequest  # noqa: Y015
 
 @_typing.final
 class RenameUserResponse(_message.Message):
-    """The account with its present name and address."""
+    """The account with its current name and email address."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -12348,7 +12395,7 @@ class RemoveUserRequest(_message.Message):
     admin_key: _builtins.str
     user: _builtins.str
     confirmation: _builtins.str
-    """the account's e-mail address"""
+    """the account's email address"""
     if_match: _builtins.str
     """the change_token of the UserInfo that the admin saw"""
     def __init__(
@@ -12398,12 +12445,12 @@ class InviteUsersRequest(_message.Message):
     ADDRESSES_FIELD_NUMBER: _builtins.int
     admin_key: _builtins.str
     notify: _builtins.bool
-    """tell them by mail, also those who were invited before"""
+    """email the invitees, including any who were already invited"""
     addresses: _builtins.str
-    """instead of emails: a pasted list, as for ShareWithList; its clear addresses are invited"""
+    """alternative to emails: a pasted list, as in ShareWithList; every recognised address is invited"""
     @_builtins.property
     def emails(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
-        """1 to 1,000; if one is invalid, nobody is invited"""
+        """1 to 1,000; if any address is invalid, no one is invited"""
 
     def __init__(
         self,
@@ -12434,11 +12481,11 @@ class InviteUsersResponse(_message.Message):
     def invited(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     @_builtins.property
     def enrolled(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
-        """not invited, because they have an account"""
+        """not invited because they already have an account"""
 
     @_builtins.property
     def not_understood(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
-        """the parts of `addresses` that should have had an address"""
+        """the parts of `addresses` where an email address was expected but not found"""
 
     def __init__(
         self,
@@ -12458,7 +12505,7 @@ Global___InviteUsersResponse: _TypeAlias = InviteUsersResponse  # noqa: Y015
 
 @_typing.final
 class ListInvitationsRequest(_message.Message):
-    """page_token is "" for the first page, and then the next_page_token of the previous one."""
+    """Set page_token to "" for the first page, then to the previous page's next_page_token."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -12482,7 +12529,7 @@ Global___ListInvitationsRequest: _TypeAlias = ListInvitationsRequest  # noqa: Y0
 
 @_typing.final
 class ListInvitationsResponse(_message.Message):
-    """An invitation leaves this list when its account is created."""
+    """An invitation is removed from this list when its account is created."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -12510,7 +12557,7 @@ Global___ListInvitationsResponse: _TypeAlias = ListInvitationsResponse  # noqa: 
 
 @_typing.final
 class InvitationInfo(_message.Message):
-    """An address that may create an account, and the operator who allowed it."""
+    """An email address that has been invited to create an account, and the admin who invited it."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -12537,7 +12584,7 @@ Global___InvitationInfo: _TypeAlias = InvitationInfo  # noqa: Y015
 
 @_typing.final
 class RevokeInvitationRequest(_message.Message):
-    """Names the invitation by the invited address."""
+    """Identifies the invitation by the invited email address."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -12561,7 +12608,7 @@ Global___RevokeInvitationRequest: _TypeAlias = RevokeInvitationRequest  # noqa: 
 
 @_typing.final
 class RevokeInvitationResponse(_message.Message):
-    """The address may still join if the rule for joining admits it without an invitation."""
+    """The person can still sign up if the sign-up policy allows their email address without an invitation."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -12648,53 +12695,53 @@ class SiteSettings(_message.Message):
     TIME_ZONE_FIELD_NUMBER: _builtins.int
     SELLS_FIELD_NUMBER: _builtins.int
     join: _builtins.str
-    """"open", "invitation", "domain" (these domains, and invited people) or "closed" """
+    """"open", "invitation", "domain" (the listed domains, plus invited people) or "closed" """
     name: _builtins.str
     """at most 40 characters; "" for CloudGrpc"""
     text: _builtins.str
     """plain text on the sign-in page, at most 1,000 characters"""
     terms_url: _builtins.str
     logo: _builtins.bytes
-    """PNG, JPEG, WebP or SVG of at most 128 KiB; empty for none, and in replies"""
+    """PNG, JPEG, WebP or SVG, at most 128 KiB; empty for no logo; always empty in responses"""
     seller_name: _builtins.str
-    """these three stand on receipts"""
+    """the three seller fields appear on receipts"""
     seller_address: _builtins.str
     seller_tax_id: _builtins.str
     contact_email: _builtins.str
-    """these three tell customers where to get help; everybody can read them"""
+    """the three contact fields tell customers where to get help; they are public"""
     contact_phone: _builtins.str
     contact_whatsapp: _builtins.str
     """with the country code, such as +237 670 00 00 00"""
     server_countries: _builtins.str
-    """setting them publishes the template of the terms"""
+    """setting this publishes the terms template"""
     terms_en: _builtins.str
-    """these two replace the template; plain text of at most 20,000 characters"""
+    """this and terms_fr replace the template; plain text, at most 20,000 characters"""
     terms_fr: _builtins.str
     country: _builtins.str
-    """by ISO 3166, such as "KE" """
+    """ISO 3166 code, such as "KE" """
     currency: _builtins.str
-    """by ISO 4217, such as "KES"; after a change nothing is for sale until `tiers` are set again"""
+    """ISO 4217 code, such as "KES"; if you change it, nothing is for sale until you set `tiers` again"""
     time_zone: _builtins.str
-    """such as "Africa/Nairobi"; "" for [web] utc_offset_h"""
+    """such as "Africa/Nairobi"; "" uses [web] utc_offset_h"""
     sells: _builtins.bool
-    """whether the drive sells storage; a gateway that does not set it sells"""
+    """whether the server sells storage; a gateway that leaves this unset does sell storage"""
     @_builtins.property
     def domains(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
         """such as example.org; a subdomain needs its own entry"""
 
     @_builtins.property
     def text_translations(self) -> _containers.ScalarMap[_builtins.str, _builtins.str]:
-        """replace `text` for readers of other languages than English, by code"""
+        """translations of `text` for languages other than English, keyed by language code"""
 
     @_builtins.property
     def tiers(self) -> _containers.RepeatedCompositeFieldContainer[Global___TierSetting]: ...
     @_builtins.property
     def blocked_domains(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
-        """with their subdomains; only invited people join from there"""
+        """includes subdomains; people at these domains can only sign up with an invitation"""
 
     @_builtins.property
     def terms_translations(self) -> _containers.ScalarMap[_builtins.str, _builtins.str]:
-        """the same in all further languages of the drive, by code"""
+        """the terms in all the server's other languages, keyed by language code"""
 
     def __init__(
         self,
@@ -12750,9 +12797,9 @@ class TierSetting(_message.Message):
     price_xaf: _builtins.int
     description: _builtins.str
     days: _builtins.int
-    """how long it lasts; 0 for ever; if not set, the tier keeps its duration"""
+    """duration; 0 means it never expires; if unset, the tier keeps its current duration"""
     price: _builtins.int
-    """in the site's currency, like price_xaf; if both differ, the one that was changed counts"""
+    """in the site's currency, like price_xaf; if the two differ, the one that was changed is used"""
     def __init__(
         self,
         *,
@@ -12776,7 +12823,7 @@ Global___TierSetting: _TypeAlias = TierSetting  # noqa: Y015
 
 @_typing.final
 class GetSiteRequest(_message.Message):
-    """The reply has the values that hold now, whether from SetSite or from the configuration."""
+    """The response contains the values currently in effect, whether they come from SetSite or from the configuration."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -12786,7 +12833,7 @@ class GetSiteRequest(_message.Message):
     admin_key: _builtins.str
     with_countries: _builtins.bool
     language: _builtins.str
-    """of the `text` of the reply's terms"""
+    """language of the terms' `text` in the response"""
     def __init__(
         self,
         *,
@@ -12815,11 +12862,11 @@ class SetSiteRequest(_message.Message):
     def settings(self) -> Global___SiteSettings: ...
     @_builtins.property
     def change(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
-        """the fields of `settings` to store, such as "terms_url"; the others are ignored"""
+        """the fields of `settings` to save, such as "terms_url"; all others are ignored"""
 
     @_builtins.property
     def reset(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
-        """the fields for which the gateways' configuration counts again"""
+        """the fields to reset to the gateways' configuration"""
 
     def __init__(
         self,
@@ -12850,9 +12897,9 @@ class SiteResponse(_message.Message):
     HAS_NO_CODES_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     logo_path: _builtins.str
-    """below the address of the page; "" without a logo"""
+    """relative to the web app's URL; "" if there is no logo"""
     has_no_codes: _builtins.bool
-    """the drive neither mails nor prints codes, so people need MakeSignInLink"""
+    """the server doesn't email or print codes, so users need a link from MakeSignInLink"""
     @_builtins.property
     def settings(self) -> Global___SiteSettings: ...
     @_builtins.property
@@ -12861,11 +12908,11 @@ class SiteResponse(_message.Message):
 
     @_builtins.property
     def terms(self) -> Global___TermsResponse:
-        """as customers read them; without a version, the unpublished template"""
+        """the terms as customers see them; if there is no version, this is the unpublished template"""
 
     @_builtins.property
     def countries(self) -> _containers.RepeatedCompositeFieldContainer[Global___SiteSettings]:
-        """only with_countries: each country, and the currency and time_zone to propose"""
+        """only if with_countries is set: each country, with its suggested currency and time_zone"""
 
     def __init__(
         self,
@@ -12888,7 +12935,7 @@ Global___SiteResponse: _TypeAlias = SiteResponse  # noqa: Y015
 
 @_typing.final
 class AnnounceRequest(_message.Message):
-    """A text of at most 1,000 characters in one language or several."""
+    """An announcement of at most 1,000 characters, in one or more languages."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -12921,10 +12968,10 @@ class AnnounceRequest(_message.Message):
     english: _builtins.str
     french: _builtins.str
     essential: _builtins.bool
-    """mail it also to the customers who have stopped announcements"""
+    """also email customers who have unsubscribed from announcements"""
     @_builtins.property
     def translations(self) -> _containers.ScalarMap[_builtins.str, _builtins.str]:
-        """in further languages of the drive, by a code such as "sw" """
+        """the text in the server's other languages, keyed by a language code such as "sw" """
 
     def __init__(
         self,
@@ -12945,7 +12992,7 @@ Global___AnnounceRequest: _TypeAlias = AnnounceRequest  # noqa: Y015
 
 @_typing.final
 class AnnounceResponse(_message.Message):
-    """Counts the accounts that got the announcement."""
+    """Contains the number of accounts that received the announcement."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -12969,7 +13016,7 @@ Global___AnnounceResponse: _TypeAlias = AnnounceResponse  # noqa: Y015
 
 @_typing.final
 class SetSiteResponse(_message.Message):
-    """What GetSite returns after the change."""
+    """The settings after the change, as returned by GetSite."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -12994,7 +13041,7 @@ Global___SetSiteResponse: _TypeAlias = SetSiteResponse  # noqa: Y015
 
 @_typing.final
 class DrainNodeRequest(_message.Message):
-    """With `undrain`, the node takes new chunks again."""
+    """Set `undrain` to let the node accept new chunks again."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -13031,11 +13078,11 @@ class ChangeNodeRequest(_message.Message):
     admin_key: _builtins.str
     node_id: _builtins.str
     limit_bytes: _builtins.int
-    """the most capacity that the node may offer; 0: no limit"""
+    """maximum capacity that the node may offer; 0 means no limit"""
     trust: _builtins.bool
-    """end its distrust"""
+    """trust the node again"""
     upgrade: _builtins.bool
-    """upgrade it to the offered version when its turn comes, or cancel that"""
+    """queue the node for an upgrade to the offered version, or cancel the upgrade"""
     def __init__(
         self,
         *,
@@ -13100,7 +13147,7 @@ class DrainNodeResponse(_message.Message):
     success: _builtins.bool
     message: _builtins.str
     copies_wanted: _builtins.int
-    """copies of each chunk while this node is drained"""
+    """number of copies of each chunk while this node is drained"""
     copies_before: _builtins.int
     @_builtins.property
     def node(self) -> Global___NodeInfo: ...
@@ -13164,13 +13211,13 @@ class RemoveNodeResponse(_message.Message):
     success: _builtins.bool
     message: _builtins.str
     copies: _builtins.int
-    """copies on the node"""
+    """number of copies on the node"""
     chunks_lost: _builtins.int
-    """chunks without another good copy"""
+    """chunks with no other good copy"""
     files_lost: _builtins.int
     @_builtins.property
     def files(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
-        """some of them, each with its owner and path"""
+        """a sample of the lost files, each with its owner and path"""
 
     def __init__(
         self,
@@ -13198,7 +13245,7 @@ class StartRepairRequest(_message.Message):
     NOW_FIELD_NUMBER: _builtins.int
     admin_key: _builtins.str
     now: _builtins.bool
-    """do not wait for nodes that just went offline"""
+    """don't wait for nodes that have only just gone offline"""
     def __init__(
         self,
         *,
@@ -13253,7 +13300,7 @@ class ReclaimSpaceRequest(_message.Message):
     admin_key: _builtins.str
     dry_run: _builtins.bool
     until_us: _builtins.int
-    """from the reply to a dry run: delete no more than that reply showed"""
+    """the value from a dry run's response; deletes no more than that dry run reported"""
     def __init__(
         self,
         *,
@@ -13283,15 +13330,15 @@ class ReclaimSpaceResponse(_message.Message):
     UNCONFIRMED_BYTES_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     disk_bytes: _builtins.int
-    """of all copies"""
+    """total size of all copies"""
     waiting_bytes: _builtins.int
-    """on nodes that will delete them when they answer again"""
+    """stored on nodes that will delete it once they respond again"""
     until_us: _builtins.int
     unconfirmed_bytes: _builtins.int
-    """the part of disk_bytes that is an estimate: chunks that uploads may have sent"""
+    """the estimated part of disk_bytes: chunks that uploads may have sent"""
     @_builtins.property
     def backups(self) -> _containers.RepeatedCompositeFieldContainer[Global___BackupLoss]:
-        """those younger than the grace period that lose content, the oldest first"""
+        """backups made within the grace period that lose content, oldest first"""
 
     def __init__(
         self,
@@ -13313,7 +13360,7 @@ Global___ReclaimSpaceResponse: _TypeAlias = ReclaimSpaceResponse  # noqa: Y015
 
 @_typing.final
 class BackupLoss(_message.Message):
-    """The backup of made_at can no longer restore lost_bytes of its files."""
+    """The backup made at made_at can no longer restore lost_bytes of its file content."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -13343,7 +13390,7 @@ class ConfirmClockRequest(_message.Message):
     TIME_FIELD_NUMBER: _builtins.int
     admin_key: _builtins.str
     time: _builtins.str
-    """the present time; the call fails if the cluster's differs by more than 10 minutes"""
+    """the current time; the request fails if the cluster's clock differs by more than 10 minutes"""
     def __init__(
         self,
         *,
@@ -13360,7 +13407,7 @@ Global___ConfirmClockRequest: _TypeAlias = ConfirmClockRequest  # noqa: Y015
 
 @_typing.final
 class ConfirmClockResponse(_message.Message):
-    """What has expired is deleted again from now on."""
+    """The server has resumed deleting expired items."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -13381,7 +13428,7 @@ Global___ConfirmClockResponse: _TypeAlias = ConfirmClockResponse  # noqa: Y015
 
 @_typing.final
 class RetryPreviewsRequest(_message.Message):
-    """Applies to the files of all accounts, for example after ffmpeg was installed."""
+    """Applies to files in all accounts. Use it after installing ffmpeg, for example."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -13446,7 +13493,7 @@ Global___StartScrubRequest: _TypeAlias = StartScrubRequest  # noqa: Y015
 
 @_typing.final
 class StartScrubResponse(_message.Message):
-    """The scrub runs in the background on these nodes. NodeInfo has its progress."""
+    """The nodes that are being scrubbed in the background. See NodeInfo for progress."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -13474,7 +13521,7 @@ Global___StartScrubResponse: _TypeAlias = StartScrubResponse  # noqa: Y015
 
 @_typing.final
 class CheckClusterRequest(_message.Message):
-    """The stream has progress and findings, and ends with a summary."""
+    """The response stream reports progress and findings, and ends with a summary."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -13502,7 +13549,7 @@ class CheckClusterResponse(_message.Message):
     MESSAGE_FIELD_NUMBER: _builtins.int
     SUMMARY_FIELD_NUMBER: _builtins.int
     level: _builtins.str
-    """"progress", "note", "missing" (will be repaired), "lost", or "wrong" (an error in the metadata)"""
+    """"progress", "note", "missing" (will be repaired), "lost", or "wrong" (a metadata error)"""
     subject: _builtins.str
     """a node, a chunk, an account, or a file"""
     message: _builtins.str
@@ -13543,12 +13590,12 @@ class CheckSummary(_message.Message):
     chunks: _builtins.int
     copies: _builtins.int
     missing: _builtins.int
-    """chunks with fewer good copies than wanted"""
+    """chunks with fewer good copies than the target"""
     lost: _builtins.int
-    """chunks without any good copy"""
+    """chunks with no good copies"""
     wrong: _builtins.int
     unknown: _builtins.int
-    """files on nodes that the metadata does not know; deleted after the grace period"""
+    """files on nodes that aren't in the metadata; deleted after the grace period"""
     nodes: _builtins.int
     nodes_unreachable: _builtins.int
     def __init__(
@@ -13574,7 +13621,7 @@ Global___CheckSummary: _TypeAlias = CheckSummary  # noqa: Y015
 
 @_typing.final
 class BackupMetadataRequest(_message.Message):
-    """The backup has no file contents and no secrets. A restore also needs the nodes and the master key."""
+    """The backup doesn't include file contents or secrets. To restore it, you also need the nodes and the master key."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -13582,7 +13629,7 @@ class BackupMetadataRequest(_message.Message):
     IS_TEMPORARY_FIELD_NUMBER: _builtins.int
     admin_key: _builtins.str
     is_temporary: _builtins.bool
-    """nobody will restore it, so full nodes need not keep the chunks of its deleted files"""
+    """the backup won't be restored, so full nodes don't have to keep chunks of its files that are later deleted"""
     def __init__(
         self,
         *,
@@ -13599,7 +13646,7 @@ Global___BackupMetadataRequest: _TypeAlias = BackupMetadataRequest  # noqa: Y015
 
 @_typing.final
 class BackupMetadataResponse(_message.Message):
-    """A part of the backup. Write all parts to one file, in order."""
+    """One part of the backup. Write all the parts to a single file, in order."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -13627,7 +13674,7 @@ class AnnounceExportRequest(_message.Message):
     USER_IDS_FIELD_NUMBER: _builtins.int
     admin_key: _builtins.str
     proof: _builtins.str
-    """HMAC-SHA256 of "cloudgrpc export" under the gateway's digest key, in hexadecimal"""
+    """hex-encoded HMAC-SHA256 of "cloudgrpc export", using the gateway's digest key"""
     @_builtins.property
     def user_ids(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
         """at most 64"""
@@ -13677,7 +13724,7 @@ class ExportChunksRequest(_message.Message):
     CHUNK_IDS_FIELD_NUMBER: _builtins.int
     admin_key: _builtins.str
     proof: _builtins.str
-    """as in AnnounceExportRequest"""
+    """see AnnounceExportRequest"""
     @_builtins.property
     def chunk_ids(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
         """at most 64"""
@@ -13699,7 +13746,7 @@ Global___ExportChunksRequest: _TypeAlias = ExportChunksRequest  # noqa: Y015
 
 @_typing.final
 class ExportChunksResponse(_message.Message):
-    """A part of a chunk. The chunks come in the order of the request."""
+    """One part of a chunk. Chunks are returned in the order they were requested."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -13708,9 +13755,9 @@ class ExportChunksResponse(_message.Message):
     ERROR_CODE_FIELD_NUMBER: _builtins.int
     data: _builtins.bytes
     is_last: _builtins.bool
-    """of this chunk"""
+    """true for the last part of this chunk"""
     error_code: _builtins.str
-    """in the last part, if no copy of the chunk could be read"""
+    """set in the last part if no copy of the chunk could be read"""
     def __init__(
         self,
         *,
@@ -13736,13 +13783,14 @@ class MoveDriveRequest(_message.Message):
     FORCE_FIELD_NUMBER: _builtins.int
     admin_key: _builtins.str
     action: _builtins.str
-    """"stop": refuse all changes, and make a last backup on the nodes. "cancel": accept changes again. "take_over":
-    restore that backup to an empty gateway, with sessions and keys; ReconcileCluster then opens it.
+    """"stop" rejects all further changes and saves a final backup to the nodes. "cancel" starts accepting changes again.
+    "take_over" restores the final backup, including sessions and keys, to an empty gateway; call ReconcileCluster
+    afterwards to open it.
     """
     backup: _builtins.str
-    """for "take_over": the name that "stop" returned"""
+    """for "take_over": the backup name returned by "stop" """
     force: _builtins.bool
-    """for "cancel": also without nodes, or if another server has taken over"""
+    """for "cancel": proceed even without nodes, or if another server has taken over"""
     def __init__(
         self,
         *,
@@ -13769,7 +13817,7 @@ class MoveDriveResponse(_message.Message):
     success: _builtins.bool
     message: _builtins.str
     backup: _builtins.str
-    """after "stop": the name of the last backup"""
+    """after "stop": the name of the final backup"""
     def __init__(
         self,
         *,
@@ -13795,17 +13843,19 @@ class RestoreMetadataRequest(_message.Message):
     NODE_BACKUP_FIELD_NUMBER: _builtins.int
     LOST_NODE_IDS_FIELD_NUMBER: _builtins.int
     admin_key: _builtins.str
-    """only in the first message"""
+    """first message only"""
     data: _builtins.bytes
     is_later: _builtins.bool
-    """Only in the first message. Restore nothing, but end what has ended in this backup, which is later than the restored
-    one. The drive must still be read-only.
+    """First message only. Marks this backup as newer than the one already restored. Nothing is restored from it, but any
+    access that had ended by the time it was made is revoked. The server must still be read-only.
     """
     node_backup: _builtins.str
-    """only in the first message, instead of data: the name of a backup on the nodes"""
+    """first message only: the name of a backup on the nodes, to use instead of data"""
     @_builtins.property
     def lost_node_ids(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
-        """With node_backup: the nodes that are lost for good. The backup then counts as the newest without them."""
+        """With node_backup: the nodes that are permanently lost. They are ignored when deciding whether this backup is the
+        newest.
+        """
 
     def __init__(
         self,
@@ -13832,7 +13882,7 @@ class ListNodeBackupsRequest(_message.Message):
     MAKE_FIRST_FIELD_NUMBER: _builtins.int
     admin_key: _builtins.str
     make_first: _builtins.bool
-    """make a new backup first"""
+    """create a new backup before listing"""
     def __init__(
         self,
         *,
@@ -13863,13 +13913,13 @@ class NodeBackupInfo(_message.Message):
     made_at: _builtins.str
     size_bytes: _builtins.int
     is_whole: _builtins.bool
-    """the nodes were told to keep all its chunks; else files that were deleted since may be incomplete"""
+    """the nodes were told to keep all its chunks; if false, files deleted since the backup may be incomplete"""
     gap_until: _builtins.str
-    """the change log has a gap after made_at, so the changes up to this time cannot be applied"""
+    """the change log has a gap after made_at, so changes up to this time can't be applied"""
     is_abandoned: _builtins.bool
-    """it has changes that the newest timeline doesn't have"""
+    """contains changes that aren't in the newest timeline"""
     expires_at: _builtins.str
-    """when an abandoned one will be deleted; empty while the server is read-only"""
+    """when an abandoned backup will be deleted; empty while the server is read-only"""
     @_builtins.property
     def node_ids(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     def __init__(
@@ -13903,16 +13953,16 @@ class ListNodeBackupsResponse(_message.Message):
     NODES_SUSPECT_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     unreadable: _builtins.int
-    """later backups that no key of this gateway opens"""
+    """number of newer backups that none of this gateway's keys can decrypt"""
     @_builtins.property
     def backups(self) -> _containers.RepeatedCompositeFieldContainer[Global___NodeBackupInfo]: ...
     @_builtins.property
     def nodes_missing(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
-        """nodes that the newest backup knows, and that did not answer"""
+        """nodes listed in the newest backup that didn't respond"""
 
     @_builtins.property
     def nodes_suspect(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
-        """nodes with pieces that the gateway did not write; those are ignored"""
+        """nodes with backup pieces that the gateway didn't write; those pieces are ignored"""
 
     def __init__(
         self,
@@ -13964,15 +14014,15 @@ class RestoreMetadataResponse(_message.Message):
     success: _builtins.bool
     message: _builtins.str
     made_at: _builtins.str
-    """of the backup"""
+    """when the backup was made"""
     cluster_id: _builtins.str
     @_builtins.property
     def rows(self) -> _containers.ScalarMap[_builtins.str, _builtins.int]:
-        """rows in each table"""
+        """row count for each table"""
 
     @_builtins.property
     def ended(self) -> Global___AccessCounts:
-        """with is_later"""
+        """with is_later: the access that was revoked"""
 
     def __init__(
         self,
@@ -13994,7 +14044,7 @@ Global___RestoreMetadataResponse: _TypeAlias = RestoreMetadataResponse  # noqa: 
 
 @_typing.final
 class AccessCounts(_message.Message):
-    """How many accounts, public links and shares are concerned."""
+    """The number of accounts, public links and shares affected."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -14031,13 +14081,13 @@ class ReviewRestoredAccessRequest(_message.Message):
     PAGE_TOKEN_FIELD_NUMBER: _builtins.int
     admin_key: _builtins.str
     action: _builtins.str
-    """"suspend", "resume", or "" to change nothing"""
+    """"suspend", "resume", or "" to make no changes"""
     user: _builtins.str
-    """only what this account owns, by ID or address; "" for all"""
+    """filter by the owner's account ID or email address; "" for all"""
     with_accounts: _builtins.bool
-    """also the accounts themselves; a suspended one is disabled"""
+    """include the accounts themselves; suspending an account disables it"""
     page_size: _builtins.int
-    """at most 500, which is the default"""
+    """default and maximum: 500"""
     page_token: _builtins.str
     def __init__(
         self,
@@ -14074,9 +14124,9 @@ class RestoredAccess(_message.Message):
     owner_email: _builtins.str
     is_suspended: _builtins.bool
     path: _builtins.str
-    """"" for an account, like the next two"""
+    """"" for an account, as are the next two fields"""
     permission: _builtins.str
-    """of a share, or the access of a link"""
+    """the share's permission or the link's access level"""
     shared_with_email: _builtins.str
     def __init__(
         self,
@@ -14134,7 +14184,7 @@ class ReviewRestoredAccessResponse(_message.Message):
     next_page_token: _builtins.str
     @_builtins.property
     def changed(self) -> Global___AccessCounts:
-        """by the action"""
+        """changed by the action"""
 
     @_builtins.property
     def working(self) -> Global___AccessCounts:
@@ -14146,10 +14196,11 @@ class ReviewRestoredAccessResponse(_message.Message):
     def entries(self) -> _containers.RepeatedCompositeFieldContainer[Global___RestoredAccess]: ...
     @_builtins.property
     def revocations(self) -> _containers.ScalarMap[_builtins.str, _builtins.int]:
-        """What was revoked after the backup, and was taken over from the nodes. It is counted for the whole drive, by kind:
-        "takedown", "account", "link", "share", "album_member", "access_key", "passkey", "certificate", "invitation".
-        "linked_file" counts the links that were suspended because a removed file is back in them. "shared_file" counts the
-        removed files and folders that are back in a share; their owners are told.
+        """Revocations made after the backup and recovered from the nodes, counted across the whole server by kind:
+        "takedown", "account", "link", "share", "album_member", "access_key", "passkey", "certificate" and "invitation". In
+        addition, "linked_file" counts links that were suspended because a removed file has reappeared in them, and
+        "shared_file" counts removed files and folders that have reappeared in a share. The owners of those shared items
+        are notified.
         """
 
     def __init__(
@@ -14181,9 +14232,9 @@ class ReconcileClusterRequest(_message.Message):
     FORCE_FIELD_NUMBER: _builtins.int
     admin_key: _builtins.str
     open: _builtins.bool
-    """accept writes again"""
+    """start accepting writes again"""
     force: _builtins.bool
-    """even if not every node was checked"""
+    """proceed even if some nodes haven't been checked"""
     def __init__(
         self,
         *,
@@ -14228,28 +14279,28 @@ class ReconcileClusterResponse(_message.Message):
     chunks_lost: _builtins.int
     files_lost: _builtins.int
     payments_waiting: _builtins.int
-    """payments that are still being checked with Campay"""
+    """payments still being checked with Campay"""
     payments_attention: _builtins.int
-    """payments that wait for an operator"""
+    """payments waiting for an admin"""
     later_chunks: _builtins.int
-    """on the nodes, of files that were stored after the backup"""
+    """chunks on the nodes that belong to files stored after the backup"""
     are_payments_unchecked: _builtins.bool
-    """Campay's list was not compared with this database yet"""
+    """Campay's payment list hasn't been compared with this database yet"""
     newer_state_at: _builtins.str
-    """the time of the state that RestoreNewerState would restore; empty if there is none"""
+    """timestamp of the state that RestoreNewerState would restore; empty if there is none"""
     grace_s: _builtins.int
     """how long the nodes keep newer changes after the server is opened without them"""
     @_builtins.property
     def nodes_waiting(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
-        """nodes that were not checked since the restore"""
+        """nodes that haven't been checked since the restore"""
 
     @_builtins.property
     def files(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
-        """some of them, each with its owner and path"""
+        """a sample of the lost files, each with its owner and path"""
 
     @_builtins.property
     def payments_unknown(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
-        """payments that Campay knows, and whose account or tier is unknown"""
+        """payments on record at Campay whose account or tier is unknown"""
 
     def __init__(
         self,
@@ -14281,7 +14332,7 @@ Global___ReconcileClusterResponse: _TypeAlias = ReconcileClusterResponse  # noqa
 
 @_typing.final
 class RestoreNewerStateRequest(_message.Message):
-    """The gateway chooses the state, whose time ReconcileCluster shows as newer_state_at."""
+    """The gateway chooses which state to restore. ReconcileCluster returns its timestamp as newer_state_at."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -14302,7 +14353,7 @@ Global___RestoreNewerStateRequest: _TypeAlias = RestoreNewerStateRequest  # noqa
 
 @_typing.final
 class RestoreNewerStateResponse(_message.Message):
-    """The server is still read-only afterwards."""
+    """The server remains read-only after the restore."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -14358,7 +14409,7 @@ class AddAdminKeyResponse(_message.Message):
     success: _builtins.bool
     message: _builtins.str
     key: _builtins.str
-    """returned only this once; the gateway keeps only its digest"""
+    """returned only once; the gateway stores only its digest"""
     def __init__(
         self,
         *,
@@ -14376,7 +14427,7 @@ Global___AddAdminKeyResponse: _TypeAlias = AddAdminKeyResponse  # noqa: Y015
 
 @_typing.final
 class ListAdminKeysRequest(_message.Message):
-    """Any admin key may list the others."""
+    """Any admin key can be used to list the other keys."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -14397,7 +14448,7 @@ Global___ListAdminKeysRequest: _TypeAlias = ListAdminKeysRequest  # noqa: Y015
 
 @_typing.final
 class ListAdminKeysResponse(_message.Message):
-    """Includes revoked keys, and never a key's secret."""
+    """Includes revoked keys. Key secrets are never returned."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -14422,7 +14473,7 @@ Global___ListAdminKeysResponse: _TypeAlias = ListAdminKeysResponse  # noqa: Y015
 
 @_typing.final
 class AdminKeyInfo(_message.Message):
-    """A key from AddAdminKey. Its role is "view" or "operate". revoked_at is "" while it works."""
+    """A key created with AddAdminKey. Its role is "view" or "operate". revoked_at is "" while the key is active."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -14458,7 +14509,7 @@ Global___AdminKeyInfo: _TypeAlias = AdminKeyInfo  # noqa: Y015
 
 @_typing.final
 class RevokeAdminKeyRequest(_message.Message):
-    """Names the key by the name that AddAdminKey gave it."""
+    """Identifies the key by the name it was given in AddAdminKey."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -14482,7 +14533,7 @@ Global___RevokeAdminKeyRequest: _TypeAlias = RevokeAdminKeyRequest  # noqa: Y015
 
 @_typing.final
 class RevokeAdminKeyResponse(_message.Message):
-    """The key is refused from now on."""
+    """The key is rejected from now on."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -14522,19 +14573,19 @@ class ListPaymentsRequest(_message.Message):
     status: _builtins.str
     """"" for all"""
     user: _builtins.str
-    """an ID or an e-mail address; "" for all"""
+    """account ID or email address; "" for all"""
     since: _builtins.str
-    """started at this time or later; "" for all"""
+    """started at or after this time; "" for all"""
     until: _builtins.str
     """started before this time; "" for all"""
     only_attention: _builtins.bool
-    """only payments that need an operator"""
+    """only payments that need an admin's attention"""
     page_size: _builtins.int
     page_token: _builtins.str
     payment_id: _builtins.str
-    """the ID or its beginning"""
+    """full ID or ID prefix"""
     reference: _builtins.str
-    """Campay's, or the one in the payer's SMS"""
+    """Campay's reference, or the one in the payer's SMS"""
     def __init__(
         self,
         *,
@@ -14559,7 +14610,7 @@ Global___ListPaymentsRequest: _TypeAlias = ListPaymentsRequest  # noqa: Y015
 
 @_typing.final
 class ListPaymentsResponse(_message.Message):
-    """The records have the fields that are only for operators."""
+    """The records include the admin-only fields."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -14587,7 +14638,7 @@ Global___ListPaymentsResponse: _TypeAlias = ListPaymentsResponse  # noqa: Y015
 
 @_typing.final
 class PaymentStatsRequest(_message.Message):
-    """Has no filter. GetPaymentTotals selects by account and time."""
+    """Takes no filters. To filter by account or time, use GetPaymentTotals."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -14629,9 +14680,9 @@ class PaymentStatsResponse(_message.Message):
     total_revenue_xaf: _builtins.int
     total_storage_sold_bytes: _builtins.int
     currency: _builtins.str
-    """the drive's; the revenue leaves out payments in other currencies"""
+    """the server's currency; revenue excludes payments in other currencies"""
     total_revenue: _builtins.int
-    """the same as total_revenue_xaf"""
+    """same as total_revenue_xaf"""
     def __init__(
         self,
         *,
@@ -14662,7 +14713,7 @@ class GetAllPaymentsRequest(_message.Message):
     STATUS_FIELD_NUMBER: _builtins.int
     admin_key: _builtins.str
     limit: _builtins.int
-    """0 for 100; at most 1000 are returned"""
+    """0 means 100; at most 1000 are returned"""
     status: _builtins.str
     """"" for all"""
     def __init__(
@@ -14682,7 +14733,7 @@ Global___GetAllPaymentsRequest: _TypeAlias = GetAllPaymentsRequest  # noqa: Y015
 
 @_typing.final
 class GetAllPaymentsResponse(_message.Message):
-    """The newest first, without further pages. ListPayments has them all."""
+    """Payments are listed newest first, without pagination. Use ListPayments to get all of them."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -14716,11 +14767,11 @@ class PaymentTotalsRequest(_message.Message):
     CURRENCY_FIELD_NUMBER: _builtins.int
     admin_key: _builtins.str
     user: _builtins.str
-    """as in ListPaymentsRequest"""
+    """see ListPaymentsRequest"""
     since: _builtins.str
     until: _builtins.str
     currency: _builtins.str
-    """whose amounts to add up; "" for the drive's"""
+    """the currency to total; "" for the server's currency"""
     def __init__(
         self,
         *,
@@ -14786,43 +14837,43 @@ class PaymentTotalsResponse(_message.Message):
     success: _builtins.bool
     unclear: _builtins.int
     attention: _builtins.int
-    """number of payments that need an operator"""
+    """number of payments that need an admin's attention"""
     revenue_xaf: _builtins.int
     """from completed payments"""
     refunded_xaf: _builtins.int
     bytes_sold: _builtins.int
     """from completed payments"""
     success_rate: _builtins.float
-    """the share of ended payments that were completed; 0 if none ended"""
+    """fraction of finished payments that succeeded; 0 if none have finished"""
     mode: _builtins.str
-    """as in GetStorageTiersResponse"""
+    """see GetStorageTiersResponse"""
     balance_xaf: _builtins.int
-    """at Campay; absent if Campay could not be reached"""
+    """Campay balance; absent if Campay couldn't be reached"""
     fees_xaf: _builtins.float
-    """what Campay kept, also of refunded payments"""
+    """Campay's fees, including those on refunded payments"""
     collected_xaf: _builtins.float
-    """what reached the balance at Campay in this mode: without fees and vouchers"""
+    """amount credited to the Campay balance in this mode, excluding fees and vouchers"""
     has_places: _builtins.bool
-    """buyers can pay by transfer, whatever the mode is"""
+    """customers can pay by transfer, regardless of the mode"""
     currency: _builtins.str
-    """the amounts add up only the payments in it; the counts include all"""
+    """amounts include only payments in this currency; counts include all payments"""
     revenue: _builtins.int
-    """these five are the same as their twins that end in _xaf"""
+    """this field and the next four are the same as the matching _xaf fields"""
     refunded: _builtins.int
     balance: _builtins.int
     fees: _builtins.float
     collected: _builtins.float
     @_builtins.property
     def payments(self) -> _containers.ScalarMap[_builtins.str, _builtins.int]:
-        """by status"""
+        """counts by status"""
 
     @_builtins.property
     def days(self) -> _containers.RepeatedCompositeFieldContainer[Global___RevenueDay]:
-        """days (UTC) with completed payments, the oldest first"""
+        """days (UTC) with completed payments, oldest first"""
 
     @_builtins.property
     def other_currencies(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
-        """in which further selected payments were paid"""
+        """other currencies used by the selected payments"""
 
     def __init__(
         self,
@@ -14877,7 +14928,7 @@ class RevenueDay(_message.Message):
     amount_xaf: _builtins.int
     payments: _builtins.int
     amount: _builtins.int
-    """the same as amount_xaf"""
+    """same as amount_xaf"""
     def __init__(
         self,
         *,
@@ -14896,7 +14947,7 @@ Global___RevenueDay: _TypeAlias = RevenueDay  # noqa: Y015
 
 @_typing.final
 class ReconcilePaymentRequest(_message.Message):
-    """Also works for a payment that has failed or was cancelled."""
+    """Also works for failed and cancelled payments."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -14920,7 +14971,7 @@ Global___ReconcilePaymentRequest: _TypeAlias = ReconcilePaymentRequest  # noqa: 
 
 @_typing.final
 class ReconcilePaymentResponse(_message.Message):
-    """The payment after Campay's answer was applied."""
+    """The payment, updated from Campay's response."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -14975,7 +15026,7 @@ Global___SetPaymentReferenceRequest: _TypeAlias = SetPaymentReferenceRequest  # 
 
 @_typing.final
 class SetPaymentReferenceResponse(_message.Message):
-    """The payment after Campay's record of that reference was applied."""
+    """The payment, updated from Campay's record for that reference."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -15003,7 +15054,7 @@ Global___SetPaymentReferenceResponse: _TypeAlias = SetPaymentReferenceResponse  
 
 @_typing.final
 class PaymentClaim(_message.Message):
-    """A transfer that waits for an operator."""
+    """A transfer that is waiting for an admin to review it."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -15017,28 +15068,28 @@ class PaymentClaim(_message.Message):
     PROPOSALS_FIELD_NUMBER: _builtins.int
     ARE_PROPOSALS_OF_PAYER_FIELD_NUMBER: _builtins.int
     full_name: _builtins.str
-    """of the buyer's account"""
+    """the name on the customer's account"""
     was_refused: _builtins.bool
-    """an earlier claim of this transaction, or of this payment, was refused"""
+    """an earlier claim for this transaction or this payment was rejected"""
     resembled_id: _builtins.str
-    """a used transaction ID that contains the claimed one, or is a part of it"""
+    """an already used transaction ID that contains the claimed ID or is part of it"""
     verdict: _builtins.str
-    """as in StatementFinding, by the list of incoming transactions"""
+    """see StatementFinding; based on the list of incoming transactions"""
     are_proposals_of_payer: _builtins.bool
-    """they have the buyer's name or number, and not just her amount and time"""
+    """the proposals match the customer's name or number, not just the amount and time"""
     @_builtins.property
     def payment(self) -> Global___PaymentRecord: ...
     @_builtins.property
     def rival_payment_ids(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
-        """other open claims of the same transaction"""
+        """other open claims for the same transaction"""
 
     @_builtins.property
     def transaction(self) -> Global___IncomingTransaction:
-        """the one with the claimed ID"""
+        """the transaction with the claimed ID"""
 
     @_builtins.property
     def proposals(self) -> _containers.RepeatedCompositeFieldContainer[Global___IncomingTransaction]:
-        """without that one: up to three that may be the buyer's"""
+        """if no transaction has that ID: up to three that may be the customer's"""
 
     def __init__(
         self,
@@ -15063,7 +15114,7 @@ Global___PaymentClaim: _TypeAlias = PaymentClaim  # noqa: Y015
 
 @_typing.final
 class IncomingTransaction(_message.Message):
-    """Money that has arrived on a number of the operator."""
+    """Money received on one of the admin's numbers."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -15081,26 +15132,28 @@ class IncomingTransaction(_message.Message):
     EMAIL_FIELD_NUMBER: _builtins.int
     transaction_id: _builtins.str
     amount: _builtins.str
-    """a decimal number such as "15.15"; "" if it is unclear"""
+    """a decimal number such as "15.15"; "" if unclear"""
     currency: _builtins.str
-    """"" if its report names none"""
+    """"" if the source doesn't give a currency"""
     payer: _builtins.str
-    """name and number, as far as they are known"""
+    """name and number, where known"""
     occurred_at: _builtins.str
-    """or when it was added, if its report has no time"""
+    """when the transaction took place, or when it was added if the source doesn't give a time"""
     source: _builtins.str
-    """"statement", "sms", or "typed" at a confirmation"""
+    """"statement", "sms", or "typed" (entered when confirming a payment)"""
     sender: _builtins.str
-    """of its SMS, if the forwarder has delivered that"""
+    """the SMS sender, if the forwarder delivered the SMS"""
     hold: _builtins.str
-    """Why it is not confirmed automatically: "unknown_layout", "balance", "refused", "payment_cap", "daily_cap" or ""."""
+    """Why the transaction isn't confirmed automatically: "unknown_layout", "balance", "refused", "payment_cap",
+    "daily_cap" or "".
+    """
     is_reversed: _builtins.bool
     alarm: _builtins.str
     """"reversed", "missing" or "" """
     payment_id: _builtins.str
-    """of the payment that has used it up"""
+    """the payment that used this transaction"""
     email: _builtins.str
-    """of that payment's buyer"""
+    """email address of that payment's customer"""
     def __init__(
         self,
         *,
@@ -15127,7 +15180,7 @@ Global___IncomingTransaction: _TypeAlias = IncomingTransaction  # noqa: Y015
 
 @_typing.final
 class ImportTransactionsRequest(_message.Message):
-    """Takes what MatchStatement takes."""
+    """Accepts the same input as MatchStatement."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -15154,7 +15207,7 @@ Global___ImportTransactionsRequest: _TypeAlias = ImportTransactionsRequest  # no
 
 @_typing.final
 class ImportTransactionsResponse(_message.Message):
-    """ListClaims then shows which claims match."""
+    """Call ListClaims afterwards to see which claims match."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -15163,10 +15216,10 @@ class ImportTransactionsResponse(_message.Message):
     COMPARISON_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     added: _builtins.int
-    """this many transactions were not in the list before"""
+    """number of transactions that weren't already in the list"""
     @_builtins.property
     def comparison(self) -> Global___MatchStatementResponse:
-        """what this statement alone says"""
+        """match results for this statement alone"""
 
     def __init__(
         self,
@@ -15191,7 +15244,7 @@ class ListTransactionsRequest(_message.Message):
     SEARCH_FIELD_NUMBER: _builtins.int
     admin_key: _builtins.str
     search: _builtins.str
-    """a part of the ID or payer of the unused transactions"""
+    """filter unused transactions by part of the ID or payer"""
     def __init__(
         self,
         *,
@@ -15208,7 +15261,7 @@ Global___ListTransactionsRequest: _TypeAlias = ListTransactionsRequest  # noqa: 
 
 @_typing.final
 class ListTransactionsResponse(_message.Message):
-    """Each list has at most 50 transactions, the newest first."""
+    """Each list contains at most 50 transactions, newest first."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -15220,11 +15273,11 @@ class ListTransactionsResponse(_message.Message):
     UNCHECKED_COUNT_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     has_more: _builtins.bool
-    """further unused ones fit the search"""
+    """more unused transactions match the search"""
     unchecked_count: _builtins.int
     @_builtins.property
     def transactions(self) -> _containers.RepeatedCompositeFieldContainer[Global___IncomingTransaction]:
-        """unused"""
+        """unused transactions"""
 
     @_builtins.property
     def alarms(self) -> _containers.RepeatedCompositeFieldContainer[Global___IncomingTransaction]:
@@ -15232,7 +15285,7 @@ class ListTransactionsResponse(_message.Message):
 
     @_builtins.property
     def unchecked(self) -> _containers.RepeatedCompositeFieldContainer[Global___IncomingTransaction]:
-        """the oldest that were used, and that only a forwarded SMS has shown"""
+        """the oldest used transactions whose only evidence is a forwarded SMS"""
 
     def __init__(
         self,
@@ -15254,7 +15307,7 @@ Global___ListTransactionsResponse: _TypeAlias = ListTransactionsResponse  # noqa
 
 @_typing.final
 class KeepPaymentRequest(_message.Message):
-    """Takes the payment_id of an alarm."""
+    """Takes the payment_id of a transaction that has an alarm."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -15278,7 +15331,7 @@ Global___KeepPaymentRequest: _TypeAlias = KeepPaymentRequest  # noqa: Y015
 
 @_typing.final
 class KeepPaymentResponse(_message.Message):
-    """RefundPayment also ends an alarm, and takes the storage back."""
+    """You can also clear an alarm with RefundPayment, which takes back the storage."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -15299,7 +15352,7 @@ Global___KeepPaymentResponse: _TypeAlias = KeepPaymentResponse  # noqa: Y015
 
 @_typing.final
 class Forwarder(_message.Message):
-    """The app on the operator's phone that forwards her SMS."""
+    """The app that forwards SMS messages from the admin's phone."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -15315,20 +15368,20 @@ class Forwarder(_message.Message):
     confirms: _builtins.bool
     """exact matches are confirmed automatically"""
     max_payment: _builtins.int
-    """the cap for one such payment"""
+    """maximum amount of one automatically confirmed payment"""
     max_day: _builtins.int
-    """the cap for their sum in 24 hours"""
+    """maximum total confirmed automatically in 24 hours"""
     currency: _builtins.str
-    """of the caps"""
+    """currency of both limits"""
     is_silent: _builtins.bool
-    """claims wait, and no receipt has come since their orders"""
+    """claims are waiting, and no payment SMS has arrived since their orders were placed"""
     @_builtins.property
     def senders(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
-        """the SMS of all other senders are dropped"""
+        """messages from any other sender are discarded"""
 
     @_builtins.property
     def deliveries(self) -> _containers.RepeatedCompositeFieldContainer[Global___ForwarderDelivery]:
-        """the last of each outcome, the newest first"""
+        """the latest delivery for each outcome, newest first"""
 
     def __init__(
         self,
@@ -15352,7 +15405,7 @@ Global___Forwarder: _TypeAlias = Forwarder  # noqa: Y015
 
 @_typing.final
 class ForwarderDelivery(_message.Message):
-    """One forwarded SMS, without its text."""
+    """A forwarded SMS, without its text."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -15381,7 +15434,7 @@ Global___ForwarderDelivery: _TypeAlias = ForwarderDelivery  # noqa: Y015
 
 @_typing.final
 class GetForwarderRequest(_message.Message):
-    """A drive has one forwarder, whose key several phones may share."""
+    """A server has one forwarder. Several phones can share its key."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -15438,14 +15491,14 @@ class SetForwarderRequest(_message.Message):
     admin_key: _builtins.str
     confirms: _builtins.bool
     max_payment: _builtins.int
-    """0: the highest price"""
+    """0 means the highest price"""
     max_day: _builtins.int
-    """0: twenty times max_payment"""
+    """0 means 20 times max_payment"""
     new_key: _builtins.bool
-    """the former key ends"""
+    """create a new key and revoke the previous one"""
     @_builtins.property
     def senders(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
-        """1 to 10, exactly as the phone shows them"""
+        """1 to 10 senders, exactly as shown on the phone"""
 
     def __init__(
         self,
@@ -15473,7 +15526,7 @@ class SetForwarderResponse(_message.Message):
     URL_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     url: _builtins.str
-    """with new_key: the secret address to which the app posts"""
+    """with new_key: the secret URL that the app posts to"""
     def __init__(
         self,
         *,
@@ -15490,7 +15543,7 @@ Global___SetForwarderResponse: _TypeAlias = SetForwarderResponse  # noqa: Y015
 
 @_typing.final
 class DisconnectForwarderRequest(_message.Message):
-    """The senders and caps stay."""
+    """The senders and limits are kept."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -15511,7 +15564,7 @@ Global___DisconnectForwarderRequest: _TypeAlias = DisconnectForwarderRequest  # 
 
 @_typing.final
 class DisconnectForwarderResponse(_message.Message):
-    """Unused SMS that the key has delivered now wait for the operator."""
+    """Any unused SMS messages delivered with this key now wait for an admin to review them."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -15532,7 +15585,7 @@ Global___DisconnectForwarderResponse: _TypeAlias = DisconnectForwarderResponse  
 
 @_typing.final
 class ListClaimsRequest(_message.Message):
-    """Has no filter. ListPayments also finds the claims that were decided."""
+    """Takes no filters. To include claims that have already been decided, use ListPayments."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -15553,7 +15606,7 @@ Global___ListClaimsRequest: _TypeAlias = ListClaimsRequest  # noqa: Y015
 
 @_typing.final
 class ListClaimsResponse(_message.Message):
-    """The oldest 1000, in the order in which they were made."""
+    """The oldest 1000 claims, in the order they were made."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -15585,9 +15638,9 @@ class MatchStatementRequest(_message.Message):
     PASSWORD_FIELD_NUMBER: _builtins.int
     admin_key: _builtins.str
     statement: _builtins.bytes
-    """a workbook, a PDF, or text in UTF-8, UTF-16 or Windows-1252; at most 700 kB"""
+    """a spreadsheet workbook, a PDF, or text in UTF-8, UTF-16 or Windows-1252; at most 700 kB"""
     password: _builtins.str
-    """of a PDF"""
+    """for a password-protected PDF"""
     def __init__(
         self,
         *,
@@ -15613,9 +15666,9 @@ class MatchStatementResponse(_message.Message):
     ROUNDED_IDS_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     transactions: _builtins.int
-    """this many rows with a transaction ID were recognised"""
+    """number of recognised rows with a transaction ID"""
     rounded_ids: _builtins.int
-    """this many IDs are lost, because a spreadsheet has rounded them"""
+    """number of IDs lost because a spreadsheet rounded them"""
     @_builtins.property
     def findings(self) -> _containers.RepeatedCompositeFieldContainer[Global___StatementFinding]:
         """one for each open claim"""
@@ -15645,14 +15698,14 @@ class StatementFinding(_message.Message):
     LINE_NUMBER_FIELD_NUMBER: _builtins.int
     ROW_FIELD_NUMBER: _builtins.int
     verdict: _builtins.str
-    """Only "matched" may be confirmed unseen. The others are "contested", "other_amount", "other_currency",
-    "ambiguous_amount", "paid_out", "failed", "reversed", "too_old", "maybe_counted", "unverified", "unclear" and
-    "not_found".
+    """Only "matched" is safe to confirm without review. The other values are "contested", "other_amount",
+    "other_currency", "ambiguous_amount", "paid_out", "failed", "reversed", "too_old", "maybe_counted", "unverified",
+    "unclear" and "not_found".
     """
     line_number: _builtins.int
-    """of the row on which the verdict rests; 0 without one"""
+    """line of the row that the verdict is based on; 0 if there is none"""
     row: _builtins.str
-    """its text, which may be shortened"""
+    """the row's text, possibly truncated"""
     @_builtins.property
     def payment(self) -> Global___PaymentRecord: ...
     def __init__(
@@ -15685,17 +15738,19 @@ class ConfirmPaymentRequest(_message.Message):
     admin_key: _builtins.str
     payment_id: _builtins.str
     transaction_id: _builtins.str
-    """as in the operator's statement; without `attach` it must be the one that is claimed now"""
+    """as shown in the admin's statement; must match the currently claimed ID unless `attach` is set"""
     received_amount: _builtins.int
-    """as in the statement, in whole units of the payment's currency"""
+    """as shown in the statement, in whole units of the payment's currency"""
     difference: _builtins.str
-    """Needed if that is not the payment's amount. "as_ordered" sells what was ordered, and "prorate" this many days as
-    the money pays for.
+    """Required if received_amount differs from the payment's amount. "as_ordered" gives the customer what they ordered,
+    and "prorate" gives them as many days as the money covers.
     """
     attach: _builtins.bool
-    """Any transaction may pay any transfer, which uses up the buyer's ID too. A completed one gets no further storage."""
+    """Allows any transaction to pay for any transfer. The transaction ID that the customer claimed is also marked as
+    used. A payment that is already completed adds no more storage.
+    """
     claimed_id: _builtins.str
-    """with `attach`: the payment's operator_reference as the operator has seen it"""
+    """with `attach`: the payment's operator_reference as the admin saw it"""
     def __init__(
         self,
         *,
@@ -15717,7 +15772,7 @@ Global___ConfirmPaymentRequest: _TypeAlias = ConfirmPaymentRequest  # noqa: Y015
 
 @_typing.final
 class ConfirmPaymentResponse(_message.Message):
-    """Other open claims of the transaction are refused."""
+    """Any other open claims for the same transaction are rejected."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -15752,11 +15807,11 @@ class RefusePaymentRequest(_message.Message):
     admin_key: _builtins.str
     payment_id: _builtins.str
     reason: _builtins.str
-    """shown to the buyer; "" if the transaction is not in the statement"""
+    """shown to the customer; "" if the transaction isn't in the statement"""
     returned_amount: _builtins.int
-    """money that has arrived and is sent back; the transaction cannot be claimed again then"""
+    """amount received that is being sent back; the transaction then can't be claimed again"""
     transaction_id: _builtins.str
-    """of that money in the operator's statement, if it is not the claimed one"""
+    """ID of the returned money's transaction in the admin's statement, if different from the claimed ID"""
     def __init__(
         self,
         *,
@@ -15776,7 +15831,7 @@ Global___RefusePaymentRequest: _TypeAlias = RefusePaymentRequest  # noqa: Y015
 
 @_typing.final
 class RefusePaymentResponse(_message.Message):
-    """Unless money was returned, the buyer can correct the claim, and an operator can still confirm it."""
+    """Unless money was returned, the customer can correct the claim and an admin can still confirm it."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -15801,7 +15856,7 @@ Global___RefusePaymentResponse: _TypeAlias = RefusePaymentResponse  # noqa: Y015
 
 @_typing.final
 class GetPaymentPlacesRequest(_message.Message):
-    """Buyers get the places from GetStorageTiers."""
+    """Customers get the payment numbers from GetStorageTiers."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -15822,7 +15877,7 @@ Global___GetPaymentPlacesRequest: _TypeAlias = GetPaymentPlacesRequest  # noqa: 
 
 @_typing.final
 class SetPaymentPlacesRequest(_message.Message):
-    """At most 10 places, with different names. Their place_id is ignored."""
+    """Up to 10 payment numbers, each with a unique name. place_id is ignored."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -15847,7 +15902,7 @@ Global___SetPaymentPlacesRequest: _TypeAlias = SetPaymentPlacesRequest  # noqa: 
 
 @_typing.final
 class SetPaymentPlacesResponse(_message.Message):
-    """The given places have replaced all earlier ones."""
+    """The new payment numbers have replaced all the previous ones."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -15868,7 +15923,7 @@ Global___SetPaymentPlacesResponse: _TypeAlias = SetPaymentPlacesResponse  # noqa
 
 @_typing.final
 class GetPaymentPlacesResponse(_message.Message):
-    """The places that are in force."""
+    """The payment numbers currently in use."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -15877,7 +15932,7 @@ class GetPaymentPlacesResponse(_message.Message):
     HAS_ALERTS_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     has_alerts: _builtins.bool
-    """the gateway has an address or a webhook by which it reports claims"""
+    """the gateway has an email address or webhook for reporting claims"""
     @_builtins.property
     def places(self) -> _containers.RepeatedCompositeFieldContainer[Global___PaymentPlace]: ...
     def __init__(
@@ -15905,7 +15960,7 @@ class ClosePaymentRequest(_message.Message):
     admin_key: _builtins.str
     payment_id: _builtins.str
     reason: _builtins.str
-    """shown to the buyer"""
+    """shown to the customer"""
     def __init__(
         self,
         *,
@@ -15923,7 +15978,7 @@ Global___ClosePaymentRequest: _TypeAlias = ClosePaymentRequest  # noqa: Y015
 
 @_typing.final
 class ClosePaymentResponse(_message.Message):
-    """The closed payment, which has added no storage."""
+    """The closed payment. No storage was added for it."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -15951,7 +16006,7 @@ Global___ClosePaymentResponse: _TypeAlias = ClosePaymentResponse  # noqa: Y015
 
 @_typing.final
 class RefundPaymentRequest(_message.Message):
-    """Moves no money: the operator pays it back at the mobile operator."""
+    """Doesn't transfer any money. The admin must send the refund through the mobile network."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -15988,7 +16043,7 @@ class RefundPaymentResponse(_message.Message):
     success: _builtins.bool
     message: _builtins.str
     quota_bytes: _builtins.int
-    """the buyer's current quota"""
+    """the customer's current quota"""
     used_bytes: _builtins.int
     @_builtins.property
     def payment(self) -> Global___PaymentRecord: ...
@@ -16011,7 +16066,9 @@ Global___RefundPaymentResponse: _TypeAlias = RefundPaymentResponse  # noqa: Y015
 
 @_typing.final
 class SystemStatusRequest(_message.Message):
-    """Speeds and traffic in the reply are those of the gateway that is asked. The rest is the cluster's."""
+    """Speeds and traffic in the response are for the gateway that handles the request. Everything else covers the whole
+    cluster.
+    """
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -16101,94 +16158,100 @@ class SystemStatusResponse(_message.Message):
     HAS_SHARED_SPACE_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     global_capacity_bytes: _builtins.int
-    """of all nodes"""
+    """total across all nodes"""
     global_allocated_bytes: _builtins.int
     """the sum of all quotas"""
     global_used_bytes: _builtins.int
-    """what counts toward quotas; for the space used on nodes, see disk"""
+    """usage that counts towards quotas; for the space used on nodes, see disk"""
     total_users: _builtins.int
     total_nodes: _builtins.int
     online_nodes: _builtins.int
     total_files: _builtins.int
-    """without the trash"""
+    """excluding the trash"""
     total_chunks: _builtins.int
-    """chunks that files use"""
+    """chunks used by files"""
     system_health: _builtins.float
-    """The share of chunks with all their copies, or the mean health of the nodes if that is lower. 0 if nothing can be
+    """The fraction of chunks that have all their copies, or the average node health if that is lower. 0 if nothing can be
     stored.
     """
     version: _builtins.str
     started_at: _builtins.str
-    """start time of this gateway"""
+    """when this gateway started"""
     mode: _builtins.str
-    """"open", "moving": stopped by MoveDrive or replaced, or "restored": read-only until an operator opens it with ReconcileCluster"""
+    """"open", "moving" (stopped by MoveDrive, or replaced), or "restored" (read-only until an admin opens it with
+    ReconcileCluster)
+    """
     sessions: _builtins.int
     uploads: _builtins.int
     """unfinished uploads"""
     disabled_users: _builtins.int
     up_bytes_s: _builtins.float
-    """current upload rate of users through this gateway"""
+    """current rate of user uploads through this gateway"""
     down_bytes_s: _builtins.float
     """current download rate"""
     revenue_today_xaf: _builtins.int
     """from payments completed today"""
     payments_attention: _builtins.int
     can_write: _builtins.bool
-    """enough nodes accept new chunks"""
+    """enough nodes are accepting new chunks"""
     promised_bytes: _builtins.int
-    """as in SetQuotaResponse"""
+    """see SetQuotaResponse"""
     promisable_bytes: _builtins.int
     zone_safe_bytes: _builtins.int
-    """of files that fit with each copy in another zone"""
+    """capacity for files with each copy in a different zone"""
     asked_at: _builtins.str
     last_event_id: _builtins.int
     clock_unconfirmed: _builtins.bool
-    """nothing expired is deleted, see ConfirmClock"""
+    """deletion of expired items is paused; see ConfirmClock"""
     clock_finding: _builtins.str
-    """the last jump of the clock in words; "" if there never was one"""
+    """description of the last clock jump; "" if there has never been one"""
     database: _builtins.str
-    """its kind, and how the connection to it is protected"""
+    """the database type, and how the connection to it is secured"""
     encrypts: _builtins.bool
     """new data is encrypted immediately, and older data in the background"""
     backup_made_at: _builtins.str
     """the nodes have every change up to this time; "" if they have no backup"""
     is_backup_elsewhere: _builtins.bool
-    """a node on another machine holds it"""
+    """the backup is stored on a node on another machine"""
     backup_lag_s: _builtins.float
     """how long a change has been waiting to reach the nodes"""
     currency: _builtins.str
-    """the drive's; the revenue leaves out payments in other currencies"""
+    """the server's currency; revenue excludes payments in other currencies"""
     revenue_today: _builtins.int
-    """the same as revenue_today_xaf"""
+    """same as revenue_today_xaf"""
     has_no_sales: _builtins.bool
-    """the drive sells nothing, and has no payments or vouchers from earlier"""
+    """the server doesn't sell storage and has no past payments or vouchers"""
     accepted_risk: _builtins.str
-    """With [cluster] accepted_copies, the smallest loss that the files would not survive: "disk", "machine" or ""."""
+    """If [cluster] accepted_copies is set, the smallest failure that would cause files to be lost: "disk", "machine" or
+    "".
+    """
     has_shared_space: _builtins.bool
-    """The accounts share promisable_bytes, which is what the disks hold. The sum of their quotas has no limit."""
+    """Whether all accounts share promisable_bytes, the amount that the disks can store. If so, there is no limit on the
+    sum of their quotas.
+    """
     @_builtins.property
     def chunks(self) -> Global___ChunkCounts: ...
     @_builtins.property
     def speeds(self) -> _containers.RepeatedCompositeFieldContainer[Global___SpeedSample]:
-        """from the last minutes, the oldest first"""
+        """samples from the last few minutes, oldest first"""
 
     @_builtins.property
     def payments_today(self) -> _containers.ScalarMap[_builtins.str, _builtins.int]:
-        """by status, for payments started today (UTC)"""
+        """counts by status, for payments started today (UTC)"""
 
     @_builtins.property
     def warnings(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
-        """for operators, the worst first"""
+        """for admins, most severe first"""
 
     @_builtins.property
     def disk(self) -> Global___DiskSpace: ...
     @_builtins.property
     def concerns(self) -> _containers.RepeatedCompositeFieldContainer[Global___Concern]:
-        """the warnings, each with what it is about"""
+        """the warnings, each with its subject"""
 
     @_builtins.property
     def day(self) -> _containers.RepeatedCompositeFieldContainer[Global___TrafficSpan]:
-        """the last 48 half hours at this gateway, the running one last"""
+        """the last 48 half-hour periods on this gateway, ending with the current one"""
 
     def __init__(
         self,
@@ -16262,7 +16325,7 @@ class Concern(_message.Message):
     ADVICE_FIELD_NUMBER: _builtins.int
     DIAGNOSIS_FIELD_NUMBER: _builtins.int
     kind: _builtins.str
-    """the code up to its dot"""
+    """the part of the code before the dot"""
     message: _builtins.str
     node_id: _builtins.str
     gravity: _builtins.str
@@ -16275,7 +16338,7 @@ class Concern(_message.Message):
     def coded(self) -> Global___Coded: ...
     @_builtins.property
     def diagnosis(self) -> Global___Coded:
-        """the cause of `coded`, if it is known; message, title and advice then describe the cause"""
+        """the cause of `coded`, if known; message, title and advice then describe the cause"""
 
     def __init__(
         self,
@@ -16299,7 +16362,7 @@ Global___Concern: _TypeAlias = Concern  # noqa: Y015
 
 @_typing.final
 class TrafficSpan(_message.Message):
-    """The bytes that users sent and fetched in the half hour from began_at."""
+    """The bytes that users uploaded and downloaded in the half hour starting at began_at."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -16347,22 +16410,22 @@ class ChunkCounts(_message.Message):
     missing: _builtins.int
     """chunks with too few copies"""
     lost: _builtins.int
-    """chunks without any good copy"""
+    """chunks with no good copies"""
     copies_missing: _builtins.int
-    """the repair queue"""
+    """copies in the repair queue"""
     bytes_missing: _builtins.int
     repair_seconds_left: _builtins.float
-    """0 if nothing is missing; below 0 if unknown"""
+    """0 if nothing is missing; negative if unknown"""
     repair_bytes_s: _builtins.float
     counted_at: _builtins.str
     copies_wanted: _builtins.int
     write_quorum: _builtins.int
     copies_promised: _builtins.int
-    """replication_factor, or the accepted copies; more than copies_wanted while there are too few nodes"""
+    """replication_factor, or the accepted number of copies; exceeds copies_wanted while there are too few nodes"""
     unreachable: _builtins.int
-    """part of missing: chunks whose good copies are all on offline nodes"""
+    """subset of missing: chunks whose good copies are all on offline nodes"""
     unsealed: _builtins.int
-    """chunks that are not encrypted (yet)"""
+    """chunks that aren't encrypted (yet)"""
     bytes_unsealed: _builtins.int
     def __init__(
         self,
@@ -16392,7 +16455,7 @@ Global___ChunkCounts: _TypeAlias = ChunkCounts  # noqa: Y015
 
 @_typing.final
 class DiskSpace(_message.Message):
-    """The disk space of all nodes."""
+    """Disk space across all nodes."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -16405,20 +16468,20 @@ class DiskSpace(_message.Message):
     FREE_BYTES_FIELD_NUMBER: _builtins.int
     SAVED_BYTES_FIELD_NUMBER: _builtins.int
     used_bytes: _builtins.int
-    """the sum of the next five"""
+    """the sum of the next five fields"""
     live_bytes: _builtins.int
-    """one copy of the newest versions outside the trash"""
+    """one copy of the current versions, excluding the trash"""
     history_bytes: _builtins.int
-    """one copy of what only older versions and the trash need"""
+    """one copy of the data used only by previous versions and the trash"""
     deleted_bytes: _builtins.int
     """all copies of chunks in their grace period"""
     replica_bytes: _builtins.int
-    """second and further copies"""
+    """all copies after the first"""
     other_bytes: _builtins.int
     """unfinished uploads, headers and unknown files"""
     free_bytes: _builtins.int
     saved_bytes: _builtins.int
-    """how much more all copies of needed chunks would take without compression"""
+    """space saved by compression, across all copies of the chunks still needed"""
     def __init__(
         self,
         *,
@@ -16441,7 +16504,7 @@ Global___DiskSpace: _TypeAlias = DiskSpace  # noqa: Y015
 
 @_typing.final
 class SpeedSample(_message.Message):
-    """The mean rates of users' transfers during span_s seconds."""
+    """The average rates of user transfers over span_s seconds."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -16478,16 +16541,16 @@ class StreamEventsRequest(_message.Message):
     USER_FIELD_NUMBER: _builtins.int
     admin_key: _builtins.str
     after_id: _builtins.int
-    """only events after this one; if absent: only new events"""
+    """only events after this ID; if omitted, only new events"""
     since: _builtins.str
-    """instead of after_id: events from this time on"""
+    """alternative to after_id: events from this time onwards"""
     stop_at_end: _builtins.bool
     """end the stream after the existing events"""
     user: _builtins.str
-    """only events about this account: an ID or an e-mail address"""
+    """only events about this account, given by ID or email address"""
     @_builtins.property
     def types(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
-        """only these types; one that ends with "." selects all types that begin with it"""
+        """only these types; a value ending in "." matches all types with that prefix"""
 
     def __init__(
         self,
@@ -16531,10 +16594,10 @@ class SystemEvent(_message.Message):
     """increases within the stream"""
     node_id: _builtins.str
     by: _builtins.str
-    """the person who caused it; empty for the cluster itself"""
+    """the person who caused the event; empty if it was the cluster itself"""
     @_builtins.property
     def coded(self) -> Global___Coded:
-        """may be absent for events from before 0.4.0"""
+        """may be absent for events recorded before 0.4.0"""
 
     def __init__(
         self,
@@ -16569,7 +16632,7 @@ class ListUsersRequest(_message.Message):
     page_size: _builtins.int
     page_token: _builtins.str
     search: _builtins.str
-    """a part of the address or name"""
+    """part of an email address or name"""
     def __init__(
         self,
         *,
@@ -16588,7 +16651,7 @@ Global___ListUsersRequest: _TypeAlias = ListUsersRequest  # noqa: Y015
 
 @_typing.final
 class ListUsersResponse(_message.Message):
-    """One page of accounts. GetUserDetails has more about one of them."""
+    """One page of accounts. Use GetUserDetails for more information about an account."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -16644,7 +16707,7 @@ class UserInfo(_message.Message):
     disabled_reason: _builtins.str
     closes_at: _builtins.str
     reserved_bytes: _builtins.int
-    """for unfinished uploads"""
+    """reserved for unfinished uploads"""
     sessions: _builtins.int
     change_token: _builtins.str
     """for if_match in RemoveUser"""
@@ -16676,7 +16739,7 @@ Global___UserInfo: _TypeAlias = UserInfo  # noqa: Y015
 
 @_typing.final
 class ListNodesRequest(_message.Message):
-    """Latency, speeds and `way` in the reply are as the gateway that is asked sees them."""
+    """Latency, speeds and `way` in the response are as seen by the gateway that handles the request."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -16684,7 +16747,7 @@ class ListNodesRequest(_message.Message):
     PROBE_FIELD_NUMBER: _builtins.int
     admin_key: _builtins.str
     probe: _builtins.bool
-    """probe idle nodes in the next round too, so that a later call shows whether they still answer"""
+    """also probe idle nodes in the next run, so that a later request shows whether they still respond"""
     def __init__(
         self,
         *,
@@ -16701,7 +16764,7 @@ Global___ListNodesRequest: _TypeAlias = ListNodesRequest  # noqa: Y015
 
 @_typing.final
 class ListNodesResponse(_message.Message):
-    """All nodes in one reply, also those that are offline."""
+    """All nodes in a single response, including offline nodes."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -16711,9 +16774,9 @@ class ListNodesResponse(_message.Message):
     UPGRADE_LINE_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     offered_version: _builtins.str
-    """of the release that nodes can fetch; empty if this server keeps none"""
+    """version of the release that nodes can download; empty if this server doesn't have one"""
     upgrade_line: _builtins.str
-    """upgrades a node's machine by hand"""
+    """command to upgrade a node's machine manually"""
     @_builtins.property
     def nodes(self) -> _containers.RepeatedCompositeFieldContainer[Global___NodeInfo]: ...
     def __init__(
@@ -16790,62 +16853,64 @@ class NodeInfo(_message.Message):
     """0 to 1"""
     zone: _builtins.str
     reason: _builtins.str
-    """why it gets no new chunks; empty if it gets some"""
+    """why the node isn't receiving new chunks; empty if it is"""
     latency_ms: _builtins.float
-    """of a small call; below 0 if not measured yet"""
+    """for a small request; negative if not measured yet"""
     error_rate: _builtins.float
-    """share of failed calls in the last minutes, 0 to 1"""
+    """fraction of requests that failed in the last few minutes, 0 to 1"""
     heartbeat_age_s: _builtins.float
     registered_at: _builtins.str
     offline_since: _builtins.str
     cpu_cores: _builtins.int
     draining_since: _builtins.str
     copies_left: _builtins.int
-    """copies that must still be moved off a draining node"""
+    """copies still to be moved off a draining node"""
     drain_seconds_left: _builtins.float
-    """below 0 if unknown"""
+    """negative if unknown"""
     scrubbed_at: _builtins.str
-    """end of the last complete scrub"""
+    """when the last complete scrub finished"""
     scrub_progress: _builtins.float
-    """of the current scrub, 0 to 1"""
+    """progress of the current scrub, 0 to 1"""
     scrub_bad: _builtins.int
     """bad copies found by the current scrub"""
     collecting: _builtins.bool
-    """false: garbage collection is stopped on this node; the events say why"""
+    """false if garbage collection has stopped on this node; see the events for the reason"""
     metrics_address: _builtins.str
     inventory_at: _builtins.str
     instance_id: _builtins.str
     copies_stuck: _builtins.int
-    """part of copies_left: bad copies of chunks without any good copy"""
+    """subset of copies_left: bad copies of chunks that have no good copy"""
     way: _builtins.str
-    """how this gateway reaches it: "inbound" at host and port, or by a "tunnel" that the node opened"""
+    """how this gateway connects: "inbound" to host and port, or through a "tunnel" opened by the node"""
     unreachable: _builtins.bool
-    """it sends heartbeats, but this gateway cannot read from it; if it is offline, none can"""
+    """the node sends heartbeats, but this gateway can't read from it; if it's also offline, no gateway can"""
     read_bytes_s: _builtins.float
     """measured speed from the node to this gateway; 0 if not measured yet"""
     write_bytes_s: _builtins.float
-    """the same towards the node"""
+    """the same, from this gateway to the node"""
     failure_zone: _builtins.str
-    """equal for nodes that count as one zone, by name or by machine; empty if unknown"""
+    """the same for nodes that count as one zone, by name or by machine; empty if unknown"""
     offered_bytes: _builtins.int
-    """what the node reports; storage_capacity is this, but at most limit_bytes"""
+    """capacity reported by the node; storage_capacity is this value capped at limit_bytes"""
     limit_bytes: _builtins.int
-    """set by an operator; 0: none"""
+    """set by an admin; 0 for no limit"""
     earned: _builtins.float
-    """how much of its share of chunks its proofs have earned, 0 to 1"""
+    """fraction of its full share of chunks that the node has earned by passing proofs, 0 to 1"""
     distrusted_since: _builtins.str
-    """it failed proofs, so its copies do not count"""
+    """set if the node has failed proofs, so its copies don't count"""
     version: _builtins.str
-    """empty before 0.4.0"""
+    """empty for versions before 0.4.0"""
     upgrade: _builtins.str
-    """"allowed", "refused", "fetching", "waiting", "switching" or "failed"; empty if only its holder can upgrade it"""
+    """The upgrade status: "allowed", "refused", "fetching", "waiting", "switching" or "failed". Empty if only the person
+    hosting the node can upgrade it.
+    """
     upgrade_reason: _builtins.str
-    """why it failed"""
+    """why the upgrade failed"""
     last_answer: _builtins.str
     """when a gateway last recorded that it could read from the node"""
     @_builtins.property
     def problem(self) -> Global___Coded:
-        """what reason says"""
+        """reason in coded form"""
 
     def __init__(
         self,
@@ -16944,17 +17009,17 @@ class UserDetailsResponse(_message.Message):
     def user(self) -> Global___UserInfo: ...
     @_builtins.property
     def files(self) -> _containers.RepeatedCompositeFieldContainer[Global___FileEntry]:
-        """the newest, at most 100"""
+        """the most recent, up to 100"""
 
     @_builtins.property
     def sessions(self) -> _containers.RepeatedCompositeFieldContainer[Global___SessionInfo]: ...
     @_builtins.property
     def payments(self) -> _containers.RepeatedCompositeFieldContainer[Global___PaymentRecord]:
-        """the newest, at most 20"""
+        """the most recent, up to 20"""
 
     @_builtins.property
     def events(self) -> _containers.RepeatedCompositeFieldContainer[Global___SystemEvent]:
-        """the newest, at most 50"""
+        """the most recent, up to 50"""
 
     def __init__(
         self,
@@ -16989,7 +17054,7 @@ class DirectNode(_message.Message):
     host: _builtins.str
     port: _builtins.int
     certificate_name: _builtins.str
-    """which the node's certificate must contain"""
+    """the name that the node's certificate must contain"""
     def __init__(
         self,
         *,
@@ -17008,7 +17073,7 @@ Global___DirectNode: _TypeAlias = DirectNode  # noqa: Y015
 
 @_typing.final
 class ListDirectNodesRequest(_message.Message):
-    """Ask before a large transfer, to learn whether any node can be reached directly."""
+    """Send this before a large transfer to find out whether any node can be reached directly."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -17037,9 +17102,9 @@ class ListDirectNodesResponse(_message.Message):
     ONLINE_NODES_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     authorities: _builtins.bytes
-    """PEM, of the nodes' certificates; empty for plaintext"""
+    """CA certificates for the nodes, in PEM format; empty for plaintext"""
     online_nodes: _builtins.int
-    """including those that serve no clients"""
+    """including nodes that don't serve clients"""
     @_builtins.property
     def nodes(self) -> _containers.RepeatedCompositeFieldContainer[Global___DirectNode]: ...
     def __init__(
@@ -17071,11 +17136,11 @@ class GetDownloadTicketsRequest(_message.Message):
     session_token: _builtins.str
     file_id: _builtins.str
     version: _builtins.int
-    """0: the newest version"""
+    """0 for the latest version"""
     offset: _builtins.int
     length: _builtins.int
     doubted_node_id: _builtins.str
-    """instead of returning tickets, let this node verify its copy of the chunk at `offset`"""
+    """ask this node to verify its copy of the chunk at `offset`, instead of returning tickets"""
     def __init__(
         self,
         *,
@@ -17110,7 +17175,7 @@ class GetUploadTicketsRequest(_message.Message):
     """at most 32"""
     @_builtins.property
     def avoided_node_ids(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
-        """that the client does not reach"""
+        """nodes that the client can't reach"""
 
     def __init__(
         self,
@@ -17139,9 +17204,9 @@ class NodeTicket(_message.Message):
     ONWARD_FIELD_NUMBER: _builtins.int
     ticket: _builtins.str
     is_spare: _builtins.bool
-    """use it only if no other node took the chunk"""
+    """use only if no other node accepted the chunk"""
     onward: _builtins.str
-    """as the header Onward of a PUT, it lets the node pass the chunk on for its other copies"""
+    """send in the Onward header of a PUT to let the node forward the chunk for its other copies"""
     @_builtins.property
     def node(self) -> Global___DirectNode: ...
     def __init__(
@@ -17171,7 +17236,7 @@ class ChunkTickets(_message.Message):
     chunk_id: _builtins.str
     @_builtins.property
     def tickets(self) -> _containers.RepeatedCompositeFieldContainer[Global___NodeTicket]:
-        """the best first; without any, the chunk must pass the gateway"""
+        """best first; if empty, the chunk must go through the gateway"""
 
     def __init__(
         self,
@@ -17197,10 +17262,10 @@ class GetDownloadTicketsResponse(_message.Message):
     CHUNKS_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     data_key: _builtins.bytes
-    """of this content"""
+    """the key for this content"""
     @_builtins.property
     def chunks(self) -> _containers.RepeatedCompositeFieldContainer[Global___ChunkTickets]:
-        """none: use DownloadFile"""
+        """if empty, use DownloadFile"""
 
     def __init__(
         self,
@@ -17226,10 +17291,10 @@ class GetUploadTicketsResponse(_message.Message):
     CHUNKS_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     data_key: _builtins.bytes
-    """of this content; never encrypt different bytes under one chunk ID"""
+    """the key for this content; never encrypt different bytes under the same chunk ID"""
     @_builtins.property
     def chunks(self) -> _containers.RepeatedCompositeFieldContainer[Global___ChunkTickets]:
-        """none: use PutChunks"""
+        """if empty, use PutChunks"""
 
     def __init__(
         self,
@@ -17248,7 +17313,7 @@ Global___GetUploadTicketsResponse: _TypeAlias = GetUploadTicketsResponse  # noqa
 
 @_typing.final
 class NodeReceipt(_message.Message):
-    """A node's proof that it has stored a chunk, from its answer to the PUT."""
+    """A node's acknowledgement, returned in its response to the PUT, which proves that it has stored a chunk."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -17313,7 +17378,7 @@ class RecordReceiptsRequest(_message.Message):
 
     @_builtins.property
     def avoided_node_ids(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
-        """that failed; they get copies last"""
+        """nodes that failed; they are the last choice for copies"""
 
     def __init__(
         self,
@@ -17340,7 +17405,7 @@ class RecordReceiptsResponse(_message.Message):
     success: _builtins.bool
     @_builtins.property
     def failed_chunk_ids(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
-        """their positions must be sent again"""
+        """IDs of the chunks that failed; the data at their positions must be uploaded again"""
 
     def __init__(
         self,
@@ -17358,7 +17423,7 @@ Global___RecordReceiptsResponse: _TypeAlias = RecordReceiptsResponse  # noqa: Y0
 
 @_typing.final
 class GetDirectAccessRequest(_message.Message):
-    """Only gateways may send it, because the reply has the keys that sign tickets."""
+    """Only gateways can send this request, because the response contains the keys used to sign tickets."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -17384,14 +17449,14 @@ class GetDirectAccessResponse(_message.Message):
     CLOCK_MS_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     host: _builtins.str
-    """"": the host with which the node has registered"""
+    """"" means the host that the node registered with"""
     port: _builtins.int
-    """0: the node serves no clients"""
+    """0 if the node doesn't serve clients"""
     clock_ms: _builtins.int
-    """the node's own clock, by which tickets expire"""
+    """the node's own clock, which determines when tickets expire"""
     @_builtins.property
     def keys(self) -> _containers.RepeatedScalarFieldContainer[_builtins.bytes]:
-        """of tickets and receipts, the newest first"""
+        """keys for tickets and acknowledgements, newest first"""
 
     def __init__(
         self,

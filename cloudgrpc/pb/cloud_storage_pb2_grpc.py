@@ -26,7 +26,7 @@ if _version_not_supported:
 
 
 class AuthServiceStub:
-    """Sign-in, the account, its sessions and its access keys.
+    """Sign-in, account management, sessions and access keys.
     --- Signing in ---
     """
 
@@ -174,40 +174,40 @@ class AuthServiceStub:
 
 
 class AuthServiceServicer:
-    """Sign-in, the account, its sessions and its access keys.
+    """Sign-in, account management, sessions and access keys.
     --- Signing in ---
     """
 
     def SendOTP(self, request, context):
-        """Mail a sign-in code to an address, whether or not it has an account.
+        """Send a sign-in code to an email address, whether or not it has an account.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def VerifyOTP(self, request, context):
-        """Check a mailed code, and return the token that Enroll and Login take.
+        """Verify an emailed code and return a token for Enroll or Login.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def Enroll(self, request, context):
-        """Create an account for a verified address, and sign in to it.
+        """Create an account for a verified email address and sign in to it.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def Login(self, request, context):
-        """Open a session with a verified code or a passkey.
+        """Sign in with a verified code or a passkey.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def Logout(self, request, context):
-        """End the caller's session.
+        """Sign out of the current session.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -216,28 +216,29 @@ class AuthServiceServicer:
     def BeginPasskey(self, request, context):
         """--- Passkeys ---
 
-        Added: get a challenge for signing in with a passkey. Login takes the answer.
+        Added: get a challenge for signing in with a passkey. Pass the passkey's response to Login.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def ListPasskeys(self, request, context):
-        """Added: list the caller's passkeys, the newest first.
+        """Added: list the caller's passkeys, newest first.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def AddPasskey(self, request, context):
-        """Added: let a passkey sign in to the caller's account.
+        """Added: add a passkey for signing in to the caller's account.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def RemovePasskey(self, request, context):
-        """Added: remove a passkey if the caller has it, and end the other sessions that it has opened.
+        """Added: remove one of the caller's passkeys, if it exists, and sign out any other sessions that were started with
+        it.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -246,7 +247,7 @@ class AuthServiceServicer:
     def WhoAmI(self, request, context):
         """--- Sessions ---
 
-        Added: return the account that a session belongs to.
+        Added: get the account that a session belongs to.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -260,37 +261,38 @@ class AuthServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def EndSession(self, request, context):
-        """Added: end one session, or all except the current one, and their passkeys.
+        """Added: sign out one session, or all except the current one, and remove their passkeys.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def MakePairingCode(self, request, context):
-        """Make a code that signs one further device in, where no code can be mailed. It ends with the caller's session.
+        """Create a code for signing in on one more device when a code can't be emailed. It expires with the caller's session.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def ListHousehold(self, request, context):
-        """--- A family's drive ---
+        """--- Family servers ---
 
-        List the drive's other people. The list is empty unless this is a family's drive.
+        List the other people on a family server. On any other server, the list is empty.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def ReportTime(self, request, context):
-        """Report the time of the caller's device, which can confirm that of a family's drive. Other drives ignore it.
+        """Report the time on the caller's device, which a family server can use to confirm its own clock. Other servers
+        ignore it.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def ChangeName(self, request, context):
-        """--- The account ---
+        """--- Account ---
 
         Added: change the caller's name.
         """
@@ -299,14 +301,14 @@ class AuthServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def GetTerms(self, request, context):
-        """Return the terms and the privacy notice in force.
+        """Get the current terms and privacy notice.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def AcceptTerms(self, request, context):
-        """Record that the caller accepts the terms in force. No other RPC requires that.
+        """Record that the caller has accepted the current terms. No other RPC requires them to be accepted.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -320,7 +322,8 @@ class AuthServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def CloseAccount(self, request, context):
-        """Added: close the account. This needs a verified code. The account can be reopened until its files are deleted.
+        """Added: close the caller's account. Requires a verified code. The account can be reopened until its files are
+        deleted.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -334,7 +337,8 @@ class AuthServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def ChangeEmail(self, request, context):
-        """Added: move the account to another address, and end its other sessions. This needs a verified code for both.
+        """Added: change the account's email address and sign out its other sessions. Requires a verified code for both the
+        old and the new address.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -343,35 +347,35 @@ class AuthServiceServicer:
     def AddAccessKey(self, request, context):
         """--- Access keys and sync apps ---
 
-        Added: create a key that a program sends in place of a session token. It opens only files.
+        Added: create an access key that a program can send instead of a session token. The key only gives access to files.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def ListAccessKeys(self, request, context):
-        """Added: list the caller's access keys, the newest first.
+        """Added: list the caller's access keys, newest first.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def EndAccessKey(self, request, context):
-        """Added: end an access key, and the transfers that use it.
+        """Added: revoke an access key and stop any transfers that are using it.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def GetDeviceRequest(self, request, context):
-        """Added: describe the sync app that asks to be allowed by this link.
+        """Added: get details of the sync app that is requesting access through a link.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def AllowDevice(self, request, context):
-        """Added: give that app an access key for the whole drive.
+        """Added: approve a sync app's request and give it an access key for the caller's whole drive.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -524,7 +528,7 @@ def add_AuthServiceServicer_to_server(servicer, server):
 
  # This class is part of an EXPERIMENTAL API.
 class AuthService:
-    """Sign-in, the account, its sessions and its access keys.
+    """Sign-in, account management, sessions and access keys.
     --- Signing in ---
     """
 
@@ -1259,7 +1263,7 @@ class AuthService:
 
 
 class FileServiceStub:
-    """Files and folders, in the caller's drive and in shares.
+    """Files and folders in the caller's drive and in shares.
     --- Uploads and downloads ---
     """
 
@@ -1432,33 +1436,33 @@ class FileServiceStub:
 
 
 class FileServiceServicer:
-    """Files and folders, in the caller's drive and in shares.
+    """Files and folders in the caller's drive and in shares.
     --- Uploads and downloads ---
     """
 
     def UploadFile(self, request_iterator, context):
-        """Upload a file in one stream. An existing file of that name gets a new version and keeps its ID.
+        """Upload a file in a single stream. If a file with that name already exists, it gets a new version and keeps its ID.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def DownloadFile(self, request, context):
-        """Download a version of a file, or a part of it.
+        """Download all or part of a file version.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def UploadFiles(self, request, context):
-        """Added: upload many small files in one call. Each file succeeds or fails separately.
+        """Added: upload multiple small files in one request. Each file succeeds or fails independently.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def DownloadFiles(self, request, context):
-        """Added: download the newest versions of many small files in one call.
+        """Added: download the latest versions of multiple small files in one request.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -1467,35 +1471,35 @@ class FileServiceServicer:
     def ListFiles(self, request, context):
         """--- Finding files ---
 
-        List the files and folders that lie directly in a folder.
+        List the files and folders directly inside a folder.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def GetFileMetadata(self, request, context):
-        """Describe a file and its newest version.
+        """Get the metadata for a file and its latest version.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def ResolvePath(self, request, context):
-        """Added: return the file or folder at a path such as /photos/2026/a.jpg or with an ID, and its location.
+        """Added: look up a file or folder by path (such as /photos/2026/a.jpg) or by ID, and return it with its location.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def SearchFiles(self, request, context):
-        """Added: find files and folders at any depth below a folder. The trash is not searched.
+        """Added: search a folder and all its subfolders for files and folders. The trash isn't searched.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def ListRecentFiles(self, request, context):
-        """Added: list the caller's own files by modified_at, the newest first, without checksums.
+        """Added: list the caller's own files by modified_at, newest first. Checksums aren't included.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -1504,16 +1508,17 @@ class FileServiceServicer:
     def CreateFolder(self, request, context):
         """--- Changing files and folders ---
 
-        Create a folder in an existing one.
+        Create a folder inside an existing folder.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def MoveFile(self, request, context):
-        """Added: move a file or folder to another folder, with the same or a new name. Its versions and shares are kept.
-        With an access key, a move, copy or upload to a name that the key has just vacated continues the old file, as editors
-        need it. The moved file's ID then ends.
+        """Added: move a file or folder to another folder, optionally renaming it. Its versions and shares are kept. If an
+        access key moves, copies or uploads a file to a name that the same key has just freed up, the result is treated as
+        a continuation of the file that had that name, which editing apps rely on. In that case, the moved file's ID is no
+        longer valid.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -1527,8 +1532,8 @@ class FileServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def CopyFile(self, request, context):
-        """Added: copy a file's newest version, or a folder with its contents. This transfers no file data. The copy counts
-        toward the quota.
+        """Added: copy the latest version of a file, or a folder and its contents. No file data is transferred. The copy
+        counts towards the quota.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -1542,30 +1547,31 @@ class FileServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def DeleteFolder(self, request, context):
-        """Added: delete a folder. Unlike DeleteFile, this can refuse a folder that is not empty.
+        """Added: delete a folder. Unlike DeleteFile, this can reject the request if the folder isn't empty.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def SetAttributes(self, request, context):
-        """Added: change the time or mode of a folder, or of a file's newest version. This adds no version.
+        """Added: change the modification time or mode of a folder, or of a file's latest version. This doesn't create a new
+        version.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def ShareFile(self, request, context):
-        """--- Sharing, which SharingService continues ---
+        """--- Sharing (see also SharingService) ---
 
-        Let another person read or change a file or folder.
+        Share a file or folder so that another person can view or edit it.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def GetSharedFiles(self, request, context):
-        """List what others share with the caller.
+        """List the files and folders shared with the caller.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -1574,84 +1580,87 @@ class FileServiceServicer:
     def ListPhotoMonths(self, request, context):
         """--- Photos ---
 
-        Added: count the pictures and videos at any depth below a folder, by the month in which they were taken.
+        Added: count the photos and videos in a folder and all its subfolders, grouped by the month they were taken.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def ListPhotos(self, request, context):
-        """Added: list these pictures and videos by the date when they were taken, the newest first, without checksums.
+        """Added: list the photos and videos in a folder and all its subfolders by date taken, newest first. Checksums aren't
+        included.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def GetPhotoDetails(self, request, context):
-        """Added: return a photo's caption, the people in it, and the video of a Live Photo.
+        """Added: get a photo's caption, the people in it and, for a Live Photo, its video.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def SetCaptions(self, request, context):
-        """Added: set the captions and people's names of the caller's own photos. The files stay as they are.
+        """Added: set captions and people's names on the caller's own photos. The files themselves aren't modified.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def SetPhotoDate(self, request, context):
-        """Added: correct the date when a picture or video was taken. The file stays as it is.
+        """Added: correct the date a photo or video was taken. The file itself isn't modified.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def ListOnThisDay(self, request, context):
-        """Added: list some of the caller's photos from this day in earlier years, without the days that they have hidden.
+        """Added: list a selection of the caller's photos taken on this day in previous years, excluding days they have
+        hidden.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def GetOnThisDayChoices(self, request, context):
-        """Added: return whether the caller wants to see these photos, and which days they have hidden.
+        """Added: get whether the caller wants to see "On this day" photos, and which days they have hidden.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def SetOnThisDayChoices(self, request, context):
-        """Added: switch these photos on or off, hide a day, or show it again. This holds on all devices.
+        """Added: turn "On this day" photos on or off, or hide or unhide a day. The change applies on all devices.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def SetHidden(self, request, context):
-        """Added: hide the caller's own photos or folders from the lists of photos and of recent files, or show them. Access stays as it is.
+        """Added: hide or unhide the caller's own photos or folders in the photo and recent file lists. This doesn't change
+        who can access them.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def SetScreenshotsHidden(self, request, context):
-        """Added: hide or show all files and folders that are named as screenshots, including future ones.
+        """Added: hide or unhide all files and folders whose names identify them as screenshots, including any added later.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def ListHidden(self, request, context):
-        """Added: list the caller's hidden folders, and then the hidden photos outside them, the newest first.
+        """Added: list the caller's hidden folders, followed by the hidden photos outside those folders, newest first.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def ImportPhotoMarks(self, request, context):
-        """Added: give the caller's own photos the dates and marks that another service kept for them.
+        """Added: import dates and hidden or favourite flags from another service for the caller's own photos.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -1660,14 +1669,16 @@ class FileServiceServicer:
     def ListFavourites(self, request, context):
         """--- Favourites ---
 
-        Added: list the caller's favourites, unsorted. Those in the trash or in an ended share are left out.
+        Added: list the caller's favourites, in no particular order. Items that are in the trash or no longer shared with
+        the caller are excluded.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def SetFavourite(self, request, context):
-        """Added: mark a file or folder that the caller can read as a favourite, or remove the mark. Nobody else sees it.
+        """Added: add or remove a favourite. Any file or folder that the caller can view can be a favourite. Favourites aren't
+        visible to anyone else.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -1845,7 +1856,7 @@ def add_FileServiceServicer_to_server(servicer, server):
 
  # This class is part of an EXPERIMENTAL API.
 class FileService:
-    """Files and folders, in the caller's drive and in shares.
+    """Files and folders in the caller's drive and in shares.
     --- Uploads and downloads ---
     """
 
@@ -2715,8 +2726,8 @@ class FileService:
 
 
 class HistoryServiceStub:
-    """Added: the trash, older versions of files, and the history of events.
-    --- Notices ---
+    """Added: the trash, previous versions of files, and event history.
+    --- Notifications ---
     """
 
     def __init__(self, channel):
@@ -2813,56 +2824,58 @@ class HistoryServiceStub:
 
 
 class HistoryServiceServicer:
-    """Added: the trash, older versions of files, and the history of events.
-    --- Notices ---
+    """Added: the trash, previous versions of files, and event history.
+    --- Notifications ---
     """
 
     def ListNotices(self, request, context):
-        """List the latest notices, the newest first, with the caller's choices about them.
+        """List recent notifications, newest first, along with the caller's notification preferences.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def ReadNotices(self, request, context):
-        """Record that a person has seen these notices. Files are deleted only after a warning was seen.
+        """Mark notifications as seen by the user. Files are only deleted after the user has seen a warning.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def SetNoticeChoices(self, request, context):
-        """Choose the language and time zone of notices, and whether they also come by SMS.
+        """Set the language and time zone for notifications, and whether they are also sent by SMS.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def SetShareMails(self, request, context):
-        """Stop or allow mails about shares, or announcements, with the token from such a mail or from ListNotices.
+        """Unsubscribe from or resubscribe to share emails or announcement emails. Use the token from one of those emails or
+        from ListNotices.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def ListTrash(self, request, context):
-        """--- The trash ---
+        """--- Trash ---
 
-        List the trash, the most recently deleted first.
+        List the items in the trash, most recently deleted first.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def RestoreFile(self, request, context):
-        """Restore a file or folder from the trash to its previous folder or to another one.
+        """Restore a file or folder from the trash to its original folder or a different one.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def RestoreSince(self, request, context):
-        """Restore everything that was moved to the trash since a moment, as RestoreFile does with make_room.
+        """Restore everything moved to the trash since a given time. Each item is restored as if by RestoreFile with
+        make_room.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -2885,58 +2898,60 @@ class HistoryServiceServicer:
     def PreviewRewind(self, request, context):
         """--- Rewind ---
 
-        Show what Rewind would change, and what it cannot bring back.
+        Preview what Rewind would change and what it can't restore.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def Rewind(self, request, context):
-        """Put one's own folder back to a moment. Call again with rewind_id until is_finished, or the gateway finishes it later.
+        """Rewind one of the caller's own folders to an earlier point in time. Keep calling with rewind_id until is_finished
+        is true. If you stop early, the gateway will finish the rewind later.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def DismissMassChange(self, request, context):
-        """Say that a MassDeletion was intended, which ends it and the protection of what it replaced.
+        """Confirm that a MassDeletion was intentional. This dismisses it and stops protecting the content it replaced.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def ListVersions(self, request, context):
-        """--- Versions and the history of changes ---
+        """--- Versions and change history ---
 
-        List the versions of a file, the newest first.
+        List a file's versions, newest first.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def RestoreVersion(self, request, context):
-        """Restore an older version by adding its content as a new version. The other versions are kept.
+        """Restore a previous version by adding its content as a new version. The other versions are kept.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def DeleteVersion(self, request, context):
-        """Permanently delete an older version.
+        """Permanently delete a previous version.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def DeleteOlderVersions(self, request, context):
-        """Permanently delete all older versions of a file, or of the files below a folder. The trash is left as it is.
+        """Permanently delete all previous versions of a file, or of every file in a folder and its subfolders. The trash
+        isn't affected.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def ListHistory(self, request, context):
-        """List the events in the caller's drive and account, and the caller's actions elsewhere, the newest first.
+        """List events in the caller's drive and account, and the caller's actions elsewhere, newest first.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -3039,8 +3054,8 @@ def add_HistoryServiceServicer_to_server(servicer, server):
 
  # This class is part of an EXPERIMENTAL API.
 class HistoryService:
-    """Added: the trash, older versions of files, and the history of events.
-    --- Notices ---
+    """Added: the trash, previous versions of files, and event history.
+    --- Notifications ---
     """
 
     @staticmethod
@@ -3505,7 +3520,7 @@ class HistoryService:
 
 class SharingServiceStub:
     """Added: manage shares. See also ShareFile and GetSharedFiles in FileService.
-    --- Giving shares ---
+    --- Sharing with others ---
     """
 
     def __init__(self, channel):
@@ -3613,25 +3628,26 @@ class SharingServiceStub:
 
 class SharingServiceServicer:
     """Added: manage shares. See also ShareFile and GetSharedFiles in FileService.
-    --- Giving shares ---
+    --- Sharing with others ---
     """
 
     def ListShares(self, request, context):
-        """List what the caller shares, and with whom.
+        """List what the caller has shared, and with whom.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def ShareWithList(self, request, context):
-        """Do what ShareFile does for all addresses in a pasted text, or after an error for none.
+        """Share a file or folder with every email address in a pasted list. Works like ShareFile. If the request fails,
+        nothing is shared with any of them.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def UnshareFile(self, request, context):
-        """End a share that the caller gave or received.
+        """Stop sharing an item, or leave a share that the caller received.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -3640,49 +3656,49 @@ class SharingServiceServicer:
     def GetInvitation(self, request, context):
         """--- Receiving shares ---
 
-        Return what an invitation link offers. CreateLink makes one.
+        Get the details of an invitation link. To create one, use CreateLink.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def JoinFolder(self, request, context):
-        """Accept an invitation link. The caller gets a share, which stays when the link ends.
+        """Accept an invitation link. The caller gets a share, which remains even after the link expires or is disabled.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def AnswerShares(self, request, context):
-        """Accept, decline, block or unblock what one person shares with the caller.
+        """Accept, decline, block or unblock shares from a specific person.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def ListBlocked(self, request, context):
-        """List whom the caller has blocked.
+        """List the people the caller has blocked.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def ListEndedShares(self, request, context):
-        """List the ended shares of which the caller's sync apps still keep their copy.
+        """List former shares that the caller's sync apps still have a copy of.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def RemoveEndedShare(self, request, context):
-        """Let the caller's sync apps delete their copy of an ended share.
+        """Allow the caller's sync apps to delete their copy of a former share.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def OpenShare(self, request, context):
-        """Return the file or folder of a share token. Only the person that it was shared with can use the token.
+        """Get the file or folder for a share token. Only the person it was shared with can use the token.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -3691,28 +3707,28 @@ class SharingServiceServicer:
     def CreateLink(self, request, context):
         """--- Public links ---
 
-        Create a public link to a file or folder of the caller. Anyone who has its address can open it in a browser.
+        Create a public link to one of the caller's files or folders. Anyone with the URL can open it in a browser.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def ListLinks(self, request, context):
-        """List the caller's public links with their use, the newest first.
+        """List the caller's public links and their usage, newest first.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def ChangeLink(self, request, context):
-        """Change some options of a public link. Its address stays the same.
+        """Update a public link's options. Its URL stays the same.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def EndLink(self, request, context):
-        """End a public link permanently.
+        """Permanently disable a public link.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -3721,35 +3737,35 @@ class SharingServiceServicer:
     def CreateAlbum(self, request, context):
         """--- Albums ---
 
-        Collect own files and folders under a name. Nothing is copied.
+        Create a named album from the caller's own files and folders. Nothing is copied.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def ListAlbums(self, request, context):
-        """List the caller's albums, the newest first.
+        """List the caller's albums, newest first.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def OpenAlbum(self, request, context):
-        """List the members of an album that are not in the trash. A page may be empty although more pages follow.
+        """List the items in an album, excluding any in the trash. A page may be empty even if more pages follow.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def ChangeAlbum(self, request, context):
-        """Rename an album, and add or remove members. Its links show the change at once.
+        """Rename an album, or add or remove items. Links to the album show the changes immediately.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def DeleteAlbum(self, request, context):
-        """Delete an album and end its links. Its files stay.
+        """Delete an album and disable its links. The files in it aren't deleted.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -3863,7 +3879,7 @@ def add_SharingServiceServicer_to_server(servicer, server):
  # This class is part of an EXPERIMENTAL API.
 class SharingService:
     """Added: manage shares. See also ShareFile and GetSharedFiles in FileService.
-    --- Giving shares ---
+    --- Sharing with others ---
     """
 
     @staticmethod
@@ -4381,7 +4397,7 @@ class SharingService:
 
 
 class UploadServiceStub:
-    """Added: uploads that can be interrupted and resumed, also through another gateway.
+    """Added: uploads that can be interrupted and resumed, even through a different gateway.
     --- Resumable uploads ---
     """
 
@@ -4444,7 +4460,7 @@ class UploadServiceStub:
 
 
 class UploadServiceServicer:
-    """Added: uploads that can be interrupted and resumed, also through another gateway.
+    """Added: uploads that can be interrupted and resumed, even through a different gateway.
     --- Resumable uploads ---
     """
 
@@ -4456,7 +4472,7 @@ class UploadServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def PutChunks(self, request_iterator, context):
-        """Send a part of the file that begins with a new chunk. Complete chunks are kept, even if the stream is interrupted.
+        """Send part of the file, starting at a chunk boundary. Complete chunks are kept even if the stream is interrupted.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -4477,44 +4493,46 @@ class UploadServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def FinishUpload(self, request, context):
-        """Verify the complete content after everything was sent, and make it the file's newest version.
+        """Verify the content once all of it has been sent, and make it the file's latest version.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def CancelUpload(self, request, context):
-        """Cancel an unfinished upload and delete what was sent. An owner can cancel every upload to their drive.
+        """Cancel an unfinished upload and delete the data sent so far. An owner can cancel any upload to their drive.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def FindContents(self, request, context):
-        """--- Content that the drive has already ---
+        """--- Content already in the drive ---
 
-        Tell which contents the caller's own drive has, so that CopyContent is worth a try.
+        Check which content is already in the caller's own drive. Use this to decide whether to try CopyContent.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def CopyContent(self, request, context):
-        """Upload a file without its bytes, if the caller's own drive has the content and the file goes there, too.
+        """Upload a file without sending its data. The content must already be in the caller's own drive, and the new file
+        must go to that drive too.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def CheckBackup(self, request, context):
-        """Tell which files of a device are backed up. Needs a session.
+        """Check which of a device's files are backed up. Requires a session.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def RecordBackup(self, request, context):
-        """Remember that files of a device were uploaded, so that CheckBackup knows them by their marks. Needs a session.
+        """Record that a device's files have been uploaded, so that CheckBackup can recognise them by their `mark`. Requires a
+        session.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -4582,7 +4600,7 @@ def add_UploadServiceServicer_to_server(servicer, server):
 
  # This class is part of an EXPERIMENTAL API.
 class UploadService:
-    """Added: uploads that can be interrupted and resumed, also through another gateway.
+    """Added: uploads that can be interrupted and resumed, even through a different gateway.
     --- Resumable uploads ---
     """
 
@@ -4858,7 +4876,7 @@ class UploadService:
 
 
 class StorageServiceStub:
-    """The quota and what uses it.
+    """Storage quota and usage.
     """
 
     def __init__(self, channel):
@@ -4900,7 +4918,7 @@ class StorageServiceStub:
 
 
 class StorageServiceServicer:
-    """The quota and what uses it.
+    """Storage quota and usage.
     """
 
     def GetStorageInfo(self, request, context):
@@ -4911,35 +4929,37 @@ class StorageServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def GetStorageUsage(self, request, context):
-        """Return what uses the quota: files, versions, the trash and uploads, and each type of file.
+        """Return a breakdown of storage usage. It covers files, versions, the trash and uploads, as well as each file type.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def SetAutoFree(self, request, context):
-        """Choose whether the oldest trash and older versions are deleted when the owner's upload or copy needs their storage.
+        """Turn automatic freeing of storage on or off. When it's on, the oldest items in the trash and the oldest previous
+        versions are deleted if the owner needs the space for an upload or a copy.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def ListLargestFiles(self, request, context):
-        """Added: list the caller's own files by size, the largest first, each with what deleting it would free.
+        """Added: list the caller's own files, largest first, with the space that deleting each one would free.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def ListDuplicates(self, request, context):
-        """Added: list groups of the caller's own files that have equal contents, the largest contents first.
+        """Added: list groups of duplicates among the caller's own files, largest file size first.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def TrashDuplicate(self, request, context):
-        """Added: move a file to the trash, but only if another file of the caller still has its content. That file gets its date, marks and albums.
+        """Added: move a file to the trash, but only if the caller still has another file with the same content. The kept file
+        inherits its date, caption, albums, and favourite and hidden flags.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -4987,7 +5007,7 @@ def add_StorageServiceServicer_to_server(servicer, server):
 
  # This class is part of an EXPERIMENTAL API.
 class StorageService:
-    """The quota and what uses it.
+    """Storage quota and usage.
     """
 
     @staticmethod
@@ -5154,7 +5174,7 @@ class StorageService:
 
 
 class PaymentServiceStub:
-    """Buying storage by mobile money or with a voucher.
+    """Storage purchases with mobile money or a voucher.
     --- Buying storage ---
     """
 
@@ -5212,26 +5232,27 @@ class PaymentServiceStub:
 
 
 class PaymentServiceServicer:
-    """Buying storage by mobile money or with a voucher.
+    """Storage purchases with mobile money or a voucher.
     --- Buying storage ---
     """
 
     def GetStorageTiers(self, request, context):
-        """List what is for sale and, with a session, what the caller has and needs.
+        """List the storage tiers for sale. With a session, also return how much storage the caller has and needs.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def InitiatePayment(self, request, context):
-        """Ask a phone to pay for a tier, or order it for a transfer. The storage is added when the money has arrived.
+        """Start a payment for a tier, either by sending a payment request to a phone or by placing an order to pay by
+        transfer. The storage is added when the money arrives.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def CheckPaymentStatus(self, request, context):
-        """Return the state of one of the caller's payments.
+        """Return the status of one of the caller's payments.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -5245,7 +5266,7 @@ class PaymentServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def ClaimPayment(self, request, context):
-        """Report the transaction by which a transfer was paid, or correct it.
+        """Submit or correct the transaction that paid for a transfer.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -5261,7 +5282,8 @@ class PaymentServiceServicer:
     def IssueGiftVoucher(self, request, context):
         """--- Vouchers ---
 
-        Return the voucher of a gift that the caller has paid and nobody has used. Repeating it returns the same code.
+        Return the voucher for a gift that the caller has paid for and that no one has redeemed yet. Calling this again
+        returns the same code.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -5275,7 +5297,8 @@ class PaymentServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def RedeemVoucher(self, request, context):
-        """Add the storage that a voucher is worth. Repeating it with the same account returns the same payment.
+        """Redeem a voucher and add its storage to the account. Calling this again from the same account returns the same
+        payment.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -5338,7 +5361,7 @@ def add_PaymentServiceServicer_to_server(servicer, server):
 
  # This class is part of an EXPERIMENTAL API.
 class PaymentService:
-    """Buying storage by mobile money or with a voucher.
+    """Storage purchases with mobile money or a voucher.
     --- Buying storage ---
     """
 
@@ -5587,7 +5610,7 @@ class PaymentService:
 
 
 class NodeServiceStub:
-    """Calls between gateways and nodes. Each side serves some of them.
+    """RPCs between gateways and nodes. Some are served by the gateway, and others by the node.
     --- Calls from a node to a gateway ---
     """
 
@@ -5675,12 +5698,12 @@ class NodeServiceStub:
 
 
 class NodeServiceServicer:
-    """Calls between gateways and nodes. Each side serves some of them.
+    """RPCs between gateways and nodes. Some are served by the gateway, and others by the node.
     --- Calls from a node to a gateway ---
     """
 
     def RegisterNode(self, request, context):
-        """Served by the gateway: let a node enter the cluster, at each of its starts.
+        """Served by the gateway: register a node with the cluster each time the node starts.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -5701,8 +5724,9 @@ class NodeServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def Tunnel(self, request_iterator, context):
-        """Added, served by the gateway: carry one connection from the gateway to the node's own port, for a gateway that
-        cannot connect to the node. The metadata "cloudgrpc-node" names the node. An unused tunnel ends after five minutes.
+        """Added, served by the gateway: tunnel one connection from the gateway to the node's own port. Used when the gateway
+        can't connect to the node directly. The "cloudgrpc-node" metadata identifies the node. An unused tunnel is closed
+        after five minutes.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -5753,7 +5777,7 @@ class NodeServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def DeleteChunks(self, request, context):
-        """Added, served by a node: delete many chunks. Missing chunks count as deleted.
+        """Added, served by a node: delete multiple chunks. Missing chunks count as deleted.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -5767,21 +5791,21 @@ class NodeServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def VerifyChunks(self, request, context):
-        """Added, served by a node: read chunks from disk and report which are intact. Damaged ones are moved to quarantine.
+        """Added, served by a node: read chunks from disk and report which are intact. Damaged chunks are quarantined.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def GetDirectAccess(self, request, context):
-        """Added, served by a node: report where it serves clients, and the keys for its tickets.
+        """Added, served by a node: return the address where it serves clients, and its ticket keys.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def GetUpkeepLimits(self, request, context):
-        """Added, served by a node: report the limits that it sets for repair and scrubbing now.
+        """Added, served by a node: return its current limits for repair and scrubbing.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -5874,7 +5898,7 @@ def add_NodeServiceServicer_to_server(servicer, server):
 
  # This class is part of an EXPERIMENTAL API.
 class NodeService:
-    """Calls between gateways and nodes. Each side serves some of them.
+    """RPCs between gateways and nodes. Some are served by the gateway, and others by the node.
     --- Calls from a node to a gateway ---
     """
 
@@ -6285,7 +6309,7 @@ class NodeService:
 
 
 class JoinServiceStub:
-    """Available on the port for users, because a joining node has no certificate yet.
+    """Served on the same port that users connect to, because a joining node doesn't have a certificate yet.
     """
 
     def __init__(self, channel):
@@ -6307,18 +6331,19 @@ class JoinServiceStub:
 
 
 class JoinServiceServicer:
-    """Available on the port for users, because a joining node has no certificate yet.
+    """Served on the same port that users connect to, because a joining node doesn't have a certificate yet.
     """
 
     def Join(self, request, context):
-        """Exchange a join code for a node's certificate and the cluster's secrets.
+        """Exchange a join code for a node certificate and the cluster secrets.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def Rejoin(self, request, context):
-        """Replace a node's certificate that has expired or is not valid yet. The node proves that it has its key.
+        """Replace a node certificate that has expired or isn't valid yet. The node must prove that it has the certificate's
+        key.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -6346,7 +6371,7 @@ def add_JoinServiceServicer_to_server(servicer, server):
 
  # This class is part of an EXPERIMENTAL API.
 class JoinService:
-    """Available on the port for users, because a joining node has no certificate yet.
+    """Served on the same port that users connect to, because a joining node doesn't have a certificate yet.
     """
 
     @staticmethod
@@ -6405,7 +6430,7 @@ class JoinService:
 
 
 class AdminServiceStub:
-    """Operating the cluster. Every request has an admin key.
+    """Cluster administration. Every request includes an admin key.
     --- Monitoring ---
     """
 
@@ -6788,7 +6813,7 @@ class AdminServiceStub:
 
 
 class AdminServiceServicer:
-    """Operating the cluster. Every request has an admin key.
+    """Cluster administration. Every request includes an admin key.
     --- Monitoring ---
     """
 
@@ -6800,7 +6825,7 @@ class AdminServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def StreamSystemEvents(self, request, context):
-        """Stream events as they happen, or from an earlier one on. A stream can continue at any gateway.
+        """Stream events as they happen, or starting from an earlier event. You can resume a stream on any gateway.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -6814,14 +6839,14 @@ class AdminServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def ListAllNodes(self, request, context):
-        """List the nodes with their state.
+        """List the nodes and their status.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def GetUserDetails(self, request, context):
-        """Describe one account with its newest files, sessions, payments and events.
+        """Return an account's details, including its most recent files, sessions, payments and events.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -6830,7 +6855,7 @@ class AdminServiceServicer:
     def ListPayments(self, request, context):
         """--- Payments ---
 
-        List the payments of all accounts, the newest first.
+        List payments for all accounts, newest first.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -6844,14 +6869,14 @@ class AdminServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def GetPaymentStats(self, request, context):
-        """The main figures of GetPaymentTotals, under the name that other admin clients call.
+        """Return the main figures from GetPaymentTotals. This is the RPC name that other admin clients use.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def GetAllPayments(self, request, context):
-        """The newest payments of ListPayments, under the name that other admin clients call.
+        """Return the most recent payments from ListPayments. This is the RPC name that other admin clients use.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -6865,105 +6890,108 @@ class AdminServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def SetPaymentReference(self, request, context):
-        """Record Campay's reference for a payment that has none, then check the payment with Campay.
+        """Add a Campay reference to a payment that doesn't have one, then check the payment with Campay.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def RefundPayment(self, request, context):
-        """Record that a completed payment was refunded at the mobile operator, and remove the bought storage from the quota.
+        """Record that a completed payment was refunded through the mobile network, and remove the purchased storage from the
+        quota.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def ClosePayment(self, request, context):
-        """Close a payment that is not expected to complete. If its money still arrives, it is credited.
+        """Close a payment that isn't expected to complete. If the money arrives later, it will still be credited.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def ListClaims(self, request, context):
-        """List the transfers that buyers have claimed, and that wait for a decision.
+        """List the transfers that customers have claimed and that are waiting for a decision.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def MatchStatement(self, request, context):
-        """Look for the open claims in the operator's statement. It confirms nothing, and keeps nothing of the statement.
+        """Match open claims against the admin's statement. This doesn't confirm any payments or store any part of the
+        statement.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def ConfirmPayment(self, request, context):
-        """Add the storage of a transfer that the operator's own statement shows. Repeating it adds nothing more.
+        """Confirm a transfer that appears in the admin's own statement, and add its storage. Calling this again doesn't add
+        more storage.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def RefusePayment(self, request, context):
-        """Refuse a claimed transfer, and tell its buyer why.
+        """Reject a claimed transfer and tell the customer why.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def ImportTransactions(self, request, context):
-        """Add the money that a statement or pasted messages report to the incoming transactions, each once.
+        """Import incoming transactions from a statement or from pasted messages. Each transaction is only added once.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def ListTransactions(self, request, context):
-        """List the unused incoming transactions, and the used ones that are in doubt.
+        """List incoming transactions that are unused, or that have been used but are in doubt.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def KeepPayment(self, request, context):
-        """End the alarm about a payment whose transaction was reversed, or is missing from a statement.
+        """Dismiss the alarm for a payment whose transaction was reversed or is missing from a statement.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def GetForwarder(self, request, context):
-        """Show the settings of the SMS forwarder, and its last deliveries.
+        """Return the SMS forwarder's settings and its most recent deliveries.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def SetForwarder(self, request, context):
-        """Replace the settings of the SMS forwarder, and optionally its key.
+        """Replace the SMS forwarder's settings and, optionally, its key.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def DisconnectForwarder(self, request, context):
-        """End the key of the SMS forwarder, and turn automatic confirmations off.
+        """Revoke the SMS forwarder's key and turn off automatic confirmation.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def GetPaymentPlaces(self, request, context):
-        """List the numbers to which buyers can send money.
+        """List the payment numbers that customers can send money to.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def SetPaymentPlaces(self, request, context):
-        """Replace the numbers to which buyers can send money. This sends an alert.
+        """Replace the payment numbers that customers can send money to. This sends an alert.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -6972,7 +7000,7 @@ class AdminServiceServicer:
     def CreateVouchers(self, request, context):
         """--- Vouchers and sales ---
 
-        Create codes that are each worth a tier. Only this reply contains the codes.
+        Create voucher codes that can each be redeemed for a tier. The codes are only returned in this response.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -6986,14 +7014,14 @@ class AdminServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def RevokeVoucher(self, request, context):
-        """Withdraw a voucher that was not redeemed.
+        """Revoke an unredeemed voucher.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def GetShopReport(self, request, context):
-        """Revenue by month, the plans that end soon, renewals, and free against paid storage.
+        """Return a report of monthly revenue, plans that expire soon, renewals, and free versus paid storage.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -7002,116 +7030,119 @@ class AdminServiceServicer:
     def SetQuota(self, request, context):
         """--- Accounts and invitations ---
 
-        Change the quota of an account.
+        Change an account's quota.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def SetUserDisabled(self, request, context):
-        """Disable an account, or enable it again. Its files are kept.
+        """Disable or re-enable an account. Its files are kept.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def CreateUser(self, request, context):
-        """Create an account, whatever the rule for joining says. Its owner signs in with a code.
+        """Create an account, regardless of the sign-up policy. Its owner signs in with a code.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def MakeSignInLink(self, request, context):
-        """Make a link that signs a person in once, without mail. Create the account if there is none.
+        """Create a one-time sign-in link that works without email. The account is created if it doesn't exist.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def BeginImport(self, request, context):
-        """Open a session of an account for `admin import`, which its history shows. It also needs the server's secrets.
+        """Start a session on an account for `admin import`. The session appears in the account's history. This also requires
+        the server's secrets.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def RenameUser(self, request, context):
-        """Change the name or the address of an account. A new address ends its sessions and access keys.
+        """Change an account's name or email address. Changing the email address signs out its sessions and revokes its access
+        keys.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def RemoveUser(self, request, context):
-        """Delete an account and its files at once and permanently. Its payments are kept.
+        """Delete an account and its files immediately and permanently. Its payments are kept.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def InviteUsers(self, request, context):
-        """Let the owners of these addresses create an account.
+        """Invite people by email address to create an account.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def ListInvitations(self, request, context):
-        """List the invitations that were not used yet, by address.
+        """List unused invitations, sorted by email address.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def RevokeInvitation(self, request, context):
-        """Withdraw an invitation.
+        """Revoke an invitation.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def GetSite(self, request, context):
-        """--- The site ---
+        """--- Site settings ---
 
-        Return who may join, how the drive presents itself, and the prices.
+        Return the site settings: who can sign up, branding and prices.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def SetSite(self, request, context):
-        """Change some of these settings for all gateways. They then override the gateways' configuration.
+        """Update selected site settings on all gateways. The new values override the gateways' configuration.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def Announce(self, request, context):
-        """Write to all accounts: into their notices at once, and by mail within the daily budget.
+        """Send an announcement to all accounts. It appears in their notifications immediately, and is emailed within the
+        daily email limit.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def AddUserKey(self, request, context):
-        """--- Access keys of users ---
+        """--- User access keys ---
 
-        Create an access key for a service account, which is one that nobody has signed in to.
+        Create an access key for a service account. A service account is an account that no one has signed in to.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def ListUserKeys(self, request, context):
-        """List the access keys of any account.
+        """List any account's access keys.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def EndUserKey(self, request, context):
-        """End an access key of any account.
+        """Revoke an access key for any account.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -7120,28 +7151,28 @@ class AdminServiceServicer:
     def ListAllLinks(self, request, context):
         """--- Public links and reports ---
 
-        List public links without their addresses, the newest first.
+        List public links, newest first, without their URLs.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def EndLinks(self, request, context):
-        """End one public link, or all of an account, permanently.
+        """Permanently disable one public link, or all of an account's links.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def ListReports(self, request, context):
-        """List up to 200 reported links, the open ones first, and the accounts whose links send most.
+        """List up to 200 reported links, open reports first, and the accounts with the most link traffic.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def HandleReport(self, request, context):
-        """Open a reported link, decide about a link, or undo that.
+        """Review a reported link, take action on a link, or undo that action.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -7150,56 +7181,58 @@ class AdminServiceServicer:
     def ChangeNode(self, request, context):
         """--- Nodes and maintenance ---
 
-        Limit a node's capacity, or trust it again after it failed proofs.
+        Limit a node's capacity, or trust it again after it has failed proofs.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def DrainNode(self, request, context):
-        """Drain a node: it gets no new chunks, and its copies move to other nodes. This can be undone.
+        """Drain a node, so that it gets no new chunks and its copies move to other nodes. This can be undone.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def RemoveNode(self, request, context):
-        """Remove an empty node, or a lost node together with the data that only it had.
+        """Remove an empty node, or remove a lost node along with any data that was stored only on it.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def StartRepair(self, request, context):
-        """Look for missing copies immediately. With `now`, also replace the copies on nodes that just went offline.
+        """Check for missing copies immediately. If `now` is set, also replace the copies on nodes that have only just gone
+        offline.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def StartScrub(self, request, context):
-        """Read every chunk on one or all nodes, as fast as the settings allow.
+        """Read every chunk on one node or on all nodes, as fast as the settings allow.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def ReclaimSpace(self, request, context):
-        """Delete unused chunks before their grace period ends. Earlier backups can no longer restore their files.
+        """Delete unused chunks before their grace period expires. Earlier backups will no longer be able to restore the files
+        that used those chunks.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def ConfirmClock(self, request, context):
-        """Confirm the cluster's time after a jump of its clock. Until then nothing expired is deleted.
+        """Confirm the cluster's time after its clock has jumped. Expired items aren't deleted until you do.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def RetryPreviews(self, request, context):
-        """Try again, in the background, to make the previews that have failed.
+        """Retry failed previews in the background.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -7215,14 +7248,16 @@ class AdminServiceServicer:
     def AnnounceExport(self, request, context):
         """--- Exports ---
 
-        Tell owners that the operator keeps an unencrypted copy of their files. Each gets one notice, however often this is called.
+        Notify owners that the admin keeps an unencrypted copy of their files. Each owner gets only one notification,
+        however many times you call this.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def ExportChunks(self, request, context):
-        """Read chunks as the nodes store them. Like AnnounceExport, it also needs a proof of the gateway's secrets.
+        """Read chunks as they are stored on the nodes. Like AnnounceExport, this also requires proof that you have the
+        gateway's secrets.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -7231,42 +7266,44 @@ class AdminServiceServicer:
     def BackupMetadata(self, request, context):
         """--- Backups and restores ---
 
-        Back up the complete metadata as a consistent snapshot.
+        Back up all metadata as a consistent snapshot.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def ListNodeBackups(self, request, context):
-        """List the backups that the gateway keeps on the nodes, the newest first.
+        """List the backups that the gateway stores on the nodes, newest first.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def RestoreMetadata(self, request_iterator, context):
-        """Restore a backup to an empty gateway. The gateway stays read-only until ReconcileCluster opens it.
+        """Restore a backup to an empty gateway. The gateway stays read-only until you open it with ReconcileCluster.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def MoveDrive(self, request, context):
-        """Move the drive to another server, or call that off.
+        """Move the installation to another server, or cancel the move.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def ReconcileCluster(self, request, context):
-        """After a restore: report which nodes and payments were checked. With `open`, the gateway accepts writes again.
+        """Report which nodes and payments have been checked after a restore. If `open` is set, the gateway starts accepting
+        writes again.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def RestoreNewerState(self, request, context):
-        """Replace the database of a read-only gateway with the newer state on its nodes. ReconcileCluster then opens it.
+        """Replace a read-only gateway's database with the newer state stored on its nodes. Then use ReconcileCluster to open
+        the gateway.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -7289,14 +7326,14 @@ class AdminServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def ListAdminKeys(self, request, context):
-        """List the keys that AddAdminKey has created.
+        """List the admin keys created with AddAdminKey.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def RevokeAdminKey(self, request, context):
-        """End such a key.
+        """Revoke an admin key created with AddAdminKey.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -7310,23 +7347,24 @@ class AdminServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def InviteNode(self, request, context):
-        """--- Certificates of nodes ---
+        """--- Node certificates ---
 
-        Create a code that lets one machine join as this node. It is valid once, for 15 minutes.
+        Create a join code that lets one machine join as the given node. The code can be used once and expires after 15
+        minutes.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def RevokeNode(self, request, context):
-        """Revoke all certificates and join codes of a node.
+        """Revoke all of a node's certificates and join codes.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def ListCertificates(self, request, context):
-        """List the nodes' certificates, the unused join codes and the authorities.
+        """List the node certificates, unused join codes and certificate authorities.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -7714,7 +7752,7 @@ def add_AdminServiceServicer_to_server(servicer, server):
 
  # This class is part of an EXPERIMENTAL API.
 class AdminService:
-    """Operating the cluster. Every request has an admin key.
+    """Cluster administration. Every request includes an admin key.
     --- Monitoring ---
     """
 
@@ -9718,7 +9756,7 @@ class AdminService:
 
 
 class DirectServiceStub:
-    """Added: move the encrypted chunks of large files straight between a client and nodes, by HTTP with tickets.
+    """Added: transfer the encrypted chunks of large files directly between a client and the nodes, over HTTP using tickets.
     """
 
     def __init__(self, channel):
@@ -9750,32 +9788,33 @@ class DirectServiceStub:
 
 
 class DirectServiceServicer:
-    """Added: move the encrypted chunks of large files straight between a client and nodes, by HTTP with tickets.
+    """Added: transfer the encrypted chunks of large files directly between a client and the nodes, over HTTP using tickets.
     """
 
     def ListDirectNodes(self, request, context):
-        """List the nodes that serve clients.
+        """List the nodes that accept direct connections from clients.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def GetDownloadTickets(self, request, context):
-        """Return tickets for up to 32 chunks of a part of a file.
+        """Get download tickets for up to 32 chunks in a range of a file.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def GetUploadTickets(self, request, context):
-        """Give chunks of an unfinished upload new IDs, and return tickets for them. What was stored there is dropped.
+        """Assign new IDs to chunks of an unfinished upload and get upload tickets for them. Any data already stored at those
+        positions is discarded.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def RecordReceipts(self, request, context):
-        """Record chunks that nodes have confirmed. Nodes first make the copies that are missing.
+        """Record the chunks that nodes have acknowledged. The nodes first create any missing copies.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -9813,7 +9852,7 @@ def add_DirectServiceServicer_to_server(servicer, server):
 
  # This class is part of an EXPERIMENTAL API.
 class DirectService:
-    """Added: move the encrypted chunks of large files straight between a client and nodes, by HTTP with tickets.
+    """Added: transfer the encrypted chunks of large files directly between a client and the nodes, over HTTP using tickets.
     """
 
     @staticmethod

@@ -3,15 +3,16 @@
 isort:skip_file
 CloudGrpc's gRPC services and messages.
 
-Existing clients rely on the names, types and numbers of all fields below 16. These never change. Fields from 16 up,
-and the RPCs and messages marked "Added", are this project's extensions.
+Existing clients rely on the names, types and numbers of all fields numbered below 16, so these never change. Fields
+numbered 16 and above, and the RPCs and messages marked "Added", are this project's extensions.
 
-A failed call returns a gRPC status with a readable message. The trailing metadata "cloudgrpc-error" has the error's
-stable code. So success = true in every reply that arrives.
+A failed request returns a gRPC status with a human-readable message, and a stable error code in the trailing
+metadata "cloudgrpc-error". This means that success = true in every response you receive.
 
-Each service is followed by its messages. In a large service, the RPCs stand under headings, which the manual repeats.
+Each service is followed by its messages. In large services, the RPCs are grouped under headings, which also appear
+in the manual.
 
-Times are RFC 3339 in UTC. An empty folder ID means the root folder. Sizes are in bytes.
+Timestamps are in RFC 3339 format, in UTC. An empty folder ID means the root folder. Sizes are in bytes.
 """
 
 from cloudgrpc.pb import cloud_storage_pb2 as _cloud_storage_pb2
@@ -38,7 +39,7 @@ GRPC_GENERATED_VERSION: str
 GRPC_VERSION: str
 
 class AuthServiceStub:
-    """Sign-in, the account, its sessions and its access keys.
+    """Sign-in, account management, sessions and access keys.
     --- Signing in ---
     """
 
@@ -47,154 +48,170 @@ class AuthServiceStub:
     @_typing.overload
     def __new__(cls, channel: _aio.Channel) -> AuthServiceAsyncStub: ...
     SendOTP: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.SendOTPRequest, _cloud_storage_pb2.SendOTPResponse]
-    """Mail a sign-in code to an address, whether or not it has an account."""
+    """Send a sign-in code to an email address, whether or not it has an account."""
     VerifyOTP: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.VerifyOTPRequest, _cloud_storage_pb2.VerifyOTPResponse]
-    """Check a mailed code, and return the token that Enroll and Login take."""
+    """Verify an emailed code and return a token for Enroll or Login."""
     Enroll: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.EnrollRequest, _cloud_storage_pb2.EnrollResponse]
-    """Create an account for a verified address, and sign in to it."""
+    """Create an account for a verified email address and sign in to it."""
     Login: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.LoginRequest, _cloud_storage_pb2.LoginResponse]
-    """Open a session with a verified code or a passkey."""
+    """Sign in with a verified code or a passkey."""
     Logout: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.LogoutRequest, _cloud_storage_pb2.LogoutResponse]
-    """End the caller's session."""
+    """Sign out of the current session."""
     BeginPasskey: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.BeginPasskeyRequest, _cloud_storage_pb2.BeginPasskeyResponse]
     """--- Passkeys ---
 
-    Added: get a challenge for signing in with a passkey. Login takes the answer.
+    Added: get a challenge for signing in with a passkey. Pass the passkey's response to Login.
     """
     ListPasskeys: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListPasskeysRequest, _cloud_storage_pb2.ListPasskeysResponse]
-    """Added: list the caller's passkeys, the newest first."""
+    """Added: list the caller's passkeys, newest first."""
     AddPasskey: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.AddPasskeyRequest, _cloud_storage_pb2.AddPasskeyResponse]
-    """Added: let a passkey sign in to the caller's account."""
+    """Added: add a passkey for signing in to the caller's account."""
     RemovePasskey: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.RemovePasskeyRequest, _cloud_storage_pb2.RemovePasskeyResponse]
-    """Added: remove a passkey if the caller has it, and end the other sessions that it has opened."""
+    """Added: remove one of the caller's passkeys, if it exists, and sign out any other sessions that were started with
+    it.
+    """
     WhoAmI: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.WhoAmIRequest, _cloud_storage_pb2.WhoAmIResponse]
     """--- Sessions ---
 
-    Added: return the account that a session belongs to.
+    Added: get the account that a session belongs to.
     """
     ListSessions: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListSessionsRequest, _cloud_storage_pb2.ListSessionsResponse]
     """Added: list the caller's sessions."""
     EndSession: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.EndSessionRequest, _cloud_storage_pb2.EndSessionResponse]
-    """Added: end one session, or all except the current one, and their passkeys."""
+    """Added: sign out one session, or all except the current one, and remove their passkeys."""
     MakePairingCode: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.MakePairingCodeRequest, _cloud_storage_pb2.MakePairingCodeResponse]
-    """Make a code that signs one further device in, where no code can be mailed. It ends with the caller's session."""
+    """Create a code for signing in on one more device when a code can't be emailed. It expires with the caller's session."""
     ListHousehold: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListHouseholdRequest, _cloud_storage_pb2.ListHouseholdResponse]
-    """--- A family's drive ---
+    """--- Family servers ---
 
-    List the drive's other people. The list is empty unless this is a family's drive.
+    List the other people on a family server. On any other server, the list is empty.
     """
     ReportTime: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ReportTimeRequest, _cloud_storage_pb2.ReportTimeResponse]
-    """Report the time of the caller's device, which can confirm that of a family's drive. Other drives ignore it."""
+    """Report the time on the caller's device, which a family server can use to confirm its own clock. Other servers
+    ignore it.
+    """
     ChangeName: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ChangeNameRequest, _cloud_storage_pb2.ChangeNameResponse]
-    """--- The account ---
+    """--- Account ---
 
     Added: change the caller's name.
     """
     GetTerms: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetTermsRequest, _cloud_storage_pb2.TermsResponse]
-    """Return the terms and the privacy notice in force."""
+    """Get the current terms and privacy notice."""
     AcceptTerms: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.AcceptTermsRequest, _cloud_storage_pb2.AcceptTermsResponse]
-    """Record that the caller accepts the terms in force. No other RPC requires that."""
+    """Record that the caller has accepted the current terms. No other RPC requires them to be accepted."""
     ExportAccount: _grpc.UnaryStreamMultiCallable[_cloud_storage_pb2.ExportAccountRequest, _cloud_storage_pb2.ExportAccountResponse]
     """Added: export an index of everything stored about the caller, as JSON."""
     CloseAccount: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.CloseAccountRequest, _cloud_storage_pb2.CloseAccountResponse]
-    """Added: close the account. This needs a verified code. The account can be reopened until its files are deleted."""
+    """Added: close the caller's account. Requires a verified code. The account can be reopened until its files are
+    deleted.
+    """
     ReopenAccount: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ReopenAccountRequest, _cloud_storage_pb2.ReopenAccountResponse]
     """Added: reopen a closed account."""
     ChangeEmail: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ChangeEmailRequest, _cloud_storage_pb2.ChangeEmailResponse]
-    """Added: move the account to another address, and end its other sessions. This needs a verified code for both."""
+    """Added: change the account's email address and sign out its other sessions. Requires a verified code for both the
+    old and the new address.
+    """
     AddAccessKey: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.AddAccessKeyRequest, _cloud_storage_pb2.AddAccessKeyResponse]
     """--- Access keys and sync apps ---
 
-    Added: create a key that a program sends in place of a session token. It opens only files.
+    Added: create an access key that a program can send instead of a session token. The key only gives access to files.
     """
     ListAccessKeys: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListAccessKeysRequest, _cloud_storage_pb2.ListAccessKeysResponse]
-    """Added: list the caller's access keys, the newest first."""
+    """Added: list the caller's access keys, newest first."""
     EndAccessKey: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.EndAccessKeyRequest, _cloud_storage_pb2.EndAccessKeyResponse]
-    """Added: end an access key, and the transfers that use it."""
+    """Added: revoke an access key and stop any transfers that are using it."""
     GetDeviceRequest: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetDeviceRequestRequest, _cloud_storage_pb2.GetDeviceRequestResponse]
-    """Added: describe the sync app that asks to be allowed by this link."""
+    """Added: get details of the sync app that is requesting access through a link."""
     AllowDevice: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.AllowDeviceRequest, _cloud_storage_pb2.AllowDeviceResponse]
-    """Added: give that app an access key for the whole drive."""
+    """Added: approve a sync app's request and give it an access key for the caller's whole drive."""
 
 @_typing.type_check_only
 class AuthServiceAsyncStub(AuthServiceStub):
-    """Sign-in, the account, its sessions and its access keys.
+    """Sign-in, account management, sessions and access keys.
     --- Signing in ---
     """
 
     def __init__(self, channel: _aio.Channel) -> None: ...
     SendOTP: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.SendOTPRequest, _cloud_storage_pb2.SendOTPResponse]  # type: ignore[assignment]
-    """Mail a sign-in code to an address, whether or not it has an account."""
+    """Send a sign-in code to an email address, whether or not it has an account."""
     VerifyOTP: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.VerifyOTPRequest, _cloud_storage_pb2.VerifyOTPResponse]  # type: ignore[assignment]
-    """Check a mailed code, and return the token that Enroll and Login take."""
+    """Verify an emailed code and return a token for Enroll or Login."""
     Enroll: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.EnrollRequest, _cloud_storage_pb2.EnrollResponse]  # type: ignore[assignment]
-    """Create an account for a verified address, and sign in to it."""
+    """Create an account for a verified email address and sign in to it."""
     Login: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.LoginRequest, _cloud_storage_pb2.LoginResponse]  # type: ignore[assignment]
-    """Open a session with a verified code or a passkey."""
+    """Sign in with a verified code or a passkey."""
     Logout: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.LogoutRequest, _cloud_storage_pb2.LogoutResponse]  # type: ignore[assignment]
-    """End the caller's session."""
+    """Sign out of the current session."""
     BeginPasskey: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.BeginPasskeyRequest, _cloud_storage_pb2.BeginPasskeyResponse]  # type: ignore[assignment]
     """--- Passkeys ---
 
-    Added: get a challenge for signing in with a passkey. Login takes the answer.
+    Added: get a challenge for signing in with a passkey. Pass the passkey's response to Login.
     """
     ListPasskeys: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListPasskeysRequest, _cloud_storage_pb2.ListPasskeysResponse]  # type: ignore[assignment]
-    """Added: list the caller's passkeys, the newest first."""
+    """Added: list the caller's passkeys, newest first."""
     AddPasskey: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.AddPasskeyRequest, _cloud_storage_pb2.AddPasskeyResponse]  # type: ignore[assignment]
-    """Added: let a passkey sign in to the caller's account."""
+    """Added: add a passkey for signing in to the caller's account."""
     RemovePasskey: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.RemovePasskeyRequest, _cloud_storage_pb2.RemovePasskeyResponse]  # type: ignore[assignment]
-    """Added: remove a passkey if the caller has it, and end the other sessions that it has opened."""
+    """Added: remove one of the caller's passkeys, if it exists, and sign out any other sessions that were started with
+    it.
+    """
     WhoAmI: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.WhoAmIRequest, _cloud_storage_pb2.WhoAmIResponse]  # type: ignore[assignment]
     """--- Sessions ---
 
-    Added: return the account that a session belongs to.
+    Added: get the account that a session belongs to.
     """
     ListSessions: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListSessionsRequest, _cloud_storage_pb2.ListSessionsResponse]  # type: ignore[assignment]
     """Added: list the caller's sessions."""
     EndSession: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.EndSessionRequest, _cloud_storage_pb2.EndSessionResponse]  # type: ignore[assignment]
-    """Added: end one session, or all except the current one, and their passkeys."""
+    """Added: sign out one session, or all except the current one, and remove their passkeys."""
     MakePairingCode: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.MakePairingCodeRequest, _cloud_storage_pb2.MakePairingCodeResponse]  # type: ignore[assignment]
-    """Make a code that signs one further device in, where no code can be mailed. It ends with the caller's session."""
+    """Create a code for signing in on one more device when a code can't be emailed. It expires with the caller's session."""
     ListHousehold: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListHouseholdRequest, _cloud_storage_pb2.ListHouseholdResponse]  # type: ignore[assignment]
-    """--- A family's drive ---
+    """--- Family servers ---
 
-    List the drive's other people. The list is empty unless this is a family's drive.
+    List the other people on a family server. On any other server, the list is empty.
     """
     ReportTime: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ReportTimeRequest, _cloud_storage_pb2.ReportTimeResponse]  # type: ignore[assignment]
-    """Report the time of the caller's device, which can confirm that of a family's drive. Other drives ignore it."""
+    """Report the time on the caller's device, which a family server can use to confirm its own clock. Other servers
+    ignore it.
+    """
     ChangeName: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ChangeNameRequest, _cloud_storage_pb2.ChangeNameResponse]  # type: ignore[assignment]
-    """--- The account ---
+    """--- Account ---
 
     Added: change the caller's name.
     """
     GetTerms: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetTermsRequest, _cloud_storage_pb2.TermsResponse]  # type: ignore[assignment]
-    """Return the terms and the privacy notice in force."""
+    """Get the current terms and privacy notice."""
     AcceptTerms: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.AcceptTermsRequest, _cloud_storage_pb2.AcceptTermsResponse]  # type: ignore[assignment]
-    """Record that the caller accepts the terms in force. No other RPC requires that."""
+    """Record that the caller has accepted the current terms. No other RPC requires them to be accepted."""
     ExportAccount: _aio.UnaryStreamMultiCallable[_cloud_storage_pb2.ExportAccountRequest, _cloud_storage_pb2.ExportAccountResponse]  # type: ignore[assignment]
     """Added: export an index of everything stored about the caller, as JSON."""
     CloseAccount: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.CloseAccountRequest, _cloud_storage_pb2.CloseAccountResponse]  # type: ignore[assignment]
-    """Added: close the account. This needs a verified code. The account can be reopened until its files are deleted."""
+    """Added: close the caller's account. Requires a verified code. The account can be reopened until its files are
+    deleted.
+    """
     ReopenAccount: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ReopenAccountRequest, _cloud_storage_pb2.ReopenAccountResponse]  # type: ignore[assignment]
     """Added: reopen a closed account."""
     ChangeEmail: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ChangeEmailRequest, _cloud_storage_pb2.ChangeEmailResponse]  # type: ignore[assignment]
-    """Added: move the account to another address, and end its other sessions. This needs a verified code for both."""
+    """Added: change the account's email address and sign out its other sessions. Requires a verified code for both the
+    old and the new address.
+    """
     AddAccessKey: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.AddAccessKeyRequest, _cloud_storage_pb2.AddAccessKeyResponse]  # type: ignore[assignment]
     """--- Access keys and sync apps ---
 
-    Added: create a key that a program sends in place of a session token. It opens only files.
+    Added: create an access key that a program can send instead of a session token. The key only gives access to files.
     """
     ListAccessKeys: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListAccessKeysRequest, _cloud_storage_pb2.ListAccessKeysResponse]  # type: ignore[assignment]
-    """Added: list the caller's access keys, the newest first."""
+    """Added: list the caller's access keys, newest first."""
     EndAccessKey: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.EndAccessKeyRequest, _cloud_storage_pb2.EndAccessKeyResponse]  # type: ignore[assignment]
-    """Added: end an access key, and the transfers that use it."""
+    """Added: revoke an access key and stop any transfers that are using it."""
     GetDeviceRequest: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetDeviceRequestRequest, _cloud_storage_pb2.GetDeviceRequestResponse]  # type: ignore[assignment]
-    """Added: describe the sync app that asks to be allowed by this link."""
+    """Added: get details of the sync app that is requesting access through a link."""
     AllowDevice: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.AllowDeviceRequest, _cloud_storage_pb2.AllowDeviceResponse]  # type: ignore[assignment]
-    """Added: give that app an access key for the whole drive."""
+    """Added: approve a sync app's request and give it an access key for the caller's whole drive."""
 
 class AuthServiceServicer(metaclass=_abc_1.ABCMeta):
-    """Sign-in, the account, its sessions and its access keys.
+    """Sign-in, account management, sessions and access keys.
     --- Signing in ---
     """
 
@@ -204,7 +221,7 @@ class AuthServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.SendOTPRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.SendOTPResponse, _abc.Awaitable[_cloud_storage_pb2.SendOTPResponse]]:
-        """Mail a sign-in code to an address, whether or not it has an account."""
+        """Send a sign-in code to an email address, whether or not it has an account."""
 
     @_abc_1.abstractmethod
     def VerifyOTP(
@@ -212,7 +229,7 @@ class AuthServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.VerifyOTPRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.VerifyOTPResponse, _abc.Awaitable[_cloud_storage_pb2.VerifyOTPResponse]]:
-        """Check a mailed code, and return the token that Enroll and Login take."""
+        """Verify an emailed code and return a token for Enroll or Login."""
 
     @_abc_1.abstractmethod
     def Enroll(
@@ -220,7 +237,7 @@ class AuthServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.EnrollRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.EnrollResponse, _abc.Awaitable[_cloud_storage_pb2.EnrollResponse]]:
-        """Create an account for a verified address, and sign in to it."""
+        """Create an account for a verified email address and sign in to it."""
 
     @_abc_1.abstractmethod
     def Login(
@@ -228,7 +245,7 @@ class AuthServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.LoginRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.LoginResponse, _abc.Awaitable[_cloud_storage_pb2.LoginResponse]]:
-        """Open a session with a verified code or a passkey."""
+        """Sign in with a verified code or a passkey."""
 
     @_abc_1.abstractmethod
     def Logout(
@@ -236,7 +253,7 @@ class AuthServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.LogoutRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.LogoutResponse, _abc.Awaitable[_cloud_storage_pb2.LogoutResponse]]:
-        """End the caller's session."""
+        """Sign out of the current session."""
 
     @_abc_1.abstractmethod
     def BeginPasskey(
@@ -246,7 +263,7 @@ class AuthServiceServicer(metaclass=_abc_1.ABCMeta):
     ) -> _typing.Union[_cloud_storage_pb2.BeginPasskeyResponse, _abc.Awaitable[_cloud_storage_pb2.BeginPasskeyResponse]]:
         """--- Passkeys ---
 
-        Added: get a challenge for signing in with a passkey. Login takes the answer.
+        Added: get a challenge for signing in with a passkey. Pass the passkey's response to Login.
         """
 
     @_abc_1.abstractmethod
@@ -255,7 +272,7 @@ class AuthServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.ListPasskeysRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.ListPasskeysResponse, _abc.Awaitable[_cloud_storage_pb2.ListPasskeysResponse]]:
-        """Added: list the caller's passkeys, the newest first."""
+        """Added: list the caller's passkeys, newest first."""
 
     @_abc_1.abstractmethod
     def AddPasskey(
@@ -263,7 +280,7 @@ class AuthServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.AddPasskeyRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.AddPasskeyResponse, _abc.Awaitable[_cloud_storage_pb2.AddPasskeyResponse]]:
-        """Added: let a passkey sign in to the caller's account."""
+        """Added: add a passkey for signing in to the caller's account."""
 
     @_abc_1.abstractmethod
     def RemovePasskey(
@@ -271,7 +288,9 @@ class AuthServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.RemovePasskeyRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.RemovePasskeyResponse, _abc.Awaitable[_cloud_storage_pb2.RemovePasskeyResponse]]:
-        """Added: remove a passkey if the caller has it, and end the other sessions that it has opened."""
+        """Added: remove one of the caller's passkeys, if it exists, and sign out any other sessions that were started with
+        it.
+        """
 
     @_abc_1.abstractmethod
     def WhoAmI(
@@ -281,7 +300,7 @@ class AuthServiceServicer(metaclass=_abc_1.ABCMeta):
     ) -> _typing.Union[_cloud_storage_pb2.WhoAmIResponse, _abc.Awaitable[_cloud_storage_pb2.WhoAmIResponse]]:
         """--- Sessions ---
 
-        Added: return the account that a session belongs to.
+        Added: get the account that a session belongs to.
         """
 
     @_abc_1.abstractmethod
@@ -298,7 +317,7 @@ class AuthServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.EndSessionRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.EndSessionResponse, _abc.Awaitable[_cloud_storage_pb2.EndSessionResponse]]:
-        """Added: end one session, or all except the current one, and their passkeys."""
+        """Added: sign out one session, or all except the current one, and remove their passkeys."""
 
     @_abc_1.abstractmethod
     def MakePairingCode(
@@ -306,7 +325,7 @@ class AuthServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.MakePairingCodeRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.MakePairingCodeResponse, _abc.Awaitable[_cloud_storage_pb2.MakePairingCodeResponse]]:
-        """Make a code that signs one further device in, where no code can be mailed. It ends with the caller's session."""
+        """Create a code for signing in on one more device when a code can't be emailed. It expires with the caller's session."""
 
     @_abc_1.abstractmethod
     def ListHousehold(
@@ -314,9 +333,9 @@ class AuthServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.ListHouseholdRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.ListHouseholdResponse, _abc.Awaitable[_cloud_storage_pb2.ListHouseholdResponse]]:
-        """--- A family's drive ---
+        """--- Family servers ---
 
-        List the drive's other people. The list is empty unless this is a family's drive.
+        List the other people on a family server. On any other server, the list is empty.
         """
 
     @_abc_1.abstractmethod
@@ -325,7 +344,9 @@ class AuthServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.ReportTimeRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.ReportTimeResponse, _abc.Awaitable[_cloud_storage_pb2.ReportTimeResponse]]:
-        """Report the time of the caller's device, which can confirm that of a family's drive. Other drives ignore it."""
+        """Report the time on the caller's device, which a family server can use to confirm its own clock. Other servers
+        ignore it.
+        """
 
     @_abc_1.abstractmethod
     def ChangeName(
@@ -333,7 +354,7 @@ class AuthServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.ChangeNameRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.ChangeNameResponse, _abc.Awaitable[_cloud_storage_pb2.ChangeNameResponse]]:
-        """--- The account ---
+        """--- Account ---
 
         Added: change the caller's name.
         """
@@ -344,7 +365,7 @@ class AuthServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.GetTermsRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.TermsResponse, _abc.Awaitable[_cloud_storage_pb2.TermsResponse]]:
-        """Return the terms and the privacy notice in force."""
+        """Get the current terms and privacy notice."""
 
     @_abc_1.abstractmethod
     def AcceptTerms(
@@ -352,7 +373,7 @@ class AuthServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.AcceptTermsRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.AcceptTermsResponse, _abc.Awaitable[_cloud_storage_pb2.AcceptTermsResponse]]:
-        """Record that the caller accepts the terms in force. No other RPC requires that."""
+        """Record that the caller has accepted the current terms. No other RPC requires them to be accepted."""
 
     @_abc_1.abstractmethod
     def ExportAccount(
@@ -368,7 +389,9 @@ class AuthServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.CloseAccountRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.CloseAccountResponse, _abc.Awaitable[_cloud_storage_pb2.CloseAccountResponse]]:
-        """Added: close the account. This needs a verified code. The account can be reopened until its files are deleted."""
+        """Added: close the caller's account. Requires a verified code. The account can be reopened until its files are
+        deleted.
+        """
 
     @_abc_1.abstractmethod
     def ReopenAccount(
@@ -384,7 +407,9 @@ class AuthServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.ChangeEmailRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.ChangeEmailResponse, _abc.Awaitable[_cloud_storage_pb2.ChangeEmailResponse]]:
-        """Added: move the account to another address, and end its other sessions. This needs a verified code for both."""
+        """Added: change the account's email address and sign out its other sessions. Requires a verified code for both the
+        old and the new address.
+        """
 
     @_abc_1.abstractmethod
     def AddAccessKey(
@@ -394,7 +419,7 @@ class AuthServiceServicer(metaclass=_abc_1.ABCMeta):
     ) -> _typing.Union[_cloud_storage_pb2.AddAccessKeyResponse, _abc.Awaitable[_cloud_storage_pb2.AddAccessKeyResponse]]:
         """--- Access keys and sync apps ---
 
-        Added: create a key that a program sends in place of a session token. It opens only files.
+        Added: create an access key that a program can send instead of a session token. The key only gives access to files.
         """
 
     @_abc_1.abstractmethod
@@ -403,7 +428,7 @@ class AuthServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.ListAccessKeysRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.ListAccessKeysResponse, _abc.Awaitable[_cloud_storage_pb2.ListAccessKeysResponse]]:
-        """Added: list the caller's access keys, the newest first."""
+        """Added: list the caller's access keys, newest first."""
 
     @_abc_1.abstractmethod
     def EndAccessKey(
@@ -411,7 +436,7 @@ class AuthServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.EndAccessKeyRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.EndAccessKeyResponse, _abc.Awaitable[_cloud_storage_pb2.EndAccessKeyResponse]]:
-        """Added: end an access key, and the transfers that use it."""
+        """Added: revoke an access key and stop any transfers that are using it."""
 
     @_abc_1.abstractmethod
     def GetDeviceRequest(
@@ -419,7 +444,7 @@ class AuthServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.GetDeviceRequestRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.GetDeviceRequestResponse, _abc.Awaitable[_cloud_storage_pb2.GetDeviceRequestResponse]]:
-        """Added: describe the sync app that asks to be allowed by this link."""
+        """Added: get details of the sync app that is requesting access through a link."""
 
     @_abc_1.abstractmethod
     def AllowDevice(
@@ -427,12 +452,12 @@ class AuthServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.AllowDeviceRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.AllowDeviceResponse, _abc.Awaitable[_cloud_storage_pb2.AllowDeviceResponse]]:
-        """Added: give that app an access key for the whole drive."""
+        """Added: approve a sync app's request and give it an access key for the caller's whole drive."""
 
 def add_AuthServiceServicer_to_server(servicer: AuthServiceServicer, server: _typing.Union[_grpc.Server, _aio.Server]) -> None: ...
 
 class FileServiceStub:
-    """Files and folders, in the caller's drive and in shares.
+    """Files and folders in the caller's drive and in shares.
     --- Uploads and downloads ---
     """
 
@@ -441,184 +466,208 @@ class FileServiceStub:
     @_typing.overload
     def __new__(cls, channel: _aio.Channel) -> FileServiceAsyncStub: ...
     UploadFile: _grpc.StreamUnaryMultiCallable[_cloud_storage_pb2.UploadFileRequest, _cloud_storage_pb2.UploadFileResponse]
-    """Upload a file in one stream. An existing file of that name gets a new version and keeps its ID."""
+    """Upload a file in a single stream. If a file with that name already exists, it gets a new version and keeps its ID."""
     DownloadFile: _grpc.UnaryStreamMultiCallable[_cloud_storage_pb2.DownloadFileRequest, _cloud_storage_pb2.DownloadFileResponse]
-    """Download a version of a file, or a part of it."""
+    """Download all or part of a file version."""
     UploadFiles: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.UploadFilesRequest, _cloud_storage_pb2.UploadFilesResponse]
-    """Added: upload many small files in one call. Each file succeeds or fails separately."""
+    """Added: upload multiple small files in one request. Each file succeeds or fails independently."""
     DownloadFiles: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.DownloadFilesRequest, _cloud_storage_pb2.DownloadFilesResponse]
-    """Added: download the newest versions of many small files in one call."""
+    """Added: download the latest versions of multiple small files in one request."""
     ListFiles: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListFilesRequest, _cloud_storage_pb2.ListFilesResponse]
     """--- Finding files ---
 
-    List the files and folders that lie directly in a folder.
+    List the files and folders directly inside a folder.
     """
     GetFileMetadata: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.FileMetadataRequest, _cloud_storage_pb2.FileMetadataResponse]
-    """Describe a file and its newest version."""
+    """Get the metadata for a file and its latest version."""
     ResolvePath: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ResolvePathRequest, _cloud_storage_pb2.ResolvePathResponse]
-    """Added: return the file or folder at a path such as /photos/2026/a.jpg or with an ID, and its location."""
+    """Added: look up a file or folder by path (such as /photos/2026/a.jpg) or by ID, and return it with its location."""
     SearchFiles: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.SearchFilesRequest, _cloud_storage_pb2.SearchFilesResponse]
-    """Added: find files and folders at any depth below a folder. The trash is not searched."""
+    """Added: search a folder and all its subfolders for files and folders. The trash isn't searched."""
     ListRecentFiles: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListRecentFilesRequest, _cloud_storage_pb2.ListRecentFilesResponse]
-    """Added: list the caller's own files by modified_at, the newest first, without checksums."""
+    """Added: list the caller's own files by modified_at, newest first. Checksums aren't included."""
     CreateFolder: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.CreateFolderRequest, _cloud_storage_pb2.CreateFolderResponse]
     """--- Changing files and folders ---
 
-    Create a folder in an existing one.
+    Create a folder inside an existing folder.
     """
     MoveFile: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.MoveFileRequest, _cloud_storage_pb2.MoveFileResponse]
-    """Added: move a file or folder to another folder, with the same or a new name. Its versions and shares are kept.
-    With an access key, a move, copy or upload to a name that the key has just vacated continues the old file, as editors
-    need it. The moved file's ID then ends.
+    """Added: move a file or folder to another folder, optionally renaming it. Its versions and shares are kept. If an
+    access key moves, copies or uploads a file to a name that the same key has just freed up, the result is treated as
+    a continuation of the file that had that name, which editing apps rely on. In that case, the moved file's ID is no
+    longer valid.
     """
     RenameFile: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.RenameFileRequest, _cloud_storage_pb2.RenameFileResponse]
     """Added: rename a file or folder."""
     CopyFile: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.CopyFileRequest, _cloud_storage_pb2.CopyFileResponse]
-    """Added: copy a file's newest version, or a folder with its contents. This transfers no file data. The copy counts
-    toward the quota.
+    """Added: copy the latest version of a file, or a folder and its contents. No file data is transferred. The copy
+    counts towards the quota.
     """
     DeleteFile: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.DeleteFileRequest, _cloud_storage_pb2.DeleteFileResponse]
     """Move a file or folder to the trash, or delete it permanently."""
     DeleteFolder: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.DeleteFolderRequest, _cloud_storage_pb2.DeleteFolderResponse]
-    """Added: delete a folder. Unlike DeleteFile, this can refuse a folder that is not empty."""
+    """Added: delete a folder. Unlike DeleteFile, this can reject the request if the folder isn't empty."""
     SetAttributes: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.SetAttributesRequest, _cloud_storage_pb2.SetAttributesResponse]
-    """Added: change the time or mode of a folder, or of a file's newest version. This adds no version."""
+    """Added: change the modification time or mode of a folder, or of a file's latest version. This doesn't create a new
+    version.
+    """
     ShareFile: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ShareFileRequest, _cloud_storage_pb2.ShareFileResponse]
-    """--- Sharing, which SharingService continues ---
+    """--- Sharing (see also SharingService) ---
 
-    Let another person read or change a file or folder.
+    Share a file or folder so that another person can view or edit it.
     """
     GetSharedFiles: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetSharedFilesRequest, _cloud_storage_pb2.GetSharedFilesResponse]
-    """List what others share with the caller."""
+    """List the files and folders shared with the caller."""
     ListPhotoMonths: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListPhotoMonthsRequest, _cloud_storage_pb2.ListPhotoMonthsResponse]
     """--- Photos ---
 
-    Added: count the pictures and videos at any depth below a folder, by the month in which they were taken.
+    Added: count the photos and videos in a folder and all its subfolders, grouped by the month they were taken.
     """
     ListPhotos: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListPhotosRequest, _cloud_storage_pb2.ListPhotosResponse]
-    """Added: list these pictures and videos by the date when they were taken, the newest first, without checksums."""
+    """Added: list the photos and videos in a folder and all its subfolders by date taken, newest first. Checksums aren't
+    included.
+    """
     GetPhotoDetails: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetPhotoDetailsRequest, _cloud_storage_pb2.GetPhotoDetailsResponse]
-    """Added: return a photo's caption, the people in it, and the video of a Live Photo."""
+    """Added: get a photo's caption, the people in it and, for a Live Photo, its video."""
     SetCaptions: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.SetCaptionsRequest, _cloud_storage_pb2.SetCaptionsResponse]
-    """Added: set the captions and people's names of the caller's own photos. The files stay as they are."""
+    """Added: set captions and people's names on the caller's own photos. The files themselves aren't modified."""
     SetPhotoDate: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.SetPhotoDateRequest, _cloud_storage_pb2.SetPhotoDateResponse]
-    """Added: correct the date when a picture or video was taken. The file stays as it is."""
+    """Added: correct the date a photo or video was taken. The file itself isn't modified."""
     ListOnThisDay: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListOnThisDayRequest, _cloud_storage_pb2.ListOnThisDayResponse]
-    """Added: list some of the caller's photos from this day in earlier years, without the days that they have hidden."""
+    """Added: list a selection of the caller's photos taken on this day in previous years, excluding days they have
+    hidden.
+    """
     GetOnThisDayChoices: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetOnThisDayChoicesRequest, _cloud_storage_pb2.GetOnThisDayChoicesResponse]
-    """Added: return whether the caller wants to see these photos, and which days they have hidden."""
+    """Added: get whether the caller wants to see "On this day" photos, and which days they have hidden."""
     SetOnThisDayChoices: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.SetOnThisDayChoicesRequest, _cloud_storage_pb2.SetOnThisDayChoicesResponse]
-    """Added: switch these photos on or off, hide a day, or show it again. This holds on all devices."""
+    """Added: turn "On this day" photos on or off, or hide or unhide a day. The change applies on all devices."""
     SetHidden: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.SetHiddenRequest, _cloud_storage_pb2.SetHiddenResponse]
-    """Added: hide the caller's own photos or folders from the lists of photos and of recent files, or show them. Access stays as it is."""
+    """Added: hide or unhide the caller's own photos or folders in the photo and recent file lists. This doesn't change
+    who can access them.
+    """
     SetScreenshotsHidden: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.SetScreenshotsHiddenRequest, _cloud_storage_pb2.SetScreenshotsHiddenResponse]
-    """Added: hide or show all files and folders that are named as screenshots, including future ones."""
+    """Added: hide or unhide all files and folders whose names identify them as screenshots, including any added later."""
     ListHidden: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListHiddenRequest, _cloud_storage_pb2.ListHiddenResponse]
-    """Added: list the caller's hidden folders, and then the hidden photos outside them, the newest first."""
+    """Added: list the caller's hidden folders, followed by the hidden photos outside those folders, newest first."""
     ImportPhotoMarks: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ImportPhotoMarksRequest, _cloud_storage_pb2.ImportPhotoMarksResponse]
-    """Added: give the caller's own photos the dates and marks that another service kept for them."""
+    """Added: import dates and hidden or favourite flags from another service for the caller's own photos."""
     ListFavourites: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListFavouritesRequest, _cloud_storage_pb2.ListFavouritesResponse]
     """--- Favourites ---
 
-    Added: list the caller's favourites, unsorted. Those in the trash or in an ended share are left out.
+    Added: list the caller's favourites, in no particular order. Items that are in the trash or no longer shared with
+    the caller are excluded.
     """
     SetFavourite: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.SetFavouriteRequest, _cloud_storage_pb2.SetFavouriteResponse]
-    """Added: mark a file or folder that the caller can read as a favourite, or remove the mark. Nobody else sees it."""
+    """Added: add or remove a favourite. Any file or folder that the caller can view can be a favourite. Favourites aren't
+    visible to anyone else.
+    """
 
 @_typing.type_check_only
 class FileServiceAsyncStub(FileServiceStub):
-    """Files and folders, in the caller's drive and in shares.
+    """Files and folders in the caller's drive and in shares.
     --- Uploads and downloads ---
     """
 
     def __init__(self, channel: _aio.Channel) -> None: ...
     UploadFile: _aio.StreamUnaryMultiCallable[_cloud_storage_pb2.UploadFileRequest, _cloud_storage_pb2.UploadFileResponse]  # type: ignore[assignment]
-    """Upload a file in one stream. An existing file of that name gets a new version and keeps its ID."""
+    """Upload a file in a single stream. If a file with that name already exists, it gets a new version and keeps its ID."""
     DownloadFile: _aio.UnaryStreamMultiCallable[_cloud_storage_pb2.DownloadFileRequest, _cloud_storage_pb2.DownloadFileResponse]  # type: ignore[assignment]
-    """Download a version of a file, or a part of it."""
+    """Download all or part of a file version."""
     UploadFiles: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.UploadFilesRequest, _cloud_storage_pb2.UploadFilesResponse]  # type: ignore[assignment]
-    """Added: upload many small files in one call. Each file succeeds or fails separately."""
+    """Added: upload multiple small files in one request. Each file succeeds or fails independently."""
     DownloadFiles: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.DownloadFilesRequest, _cloud_storage_pb2.DownloadFilesResponse]  # type: ignore[assignment]
-    """Added: download the newest versions of many small files in one call."""
+    """Added: download the latest versions of multiple small files in one request."""
     ListFiles: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListFilesRequest, _cloud_storage_pb2.ListFilesResponse]  # type: ignore[assignment]
     """--- Finding files ---
 
-    List the files and folders that lie directly in a folder.
+    List the files and folders directly inside a folder.
     """
     GetFileMetadata: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.FileMetadataRequest, _cloud_storage_pb2.FileMetadataResponse]  # type: ignore[assignment]
-    """Describe a file and its newest version."""
+    """Get the metadata for a file and its latest version."""
     ResolvePath: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ResolvePathRequest, _cloud_storage_pb2.ResolvePathResponse]  # type: ignore[assignment]
-    """Added: return the file or folder at a path such as /photos/2026/a.jpg or with an ID, and its location."""
+    """Added: look up a file or folder by path (such as /photos/2026/a.jpg) or by ID, and return it with its location."""
     SearchFiles: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.SearchFilesRequest, _cloud_storage_pb2.SearchFilesResponse]  # type: ignore[assignment]
-    """Added: find files and folders at any depth below a folder. The trash is not searched."""
+    """Added: search a folder and all its subfolders for files and folders. The trash isn't searched."""
     ListRecentFiles: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListRecentFilesRequest, _cloud_storage_pb2.ListRecentFilesResponse]  # type: ignore[assignment]
-    """Added: list the caller's own files by modified_at, the newest first, without checksums."""
+    """Added: list the caller's own files by modified_at, newest first. Checksums aren't included."""
     CreateFolder: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.CreateFolderRequest, _cloud_storage_pb2.CreateFolderResponse]  # type: ignore[assignment]
     """--- Changing files and folders ---
 
-    Create a folder in an existing one.
+    Create a folder inside an existing folder.
     """
     MoveFile: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.MoveFileRequest, _cloud_storage_pb2.MoveFileResponse]  # type: ignore[assignment]
-    """Added: move a file or folder to another folder, with the same or a new name. Its versions and shares are kept.
-    With an access key, a move, copy or upload to a name that the key has just vacated continues the old file, as editors
-    need it. The moved file's ID then ends.
+    """Added: move a file or folder to another folder, optionally renaming it. Its versions and shares are kept. If an
+    access key moves, copies or uploads a file to a name that the same key has just freed up, the result is treated as
+    a continuation of the file that had that name, which editing apps rely on. In that case, the moved file's ID is no
+    longer valid.
     """
     RenameFile: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.RenameFileRequest, _cloud_storage_pb2.RenameFileResponse]  # type: ignore[assignment]
     """Added: rename a file or folder."""
     CopyFile: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.CopyFileRequest, _cloud_storage_pb2.CopyFileResponse]  # type: ignore[assignment]
-    """Added: copy a file's newest version, or a folder with its contents. This transfers no file data. The copy counts
-    toward the quota.
+    """Added: copy the latest version of a file, or a folder and its contents. No file data is transferred. The copy
+    counts towards the quota.
     """
     DeleteFile: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.DeleteFileRequest, _cloud_storage_pb2.DeleteFileResponse]  # type: ignore[assignment]
     """Move a file or folder to the trash, or delete it permanently."""
     DeleteFolder: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.DeleteFolderRequest, _cloud_storage_pb2.DeleteFolderResponse]  # type: ignore[assignment]
-    """Added: delete a folder. Unlike DeleteFile, this can refuse a folder that is not empty."""
+    """Added: delete a folder. Unlike DeleteFile, this can reject the request if the folder isn't empty."""
     SetAttributes: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.SetAttributesRequest, _cloud_storage_pb2.SetAttributesResponse]  # type: ignore[assignment]
-    """Added: change the time or mode of a folder, or of a file's newest version. This adds no version."""
+    """Added: change the modification time or mode of a folder, or of a file's latest version. This doesn't create a new
+    version.
+    """
     ShareFile: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ShareFileRequest, _cloud_storage_pb2.ShareFileResponse]  # type: ignore[assignment]
-    """--- Sharing, which SharingService continues ---
+    """--- Sharing (see also SharingService) ---
 
-    Let another person read or change a file or folder.
+    Share a file or folder so that another person can view or edit it.
     """
     GetSharedFiles: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetSharedFilesRequest, _cloud_storage_pb2.GetSharedFilesResponse]  # type: ignore[assignment]
-    """List what others share with the caller."""
+    """List the files and folders shared with the caller."""
     ListPhotoMonths: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListPhotoMonthsRequest, _cloud_storage_pb2.ListPhotoMonthsResponse]  # type: ignore[assignment]
     """--- Photos ---
 
-    Added: count the pictures and videos at any depth below a folder, by the month in which they were taken.
+    Added: count the photos and videos in a folder and all its subfolders, grouped by the month they were taken.
     """
     ListPhotos: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListPhotosRequest, _cloud_storage_pb2.ListPhotosResponse]  # type: ignore[assignment]
-    """Added: list these pictures and videos by the date when they were taken, the newest first, without checksums."""
+    """Added: list the photos and videos in a folder and all its subfolders by date taken, newest first. Checksums aren't
+    included.
+    """
     GetPhotoDetails: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetPhotoDetailsRequest, _cloud_storage_pb2.GetPhotoDetailsResponse]  # type: ignore[assignment]
-    """Added: return a photo's caption, the people in it, and the video of a Live Photo."""
+    """Added: get a photo's caption, the people in it and, for a Live Photo, its video."""
     SetCaptions: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.SetCaptionsRequest, _cloud_storage_pb2.SetCaptionsResponse]  # type: ignore[assignment]
-    """Added: set the captions and people's names of the caller's own photos. The files stay as they are."""
+    """Added: set captions and people's names on the caller's own photos. The files themselves aren't modified."""
     SetPhotoDate: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.SetPhotoDateRequest, _cloud_storage_pb2.SetPhotoDateResponse]  # type: ignore[assignment]
-    """Added: correct the date when a picture or video was taken. The file stays as it is."""
+    """Added: correct the date a photo or video was taken. The file itself isn't modified."""
     ListOnThisDay: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListOnThisDayRequest, _cloud_storage_pb2.ListOnThisDayResponse]  # type: ignore[assignment]
-    """Added: list some of the caller's photos from this day in earlier years, without the days that they have hidden."""
+    """Added: list a selection of the caller's photos taken on this day in previous years, excluding days they have
+    hidden.
+    """
     GetOnThisDayChoices: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetOnThisDayChoicesRequest, _cloud_storage_pb2.GetOnThisDayChoicesResponse]  # type: ignore[assignment]
-    """Added: return whether the caller wants to see these photos, and which days they have hidden."""
+    """Added: get whether the caller wants to see "On this day" photos, and which days they have hidden."""
     SetOnThisDayChoices: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.SetOnThisDayChoicesRequest, _cloud_storage_pb2.SetOnThisDayChoicesResponse]  # type: ignore[assignment]
-    """Added: switch these photos on or off, hide a day, or show it again. This holds on all devices."""
+    """Added: turn "On this day" photos on or off, or hide or unhide a day. The change applies on all devices."""
     SetHidden: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.SetHiddenRequest, _cloud_storage_pb2.SetHiddenResponse]  # type: ignore[assignment]
-    """Added: hide the caller's own photos or folders from the lists of photos and of recent files, or show them. Access stays as it is."""
+    """Added: hide or unhide the caller's own photos or folders in the photo and recent file lists. This doesn't change
+    who can access them.
+    """
     SetScreenshotsHidden: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.SetScreenshotsHiddenRequest, _cloud_storage_pb2.SetScreenshotsHiddenResponse]  # type: ignore[assignment]
-    """Added: hide or show all files and folders that are named as screenshots, including future ones."""
+    """Added: hide or unhide all files and folders whose names identify them as screenshots, including any added later."""
     ListHidden: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListHiddenRequest, _cloud_storage_pb2.ListHiddenResponse]  # type: ignore[assignment]
-    """Added: list the caller's hidden folders, and then the hidden photos outside them, the newest first."""
+    """Added: list the caller's hidden folders, followed by the hidden photos outside those folders, newest first."""
     ImportPhotoMarks: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ImportPhotoMarksRequest, _cloud_storage_pb2.ImportPhotoMarksResponse]  # type: ignore[assignment]
-    """Added: give the caller's own photos the dates and marks that another service kept for them."""
+    """Added: import dates and hidden or favourite flags from another service for the caller's own photos."""
     ListFavourites: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListFavouritesRequest, _cloud_storage_pb2.ListFavouritesResponse]  # type: ignore[assignment]
     """--- Favourites ---
 
-    Added: list the caller's favourites, unsorted. Those in the trash or in an ended share are left out.
+    Added: list the caller's favourites, in no particular order. Items that are in the trash or no longer shared with
+    the caller are excluded.
     """
     SetFavourite: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.SetFavouriteRequest, _cloud_storage_pb2.SetFavouriteResponse]  # type: ignore[assignment]
-    """Added: mark a file or folder that the caller can read as a favourite, or remove the mark. Nobody else sees it."""
+    """Added: add or remove a favourite. Any file or folder that the caller can view can be a favourite. Favourites aren't
+    visible to anyone else.
+    """
 
 class FileServiceServicer(metaclass=_abc_1.ABCMeta):
-    """Files and folders, in the caller's drive and in shares.
+    """Files and folders in the caller's drive and in shares.
     --- Uploads and downloads ---
     """
 
@@ -628,7 +677,7 @@ class FileServiceServicer(metaclass=_abc_1.ABCMeta):
         request_iterator: _MaybeAsyncIterator[_cloud_storage_pb2.UploadFileRequest],
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.UploadFileResponse, _abc.Awaitable[_cloud_storage_pb2.UploadFileResponse]]:
-        """Upload a file in one stream. An existing file of that name gets a new version and keeps its ID."""
+        """Upload a file in a single stream. If a file with that name already exists, it gets a new version and keeps its ID."""
 
     @_abc_1.abstractmethod
     def DownloadFile(
@@ -636,7 +685,7 @@ class FileServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.DownloadFileRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_abc.Iterator[_cloud_storage_pb2.DownloadFileResponse], _abc.AsyncIterator[_cloud_storage_pb2.DownloadFileResponse]]:
-        """Download a version of a file, or a part of it."""
+        """Download all or part of a file version."""
 
     @_abc_1.abstractmethod
     def UploadFiles(
@@ -644,7 +693,7 @@ class FileServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.UploadFilesRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.UploadFilesResponse, _abc.Awaitable[_cloud_storage_pb2.UploadFilesResponse]]:
-        """Added: upload many small files in one call. Each file succeeds or fails separately."""
+        """Added: upload multiple small files in one request. Each file succeeds or fails independently."""
 
     @_abc_1.abstractmethod
     def DownloadFiles(
@@ -652,7 +701,7 @@ class FileServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.DownloadFilesRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.DownloadFilesResponse, _abc.Awaitable[_cloud_storage_pb2.DownloadFilesResponse]]:
-        """Added: download the newest versions of many small files in one call."""
+        """Added: download the latest versions of multiple small files in one request."""
 
     @_abc_1.abstractmethod
     def ListFiles(
@@ -662,7 +711,7 @@ class FileServiceServicer(metaclass=_abc_1.ABCMeta):
     ) -> _typing.Union[_cloud_storage_pb2.ListFilesResponse, _abc.Awaitable[_cloud_storage_pb2.ListFilesResponse]]:
         """--- Finding files ---
 
-        List the files and folders that lie directly in a folder.
+        List the files and folders directly inside a folder.
         """
 
     @_abc_1.abstractmethod
@@ -671,7 +720,7 @@ class FileServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.FileMetadataRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.FileMetadataResponse, _abc.Awaitable[_cloud_storage_pb2.FileMetadataResponse]]:
-        """Describe a file and its newest version."""
+        """Get the metadata for a file and its latest version."""
 
     @_abc_1.abstractmethod
     def ResolvePath(
@@ -679,7 +728,7 @@ class FileServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.ResolvePathRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.ResolvePathResponse, _abc.Awaitable[_cloud_storage_pb2.ResolvePathResponse]]:
-        """Added: return the file or folder at a path such as /photos/2026/a.jpg or with an ID, and its location."""
+        """Added: look up a file or folder by path (such as /photos/2026/a.jpg) or by ID, and return it with its location."""
 
     @_abc_1.abstractmethod
     def SearchFiles(
@@ -687,7 +736,7 @@ class FileServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.SearchFilesRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.SearchFilesResponse, _abc.Awaitable[_cloud_storage_pb2.SearchFilesResponse]]:
-        """Added: find files and folders at any depth below a folder. The trash is not searched."""
+        """Added: search a folder and all its subfolders for files and folders. The trash isn't searched."""
 
     @_abc_1.abstractmethod
     def ListRecentFiles(
@@ -695,7 +744,7 @@ class FileServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.ListRecentFilesRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.ListRecentFilesResponse, _abc.Awaitable[_cloud_storage_pb2.ListRecentFilesResponse]]:
-        """Added: list the caller's own files by modified_at, the newest first, without checksums."""
+        """Added: list the caller's own files by modified_at, newest first. Checksums aren't included."""
 
     @_abc_1.abstractmethod
     def CreateFolder(
@@ -705,7 +754,7 @@ class FileServiceServicer(metaclass=_abc_1.ABCMeta):
     ) -> _typing.Union[_cloud_storage_pb2.CreateFolderResponse, _abc.Awaitable[_cloud_storage_pb2.CreateFolderResponse]]:
         """--- Changing files and folders ---
 
-        Create a folder in an existing one.
+        Create a folder inside an existing folder.
         """
 
     @_abc_1.abstractmethod
@@ -714,9 +763,10 @@ class FileServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.MoveFileRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.MoveFileResponse, _abc.Awaitable[_cloud_storage_pb2.MoveFileResponse]]:
-        """Added: move a file or folder to another folder, with the same or a new name. Its versions and shares are kept.
-        With an access key, a move, copy or upload to a name that the key has just vacated continues the old file, as editors
-        need it. The moved file's ID then ends.
+        """Added: move a file or folder to another folder, optionally renaming it. Its versions and shares are kept. If an
+        access key moves, copies or uploads a file to a name that the same key has just freed up, the result is treated as
+        a continuation of the file that had that name, which editing apps rely on. In that case, the moved file's ID is no
+        longer valid.
         """
 
     @_abc_1.abstractmethod
@@ -733,8 +783,8 @@ class FileServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.CopyFileRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.CopyFileResponse, _abc.Awaitable[_cloud_storage_pb2.CopyFileResponse]]:
-        """Added: copy a file's newest version, or a folder with its contents. This transfers no file data. The copy counts
-        toward the quota.
+        """Added: copy the latest version of a file, or a folder and its contents. No file data is transferred. The copy
+        counts towards the quota.
         """
 
     @_abc_1.abstractmethod
@@ -751,7 +801,7 @@ class FileServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.DeleteFolderRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.DeleteFolderResponse, _abc.Awaitable[_cloud_storage_pb2.DeleteFolderResponse]]:
-        """Added: delete a folder. Unlike DeleteFile, this can refuse a folder that is not empty."""
+        """Added: delete a folder. Unlike DeleteFile, this can reject the request if the folder isn't empty."""
 
     @_abc_1.abstractmethod
     def SetAttributes(
@@ -759,7 +809,9 @@ class FileServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.SetAttributesRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.SetAttributesResponse, _abc.Awaitable[_cloud_storage_pb2.SetAttributesResponse]]:
-        """Added: change the time or mode of a folder, or of a file's newest version. This adds no version."""
+        """Added: change the modification time or mode of a folder, or of a file's latest version. This doesn't create a new
+        version.
+        """
 
     @_abc_1.abstractmethod
     def ShareFile(
@@ -767,9 +819,9 @@ class FileServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.ShareFileRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.ShareFileResponse, _abc.Awaitable[_cloud_storage_pb2.ShareFileResponse]]:
-        """--- Sharing, which SharingService continues ---
+        """--- Sharing (see also SharingService) ---
 
-        Let another person read or change a file or folder.
+        Share a file or folder so that another person can view or edit it.
         """
 
     @_abc_1.abstractmethod
@@ -778,7 +830,7 @@ class FileServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.GetSharedFilesRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.GetSharedFilesResponse, _abc.Awaitable[_cloud_storage_pb2.GetSharedFilesResponse]]:
-        """List what others share with the caller."""
+        """List the files and folders shared with the caller."""
 
     @_abc_1.abstractmethod
     def ListPhotoMonths(
@@ -788,7 +840,7 @@ class FileServiceServicer(metaclass=_abc_1.ABCMeta):
     ) -> _typing.Union[_cloud_storage_pb2.ListPhotoMonthsResponse, _abc.Awaitable[_cloud_storage_pb2.ListPhotoMonthsResponse]]:
         """--- Photos ---
 
-        Added: count the pictures and videos at any depth below a folder, by the month in which they were taken.
+        Added: count the photos and videos in a folder and all its subfolders, grouped by the month they were taken.
         """
 
     @_abc_1.abstractmethod
@@ -797,7 +849,9 @@ class FileServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.ListPhotosRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.ListPhotosResponse, _abc.Awaitable[_cloud_storage_pb2.ListPhotosResponse]]:
-        """Added: list these pictures and videos by the date when they were taken, the newest first, without checksums."""
+        """Added: list the photos and videos in a folder and all its subfolders by date taken, newest first. Checksums aren't
+        included.
+        """
 
     @_abc_1.abstractmethod
     def GetPhotoDetails(
@@ -805,7 +859,7 @@ class FileServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.GetPhotoDetailsRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.GetPhotoDetailsResponse, _abc.Awaitable[_cloud_storage_pb2.GetPhotoDetailsResponse]]:
-        """Added: return a photo's caption, the people in it, and the video of a Live Photo."""
+        """Added: get a photo's caption, the people in it and, for a Live Photo, its video."""
 
     @_abc_1.abstractmethod
     def SetCaptions(
@@ -813,7 +867,7 @@ class FileServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.SetCaptionsRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.SetCaptionsResponse, _abc.Awaitable[_cloud_storage_pb2.SetCaptionsResponse]]:
-        """Added: set the captions and people's names of the caller's own photos. The files stay as they are."""
+        """Added: set captions and people's names on the caller's own photos. The files themselves aren't modified."""
 
     @_abc_1.abstractmethod
     def SetPhotoDate(
@@ -821,7 +875,7 @@ class FileServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.SetPhotoDateRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.SetPhotoDateResponse, _abc.Awaitable[_cloud_storage_pb2.SetPhotoDateResponse]]:
-        """Added: correct the date when a picture or video was taken. The file stays as it is."""
+        """Added: correct the date a photo or video was taken. The file itself isn't modified."""
 
     @_abc_1.abstractmethod
     def ListOnThisDay(
@@ -829,7 +883,9 @@ class FileServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.ListOnThisDayRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.ListOnThisDayResponse, _abc.Awaitable[_cloud_storage_pb2.ListOnThisDayResponse]]:
-        """Added: list some of the caller's photos from this day in earlier years, without the days that they have hidden."""
+        """Added: list a selection of the caller's photos taken on this day in previous years, excluding days they have
+        hidden.
+        """
 
     @_abc_1.abstractmethod
     def GetOnThisDayChoices(
@@ -837,7 +893,7 @@ class FileServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.GetOnThisDayChoicesRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.GetOnThisDayChoicesResponse, _abc.Awaitable[_cloud_storage_pb2.GetOnThisDayChoicesResponse]]:
-        """Added: return whether the caller wants to see these photos, and which days they have hidden."""
+        """Added: get whether the caller wants to see "On this day" photos, and which days they have hidden."""
 
     @_abc_1.abstractmethod
     def SetOnThisDayChoices(
@@ -845,7 +901,7 @@ class FileServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.SetOnThisDayChoicesRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.SetOnThisDayChoicesResponse, _abc.Awaitable[_cloud_storage_pb2.SetOnThisDayChoicesResponse]]:
-        """Added: switch these photos on or off, hide a day, or show it again. This holds on all devices."""
+        """Added: turn "On this day" photos on or off, or hide or unhide a day. The change applies on all devices."""
 
     @_abc_1.abstractmethod
     def SetHidden(
@@ -853,7 +909,9 @@ class FileServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.SetHiddenRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.SetHiddenResponse, _abc.Awaitable[_cloud_storage_pb2.SetHiddenResponse]]:
-        """Added: hide the caller's own photos or folders from the lists of photos and of recent files, or show them. Access stays as it is."""
+        """Added: hide or unhide the caller's own photos or folders in the photo and recent file lists. This doesn't change
+        who can access them.
+        """
 
     @_abc_1.abstractmethod
     def SetScreenshotsHidden(
@@ -861,7 +919,7 @@ class FileServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.SetScreenshotsHiddenRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.SetScreenshotsHiddenResponse, _abc.Awaitable[_cloud_storage_pb2.SetScreenshotsHiddenResponse]]:
-        """Added: hide or show all files and folders that are named as screenshots, including future ones."""
+        """Added: hide or unhide all files and folders whose names identify them as screenshots, including any added later."""
 
     @_abc_1.abstractmethod
     def ListHidden(
@@ -869,7 +927,7 @@ class FileServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.ListHiddenRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.ListHiddenResponse, _abc.Awaitable[_cloud_storage_pb2.ListHiddenResponse]]:
-        """Added: list the caller's hidden folders, and then the hidden photos outside them, the newest first."""
+        """Added: list the caller's hidden folders, followed by the hidden photos outside those folders, newest first."""
 
     @_abc_1.abstractmethod
     def ImportPhotoMarks(
@@ -877,7 +935,7 @@ class FileServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.ImportPhotoMarksRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.ImportPhotoMarksResponse, _abc.Awaitable[_cloud_storage_pb2.ImportPhotoMarksResponse]]:
-        """Added: give the caller's own photos the dates and marks that another service kept for them."""
+        """Added: import dates and hidden or favourite flags from another service for the caller's own photos."""
 
     @_abc_1.abstractmethod
     def ListFavourites(
@@ -887,7 +945,8 @@ class FileServiceServicer(metaclass=_abc_1.ABCMeta):
     ) -> _typing.Union[_cloud_storage_pb2.ListFavouritesResponse, _abc.Awaitable[_cloud_storage_pb2.ListFavouritesResponse]]:
         """--- Favourites ---
 
-        Added: list the caller's favourites, unsorted. Those in the trash or in an ended share are left out.
+        Added: list the caller's favourites, in no particular order. Items that are in the trash or no longer shared with
+        the caller are excluded.
         """
 
     @_abc_1.abstractmethod
@@ -896,13 +955,15 @@ class FileServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.SetFavouriteRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.SetFavouriteResponse, _abc.Awaitable[_cloud_storage_pb2.SetFavouriteResponse]]:
-        """Added: mark a file or folder that the caller can read as a favourite, or remove the mark. Nobody else sees it."""
+        """Added: add or remove a favourite. Any file or folder that the caller can view can be a favourite. Favourites aren't
+        visible to anyone else.
+        """
 
 def add_FileServiceServicer_to_server(servicer: FileServiceServicer, server: _typing.Union[_grpc.Server, _aio.Server]) -> None: ...
 
 class HistoryServiceStub:
-    """Added: the trash, older versions of files, and the history of events.
-    --- Notices ---
+    """Added: the trash, previous versions of files, and event history.
+    --- Notifications ---
     """
 
     @_typing.overload
@@ -910,22 +971,26 @@ class HistoryServiceStub:
     @_typing.overload
     def __new__(cls, channel: _aio.Channel) -> HistoryServiceAsyncStub: ...
     ListNotices: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListNoticesRequest, _cloud_storage_pb2.ListNoticesResponse]
-    """List the latest notices, the newest first, with the caller's choices about them."""
+    """List recent notifications, newest first, along with the caller's notification preferences."""
     ReadNotices: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ReadNoticesRequest, _cloud_storage_pb2.ReadNoticesResponse]
-    """Record that a person has seen these notices. Files are deleted only after a warning was seen."""
+    """Mark notifications as seen by the user. Files are only deleted after the user has seen a warning."""
     SetNoticeChoices: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.SetNoticeChoicesRequest, _cloud_storage_pb2.SetNoticeChoicesResponse]
-    """Choose the language and time zone of notices, and whether they also come by SMS."""
+    """Set the language and time zone for notifications, and whether they are also sent by SMS."""
     SetShareMails: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.SetShareMailsRequest, _cloud_storage_pb2.SetShareMailsResponse]
-    """Stop or allow mails about shares, or announcements, with the token from such a mail or from ListNotices."""
+    """Unsubscribe from or resubscribe to share emails or announcement emails. Use the token from one of those emails or
+    from ListNotices.
+    """
     ListTrash: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListTrashRequest, _cloud_storage_pb2.ListTrashResponse]
-    """--- The trash ---
+    """--- Trash ---
 
-    List the trash, the most recently deleted first.
+    List the items in the trash, most recently deleted first.
     """
     RestoreFile: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.RestoreFileRequest, _cloud_storage_pb2.RestoreFileResponse]
-    """Restore a file or folder from the trash to its previous folder or to another one."""
+    """Restore a file or folder from the trash to its original folder or a different one."""
     RestoreSince: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.RestoreSinceRequest, _cloud_storage_pb2.RestoreSinceResponse]
-    """Restore everything that was moved to the trash since a moment, as RestoreFile does with make_room."""
+    """Restore everything moved to the trash since a given time. Each item is restored as if by RestoreFile with
+    make_room.
+    """
     EmptyTrash: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.EmptyTrashRequest, _cloud_storage_pb2.EmptyTrashResponse]
     """Permanently delete everything in the trash."""
     PreviewDeletion: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.PreviewDeletionRequest, _cloud_storage_pb2.PreviewDeletionResponse]
@@ -933,50 +998,58 @@ class HistoryServiceStub:
     PreviewRewind: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.PreviewRewindRequest, _cloud_storage_pb2.PreviewRewindResponse]
     """--- Rewind ---
 
-    Show what Rewind would change, and what it cannot bring back.
+    Preview what Rewind would change and what it can't restore.
     """
     Rewind: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.RewindRequest, _cloud_storage_pb2.RewindResponse]
-    """Put one's own folder back to a moment. Call again with rewind_id until is_finished, or the gateway finishes it later."""
+    """Rewind one of the caller's own folders to an earlier point in time. Keep calling with rewind_id until is_finished
+    is true. If you stop early, the gateway will finish the rewind later.
+    """
     DismissMassChange: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.DismissMassChangeRequest, _cloud_storage_pb2.DismissMassChangeResponse]
-    """Say that a MassDeletion was intended, which ends it and the protection of what it replaced."""
+    """Confirm that a MassDeletion was intentional. This dismisses it and stops protecting the content it replaced."""
     ListVersions: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListVersionsRequest, _cloud_storage_pb2.ListVersionsResponse]
-    """--- Versions and the history of changes ---
+    """--- Versions and change history ---
 
-    List the versions of a file, the newest first.
+    List a file's versions, newest first.
     """
     RestoreVersion: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.RestoreVersionRequest, _cloud_storage_pb2.RestoreVersionResponse]
-    """Restore an older version by adding its content as a new version. The other versions are kept."""
+    """Restore a previous version by adding its content as a new version. The other versions are kept."""
     DeleteVersion: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.DeleteVersionRequest, _cloud_storage_pb2.DeleteVersionResponse]
-    """Permanently delete an older version."""
+    """Permanently delete a previous version."""
     DeleteOlderVersions: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.DeleteOlderVersionsRequest, _cloud_storage_pb2.DeleteOlderVersionsResponse]
-    """Permanently delete all older versions of a file, or of the files below a folder. The trash is left as it is."""
+    """Permanently delete all previous versions of a file, or of every file in a folder and its subfolders. The trash
+    isn't affected.
+    """
     ListHistory: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListHistoryRequest, _cloud_storage_pb2.ListHistoryResponse]
-    """List the events in the caller's drive and account, and the caller's actions elsewhere, the newest first."""
+    """List events in the caller's drive and account, and the caller's actions elsewhere, newest first."""
 
 @_typing.type_check_only
 class HistoryServiceAsyncStub(HistoryServiceStub):
-    """Added: the trash, older versions of files, and the history of events.
-    --- Notices ---
+    """Added: the trash, previous versions of files, and event history.
+    --- Notifications ---
     """
 
     def __init__(self, channel: _aio.Channel) -> None: ...
     ListNotices: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListNoticesRequest, _cloud_storage_pb2.ListNoticesResponse]  # type: ignore[assignment]
-    """List the latest notices, the newest first, with the caller's choices about them."""
+    """List recent notifications, newest first, along with the caller's notification preferences."""
     ReadNotices: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ReadNoticesRequest, _cloud_storage_pb2.ReadNoticesResponse]  # type: ignore[assignment]
-    """Record that a person has seen these notices. Files are deleted only after a warning was seen."""
+    """Mark notifications as seen by the user. Files are only deleted after the user has seen a warning."""
     SetNoticeChoices: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.SetNoticeChoicesRequest, _cloud_storage_pb2.SetNoticeChoicesResponse]  # type: ignore[assignment]
-    """Choose the language and time zone of notices, and whether they also come by SMS."""
+    """Set the language and time zone for notifications, and whether they are also sent by SMS."""
     SetShareMails: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.SetShareMailsRequest, _cloud_storage_pb2.SetShareMailsResponse]  # type: ignore[assignment]
-    """Stop or allow mails about shares, or announcements, with the token from such a mail or from ListNotices."""
+    """Unsubscribe from or resubscribe to share emails or announcement emails. Use the token from one of those emails or
+    from ListNotices.
+    """
     ListTrash: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListTrashRequest, _cloud_storage_pb2.ListTrashResponse]  # type: ignore[assignment]
-    """--- The trash ---
+    """--- Trash ---
 
-    List the trash, the most recently deleted first.
+    List the items in the trash, most recently deleted first.
     """
     RestoreFile: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.RestoreFileRequest, _cloud_storage_pb2.RestoreFileResponse]  # type: ignore[assignment]
-    """Restore a file or folder from the trash to its previous folder or to another one."""
+    """Restore a file or folder from the trash to its original folder or a different one."""
     RestoreSince: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.RestoreSinceRequest, _cloud_storage_pb2.RestoreSinceResponse]  # type: ignore[assignment]
-    """Restore everything that was moved to the trash since a moment, as RestoreFile does with make_room."""
+    """Restore everything moved to the trash since a given time. Each item is restored as if by RestoreFile with
+    make_room.
+    """
     EmptyTrash: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.EmptyTrashRequest, _cloud_storage_pb2.EmptyTrashResponse]  # type: ignore[assignment]
     """Permanently delete everything in the trash."""
     PreviewDeletion: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.PreviewDeletionRequest, _cloud_storage_pb2.PreviewDeletionResponse]  # type: ignore[assignment]
@@ -984,29 +1057,33 @@ class HistoryServiceAsyncStub(HistoryServiceStub):
     PreviewRewind: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.PreviewRewindRequest, _cloud_storage_pb2.PreviewRewindResponse]  # type: ignore[assignment]
     """--- Rewind ---
 
-    Show what Rewind would change, and what it cannot bring back.
+    Preview what Rewind would change and what it can't restore.
     """
     Rewind: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.RewindRequest, _cloud_storage_pb2.RewindResponse]  # type: ignore[assignment]
-    """Put one's own folder back to a moment. Call again with rewind_id until is_finished, or the gateway finishes it later."""
+    """Rewind one of the caller's own folders to an earlier point in time. Keep calling with rewind_id until is_finished
+    is true. If you stop early, the gateway will finish the rewind later.
+    """
     DismissMassChange: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.DismissMassChangeRequest, _cloud_storage_pb2.DismissMassChangeResponse]  # type: ignore[assignment]
-    """Say that a MassDeletion was intended, which ends it and the protection of what it replaced."""
+    """Confirm that a MassDeletion was intentional. This dismisses it and stops protecting the content it replaced."""
     ListVersions: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListVersionsRequest, _cloud_storage_pb2.ListVersionsResponse]  # type: ignore[assignment]
-    """--- Versions and the history of changes ---
+    """--- Versions and change history ---
 
-    List the versions of a file, the newest first.
+    List a file's versions, newest first.
     """
     RestoreVersion: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.RestoreVersionRequest, _cloud_storage_pb2.RestoreVersionResponse]  # type: ignore[assignment]
-    """Restore an older version by adding its content as a new version. The other versions are kept."""
+    """Restore a previous version by adding its content as a new version. The other versions are kept."""
     DeleteVersion: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.DeleteVersionRequest, _cloud_storage_pb2.DeleteVersionResponse]  # type: ignore[assignment]
-    """Permanently delete an older version."""
+    """Permanently delete a previous version."""
     DeleteOlderVersions: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.DeleteOlderVersionsRequest, _cloud_storage_pb2.DeleteOlderVersionsResponse]  # type: ignore[assignment]
-    """Permanently delete all older versions of a file, or of the files below a folder. The trash is left as it is."""
+    """Permanently delete all previous versions of a file, or of every file in a folder and its subfolders. The trash
+    isn't affected.
+    """
     ListHistory: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListHistoryRequest, _cloud_storage_pb2.ListHistoryResponse]  # type: ignore[assignment]
-    """List the events in the caller's drive and account, and the caller's actions elsewhere, the newest first."""
+    """List events in the caller's drive and account, and the caller's actions elsewhere, newest first."""
 
 class HistoryServiceServicer(metaclass=_abc_1.ABCMeta):
-    """Added: the trash, older versions of files, and the history of events.
-    --- Notices ---
+    """Added: the trash, previous versions of files, and event history.
+    --- Notifications ---
     """
 
     @_abc_1.abstractmethod
@@ -1015,7 +1092,7 @@ class HistoryServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.ListNoticesRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.ListNoticesResponse, _abc.Awaitable[_cloud_storage_pb2.ListNoticesResponse]]:
-        """List the latest notices, the newest first, with the caller's choices about them."""
+        """List recent notifications, newest first, along with the caller's notification preferences."""
 
     @_abc_1.abstractmethod
     def ReadNotices(
@@ -1023,7 +1100,7 @@ class HistoryServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.ReadNoticesRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.ReadNoticesResponse, _abc.Awaitable[_cloud_storage_pb2.ReadNoticesResponse]]:
-        """Record that a person has seen these notices. Files are deleted only after a warning was seen."""
+        """Mark notifications as seen by the user. Files are only deleted after the user has seen a warning."""
 
     @_abc_1.abstractmethod
     def SetNoticeChoices(
@@ -1031,7 +1108,7 @@ class HistoryServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.SetNoticeChoicesRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.SetNoticeChoicesResponse, _abc.Awaitable[_cloud_storage_pb2.SetNoticeChoicesResponse]]:
-        """Choose the language and time zone of notices, and whether they also come by SMS."""
+        """Set the language and time zone for notifications, and whether they are also sent by SMS."""
 
     @_abc_1.abstractmethod
     def SetShareMails(
@@ -1039,7 +1116,9 @@ class HistoryServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.SetShareMailsRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.SetShareMailsResponse, _abc.Awaitable[_cloud_storage_pb2.SetShareMailsResponse]]:
-        """Stop or allow mails about shares, or announcements, with the token from such a mail or from ListNotices."""
+        """Unsubscribe from or resubscribe to share emails or announcement emails. Use the token from one of those emails or
+        from ListNotices.
+        """
 
     @_abc_1.abstractmethod
     def ListTrash(
@@ -1047,9 +1126,9 @@ class HistoryServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.ListTrashRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.ListTrashResponse, _abc.Awaitable[_cloud_storage_pb2.ListTrashResponse]]:
-        """--- The trash ---
+        """--- Trash ---
 
-        List the trash, the most recently deleted first.
+        List the items in the trash, most recently deleted first.
         """
 
     @_abc_1.abstractmethod
@@ -1058,7 +1137,7 @@ class HistoryServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.RestoreFileRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.RestoreFileResponse, _abc.Awaitable[_cloud_storage_pb2.RestoreFileResponse]]:
-        """Restore a file or folder from the trash to its previous folder or to another one."""
+        """Restore a file or folder from the trash to its original folder or a different one."""
 
     @_abc_1.abstractmethod
     def RestoreSince(
@@ -1066,7 +1145,9 @@ class HistoryServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.RestoreSinceRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.RestoreSinceResponse, _abc.Awaitable[_cloud_storage_pb2.RestoreSinceResponse]]:
-        """Restore everything that was moved to the trash since a moment, as RestoreFile does with make_room."""
+        """Restore everything moved to the trash since a given time. Each item is restored as if by RestoreFile with
+        make_room.
+        """
 
     @_abc_1.abstractmethod
     def EmptyTrash(
@@ -1092,7 +1173,7 @@ class HistoryServiceServicer(metaclass=_abc_1.ABCMeta):
     ) -> _typing.Union[_cloud_storage_pb2.PreviewRewindResponse, _abc.Awaitable[_cloud_storage_pb2.PreviewRewindResponse]]:
         """--- Rewind ---
 
-        Show what Rewind would change, and what it cannot bring back.
+        Preview what Rewind would change and what it can't restore.
         """
 
     @_abc_1.abstractmethod
@@ -1101,7 +1182,9 @@ class HistoryServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.RewindRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.RewindResponse, _abc.Awaitable[_cloud_storage_pb2.RewindResponse]]:
-        """Put one's own folder back to a moment. Call again with rewind_id until is_finished, or the gateway finishes it later."""
+        """Rewind one of the caller's own folders to an earlier point in time. Keep calling with rewind_id until is_finished
+        is true. If you stop early, the gateway will finish the rewind later.
+        """
 
     @_abc_1.abstractmethod
     def DismissMassChange(
@@ -1109,7 +1192,7 @@ class HistoryServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.DismissMassChangeRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.DismissMassChangeResponse, _abc.Awaitable[_cloud_storage_pb2.DismissMassChangeResponse]]:
-        """Say that a MassDeletion was intended, which ends it and the protection of what it replaced."""
+        """Confirm that a MassDeletion was intentional. This dismisses it and stops protecting the content it replaced."""
 
     @_abc_1.abstractmethod
     def ListVersions(
@@ -1117,9 +1200,9 @@ class HistoryServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.ListVersionsRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.ListVersionsResponse, _abc.Awaitable[_cloud_storage_pb2.ListVersionsResponse]]:
-        """--- Versions and the history of changes ---
+        """--- Versions and change history ---
 
-        List the versions of a file, the newest first.
+        List a file's versions, newest first.
         """
 
     @_abc_1.abstractmethod
@@ -1128,7 +1211,7 @@ class HistoryServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.RestoreVersionRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.RestoreVersionResponse, _abc.Awaitable[_cloud_storage_pb2.RestoreVersionResponse]]:
-        """Restore an older version by adding its content as a new version. The other versions are kept."""
+        """Restore a previous version by adding its content as a new version. The other versions are kept."""
 
     @_abc_1.abstractmethod
     def DeleteVersion(
@@ -1136,7 +1219,7 @@ class HistoryServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.DeleteVersionRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.DeleteVersionResponse, _abc.Awaitable[_cloud_storage_pb2.DeleteVersionResponse]]:
-        """Permanently delete an older version."""
+        """Permanently delete a previous version."""
 
     @_abc_1.abstractmethod
     def DeleteOlderVersions(
@@ -1144,7 +1227,9 @@ class HistoryServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.DeleteOlderVersionsRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.DeleteOlderVersionsResponse, _abc.Awaitable[_cloud_storage_pb2.DeleteOlderVersionsResponse]]:
-        """Permanently delete all older versions of a file, or of the files below a folder. The trash is left as it is."""
+        """Permanently delete all previous versions of a file, or of every file in a folder and its subfolders. The trash
+        isn't affected.
+        """
 
     @_abc_1.abstractmethod
     def ListHistory(
@@ -1152,13 +1237,13 @@ class HistoryServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.ListHistoryRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.ListHistoryResponse, _abc.Awaitable[_cloud_storage_pb2.ListHistoryResponse]]:
-        """List the events in the caller's drive and account, and the caller's actions elsewhere, the newest first."""
+        """List events in the caller's drive and account, and the caller's actions elsewhere, newest first."""
 
 def add_HistoryServiceServicer_to_server(servicer: HistoryServiceServicer, server: _typing.Union[_grpc.Server, _aio.Server]) -> None: ...
 
 class SharingServiceStub:
     """Added: manage shares. See also ShareFile and GetSharedFiles in FileService.
-    --- Giving shares ---
+    --- Sharing with others ---
     """
 
     @_typing.overload
@@ -1166,111 +1251,115 @@ class SharingServiceStub:
     @_typing.overload
     def __new__(cls, channel: _aio.Channel) -> SharingServiceAsyncStub: ...
     ListShares: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListSharesRequest, _cloud_storage_pb2.ListSharesResponse]
-    """List what the caller shares, and with whom."""
+    """List what the caller has shared, and with whom."""
     ShareWithList: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ShareWithListRequest, _cloud_storage_pb2.ShareWithListResponse]
-    """Do what ShareFile does for all addresses in a pasted text, or after an error for none."""
+    """Share a file or folder with every email address in a pasted list. Works like ShareFile. If the request fails,
+    nothing is shared with any of them.
+    """
     UnshareFile: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.UnshareFileRequest, _cloud_storage_pb2.UnshareFileResponse]
-    """End a share that the caller gave or received."""
+    """Stop sharing an item, or leave a share that the caller received."""
     GetInvitation: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetInvitationRequest, _cloud_storage_pb2.GetInvitationResponse]
     """--- Receiving shares ---
 
-    Return what an invitation link offers. CreateLink makes one.
+    Get the details of an invitation link. To create one, use CreateLink.
     """
     JoinFolder: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.JoinFolderRequest, _cloud_storage_pb2.JoinFolderResponse]
-    """Accept an invitation link. The caller gets a share, which stays when the link ends."""
+    """Accept an invitation link. The caller gets a share, which remains even after the link expires or is disabled."""
     AnswerShares: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.AnswerSharesRequest, _cloud_storage_pb2.AnswerSharesResponse]
-    """Accept, decline, block or unblock what one person shares with the caller."""
+    """Accept, decline, block or unblock shares from a specific person."""
     ListBlocked: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListBlockedRequest, _cloud_storage_pb2.ListBlockedResponse]
-    """List whom the caller has blocked."""
+    """List the people the caller has blocked."""
     ListEndedShares: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListEndedSharesRequest, _cloud_storage_pb2.ListEndedSharesResponse]
-    """List the ended shares of which the caller's sync apps still keep their copy."""
+    """List former shares that the caller's sync apps still have a copy of."""
     RemoveEndedShare: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.RemoveEndedShareRequest, _cloud_storage_pb2.RemoveEndedShareResponse]
-    """Let the caller's sync apps delete their copy of an ended share."""
+    """Allow the caller's sync apps to delete their copy of a former share."""
     OpenShare: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.OpenShareRequest, _cloud_storage_pb2.OpenShareResponse]
-    """Return the file or folder of a share token. Only the person that it was shared with can use the token."""
+    """Get the file or folder for a share token. Only the person it was shared with can use the token."""
     CreateLink: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.CreateLinkRequest, _cloud_storage_pb2.CreateLinkResponse]
     """--- Public links ---
 
-    Create a public link to a file or folder of the caller. Anyone who has its address can open it in a browser.
+    Create a public link to one of the caller's files or folders. Anyone with the URL can open it in a browser.
     """
     ListLinks: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListLinksRequest, _cloud_storage_pb2.ListLinksResponse]
-    """List the caller's public links with their use, the newest first."""
+    """List the caller's public links and their usage, newest first."""
     ChangeLink: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ChangeLinkRequest, _cloud_storage_pb2.ChangeLinkResponse]
-    """Change some options of a public link. Its address stays the same."""
+    """Update a public link's options. Its URL stays the same."""
     EndLink: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.EndLinkRequest, _cloud_storage_pb2.EndLinkResponse]
-    """End a public link permanently."""
+    """Permanently disable a public link."""
     CreateAlbum: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.CreateAlbumRequest, _cloud_storage_pb2.CreateAlbumResponse]
     """--- Albums ---
 
-    Collect own files and folders under a name. Nothing is copied.
+    Create a named album from the caller's own files and folders. Nothing is copied.
     """
     ListAlbums: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListAlbumsRequest, _cloud_storage_pb2.ListAlbumsResponse]
-    """List the caller's albums, the newest first."""
+    """List the caller's albums, newest first."""
     OpenAlbum: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.OpenAlbumRequest, _cloud_storage_pb2.OpenAlbumResponse]
-    """List the members of an album that are not in the trash. A page may be empty although more pages follow."""
+    """List the items in an album, excluding any in the trash. A page may be empty even if more pages follow."""
     ChangeAlbum: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ChangeAlbumRequest, _cloud_storage_pb2.ChangeAlbumResponse]
-    """Rename an album, and add or remove members. Its links show the change at once."""
+    """Rename an album, or add or remove items. Links to the album show the changes immediately."""
     DeleteAlbum: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.DeleteAlbumRequest, _cloud_storage_pb2.DeleteAlbumResponse]
-    """Delete an album and end its links. Its files stay."""
+    """Delete an album and disable its links. The files in it aren't deleted."""
 
 @_typing.type_check_only
 class SharingServiceAsyncStub(SharingServiceStub):
     """Added: manage shares. See also ShareFile and GetSharedFiles in FileService.
-    --- Giving shares ---
+    --- Sharing with others ---
     """
 
     def __init__(self, channel: _aio.Channel) -> None: ...
     ListShares: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListSharesRequest, _cloud_storage_pb2.ListSharesResponse]  # type: ignore[assignment]
-    """List what the caller shares, and with whom."""
+    """List what the caller has shared, and with whom."""
     ShareWithList: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ShareWithListRequest, _cloud_storage_pb2.ShareWithListResponse]  # type: ignore[assignment]
-    """Do what ShareFile does for all addresses in a pasted text, or after an error for none."""
+    """Share a file or folder with every email address in a pasted list. Works like ShareFile. If the request fails,
+    nothing is shared with any of them.
+    """
     UnshareFile: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.UnshareFileRequest, _cloud_storage_pb2.UnshareFileResponse]  # type: ignore[assignment]
-    """End a share that the caller gave or received."""
+    """Stop sharing an item, or leave a share that the caller received."""
     GetInvitation: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetInvitationRequest, _cloud_storage_pb2.GetInvitationResponse]  # type: ignore[assignment]
     """--- Receiving shares ---
 
-    Return what an invitation link offers. CreateLink makes one.
+    Get the details of an invitation link. To create one, use CreateLink.
     """
     JoinFolder: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.JoinFolderRequest, _cloud_storage_pb2.JoinFolderResponse]  # type: ignore[assignment]
-    """Accept an invitation link. The caller gets a share, which stays when the link ends."""
+    """Accept an invitation link. The caller gets a share, which remains even after the link expires or is disabled."""
     AnswerShares: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.AnswerSharesRequest, _cloud_storage_pb2.AnswerSharesResponse]  # type: ignore[assignment]
-    """Accept, decline, block or unblock what one person shares with the caller."""
+    """Accept, decline, block or unblock shares from a specific person."""
     ListBlocked: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListBlockedRequest, _cloud_storage_pb2.ListBlockedResponse]  # type: ignore[assignment]
-    """List whom the caller has blocked."""
+    """List the people the caller has blocked."""
     ListEndedShares: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListEndedSharesRequest, _cloud_storage_pb2.ListEndedSharesResponse]  # type: ignore[assignment]
-    """List the ended shares of which the caller's sync apps still keep their copy."""
+    """List former shares that the caller's sync apps still have a copy of."""
     RemoveEndedShare: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.RemoveEndedShareRequest, _cloud_storage_pb2.RemoveEndedShareResponse]  # type: ignore[assignment]
-    """Let the caller's sync apps delete their copy of an ended share."""
+    """Allow the caller's sync apps to delete their copy of a former share."""
     OpenShare: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.OpenShareRequest, _cloud_storage_pb2.OpenShareResponse]  # type: ignore[assignment]
-    """Return the file or folder of a share token. Only the person that it was shared with can use the token."""
+    """Get the file or folder for a share token. Only the person it was shared with can use the token."""
     CreateLink: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.CreateLinkRequest, _cloud_storage_pb2.CreateLinkResponse]  # type: ignore[assignment]
     """--- Public links ---
 
-    Create a public link to a file or folder of the caller. Anyone who has its address can open it in a browser.
+    Create a public link to one of the caller's files or folders. Anyone with the URL can open it in a browser.
     """
     ListLinks: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListLinksRequest, _cloud_storage_pb2.ListLinksResponse]  # type: ignore[assignment]
-    """List the caller's public links with their use, the newest first."""
+    """List the caller's public links and their usage, newest first."""
     ChangeLink: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ChangeLinkRequest, _cloud_storage_pb2.ChangeLinkResponse]  # type: ignore[assignment]
-    """Change some options of a public link. Its address stays the same."""
+    """Update a public link's options. Its URL stays the same."""
     EndLink: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.EndLinkRequest, _cloud_storage_pb2.EndLinkResponse]  # type: ignore[assignment]
-    """End a public link permanently."""
+    """Permanently disable a public link."""
     CreateAlbum: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.CreateAlbumRequest, _cloud_storage_pb2.CreateAlbumResponse]  # type: ignore[assignment]
     """--- Albums ---
 
-    Collect own files and folders under a name. Nothing is copied.
+    Create a named album from the caller's own files and folders. Nothing is copied.
     """
     ListAlbums: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListAlbumsRequest, _cloud_storage_pb2.ListAlbumsResponse]  # type: ignore[assignment]
-    """List the caller's albums, the newest first."""
+    """List the caller's albums, newest first."""
     OpenAlbum: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.OpenAlbumRequest, _cloud_storage_pb2.OpenAlbumResponse]  # type: ignore[assignment]
-    """List the members of an album that are not in the trash. A page may be empty although more pages follow."""
+    """List the items in an album, excluding any in the trash. A page may be empty even if more pages follow."""
     ChangeAlbum: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ChangeAlbumRequest, _cloud_storage_pb2.ChangeAlbumResponse]  # type: ignore[assignment]
-    """Rename an album, and add or remove members. Its links show the change at once."""
+    """Rename an album, or add or remove items. Links to the album show the changes immediately."""
     DeleteAlbum: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.DeleteAlbumRequest, _cloud_storage_pb2.DeleteAlbumResponse]  # type: ignore[assignment]
-    """Delete an album and end its links. Its files stay."""
+    """Delete an album and disable its links. The files in it aren't deleted."""
 
 class SharingServiceServicer(metaclass=_abc_1.ABCMeta):
     """Added: manage shares. See also ShareFile and GetSharedFiles in FileService.
-    --- Giving shares ---
+    --- Sharing with others ---
     """
 
     @_abc_1.abstractmethod
@@ -1279,7 +1368,7 @@ class SharingServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.ListSharesRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.ListSharesResponse, _abc.Awaitable[_cloud_storage_pb2.ListSharesResponse]]:
-        """List what the caller shares, and with whom."""
+        """List what the caller has shared, and with whom."""
 
     @_abc_1.abstractmethod
     def ShareWithList(
@@ -1287,7 +1376,9 @@ class SharingServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.ShareWithListRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.ShareWithListResponse, _abc.Awaitable[_cloud_storage_pb2.ShareWithListResponse]]:
-        """Do what ShareFile does for all addresses in a pasted text, or after an error for none."""
+        """Share a file or folder with every email address in a pasted list. Works like ShareFile. If the request fails,
+        nothing is shared with any of them.
+        """
 
     @_abc_1.abstractmethod
     def UnshareFile(
@@ -1295,7 +1386,7 @@ class SharingServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.UnshareFileRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.UnshareFileResponse, _abc.Awaitable[_cloud_storage_pb2.UnshareFileResponse]]:
-        """End a share that the caller gave or received."""
+        """Stop sharing an item, or leave a share that the caller received."""
 
     @_abc_1.abstractmethod
     def GetInvitation(
@@ -1305,7 +1396,7 @@ class SharingServiceServicer(metaclass=_abc_1.ABCMeta):
     ) -> _typing.Union[_cloud_storage_pb2.GetInvitationResponse, _abc.Awaitable[_cloud_storage_pb2.GetInvitationResponse]]:
         """--- Receiving shares ---
 
-        Return what an invitation link offers. CreateLink makes one.
+        Get the details of an invitation link. To create one, use CreateLink.
         """
 
     @_abc_1.abstractmethod
@@ -1314,7 +1405,7 @@ class SharingServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.JoinFolderRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.JoinFolderResponse, _abc.Awaitable[_cloud_storage_pb2.JoinFolderResponse]]:
-        """Accept an invitation link. The caller gets a share, which stays when the link ends."""
+        """Accept an invitation link. The caller gets a share, which remains even after the link expires or is disabled."""
 
     @_abc_1.abstractmethod
     def AnswerShares(
@@ -1322,7 +1413,7 @@ class SharingServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.AnswerSharesRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.AnswerSharesResponse, _abc.Awaitable[_cloud_storage_pb2.AnswerSharesResponse]]:
-        """Accept, decline, block or unblock what one person shares with the caller."""
+        """Accept, decline, block or unblock shares from a specific person."""
 
     @_abc_1.abstractmethod
     def ListBlocked(
@@ -1330,7 +1421,7 @@ class SharingServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.ListBlockedRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.ListBlockedResponse, _abc.Awaitable[_cloud_storage_pb2.ListBlockedResponse]]:
-        """List whom the caller has blocked."""
+        """List the people the caller has blocked."""
 
     @_abc_1.abstractmethod
     def ListEndedShares(
@@ -1338,7 +1429,7 @@ class SharingServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.ListEndedSharesRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.ListEndedSharesResponse, _abc.Awaitable[_cloud_storage_pb2.ListEndedSharesResponse]]:
-        """List the ended shares of which the caller's sync apps still keep their copy."""
+        """List former shares that the caller's sync apps still have a copy of."""
 
     @_abc_1.abstractmethod
     def RemoveEndedShare(
@@ -1346,7 +1437,7 @@ class SharingServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.RemoveEndedShareRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.RemoveEndedShareResponse, _abc.Awaitable[_cloud_storage_pb2.RemoveEndedShareResponse]]:
-        """Let the caller's sync apps delete their copy of an ended share."""
+        """Allow the caller's sync apps to delete their copy of a former share."""
 
     @_abc_1.abstractmethod
     def OpenShare(
@@ -1354,7 +1445,7 @@ class SharingServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.OpenShareRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.OpenShareResponse, _abc.Awaitable[_cloud_storage_pb2.OpenShareResponse]]:
-        """Return the file or folder of a share token. Only the person that it was shared with can use the token."""
+        """Get the file or folder for a share token. Only the person it was shared with can use the token."""
 
     @_abc_1.abstractmethod
     def CreateLink(
@@ -1364,7 +1455,7 @@ class SharingServiceServicer(metaclass=_abc_1.ABCMeta):
     ) -> _typing.Union[_cloud_storage_pb2.CreateLinkResponse, _abc.Awaitable[_cloud_storage_pb2.CreateLinkResponse]]:
         """--- Public links ---
 
-        Create a public link to a file or folder of the caller. Anyone who has its address can open it in a browser.
+        Create a public link to one of the caller's files or folders. Anyone with the URL can open it in a browser.
         """
 
     @_abc_1.abstractmethod
@@ -1373,7 +1464,7 @@ class SharingServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.ListLinksRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.ListLinksResponse, _abc.Awaitable[_cloud_storage_pb2.ListLinksResponse]]:
-        """List the caller's public links with their use, the newest first."""
+        """List the caller's public links and their usage, newest first."""
 
     @_abc_1.abstractmethod
     def ChangeLink(
@@ -1381,7 +1472,7 @@ class SharingServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.ChangeLinkRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.ChangeLinkResponse, _abc.Awaitable[_cloud_storage_pb2.ChangeLinkResponse]]:
-        """Change some options of a public link. Its address stays the same."""
+        """Update a public link's options. Its URL stays the same."""
 
     @_abc_1.abstractmethod
     def EndLink(
@@ -1389,7 +1480,7 @@ class SharingServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.EndLinkRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.EndLinkResponse, _abc.Awaitable[_cloud_storage_pb2.EndLinkResponse]]:
-        """End a public link permanently."""
+        """Permanently disable a public link."""
 
     @_abc_1.abstractmethod
     def CreateAlbum(
@@ -1399,7 +1490,7 @@ class SharingServiceServicer(metaclass=_abc_1.ABCMeta):
     ) -> _typing.Union[_cloud_storage_pb2.CreateAlbumResponse, _abc.Awaitable[_cloud_storage_pb2.CreateAlbumResponse]]:
         """--- Albums ---
 
-        Collect own files and folders under a name. Nothing is copied.
+        Create a named album from the caller's own files and folders. Nothing is copied.
         """
 
     @_abc_1.abstractmethod
@@ -1408,7 +1499,7 @@ class SharingServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.ListAlbumsRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.ListAlbumsResponse, _abc.Awaitable[_cloud_storage_pb2.ListAlbumsResponse]]:
-        """List the caller's albums, the newest first."""
+        """List the caller's albums, newest first."""
 
     @_abc_1.abstractmethod
     def OpenAlbum(
@@ -1416,7 +1507,7 @@ class SharingServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.OpenAlbumRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.OpenAlbumResponse, _abc.Awaitable[_cloud_storage_pb2.OpenAlbumResponse]]:
-        """List the members of an album that are not in the trash. A page may be empty although more pages follow."""
+        """List the items in an album, excluding any in the trash. A page may be empty even if more pages follow."""
 
     @_abc_1.abstractmethod
     def ChangeAlbum(
@@ -1424,7 +1515,7 @@ class SharingServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.ChangeAlbumRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.ChangeAlbumResponse, _abc.Awaitable[_cloud_storage_pb2.ChangeAlbumResponse]]:
-        """Rename an album, and add or remove members. Its links show the change at once."""
+        """Rename an album, or add or remove items. Links to the album show the changes immediately."""
 
     @_abc_1.abstractmethod
     def DeleteAlbum(
@@ -1432,12 +1523,12 @@ class SharingServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.DeleteAlbumRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.DeleteAlbumResponse, _abc.Awaitable[_cloud_storage_pb2.DeleteAlbumResponse]]:
-        """Delete an album and end its links. Its files stay."""
+        """Delete an album and disable its links. The files in it aren't deleted."""
 
 def add_SharingServiceServicer_to_server(servicer: SharingServiceServicer, server: _typing.Union[_grpc.Server, _aio.Server]) -> None: ...
 
 class UploadServiceStub:
-    """Added: uploads that can be interrupted and resumed, also through another gateway.
+    """Added: uploads that can be interrupted and resumed, even through a different gateway.
     --- Resumable uploads ---
     """
 
@@ -1448,30 +1539,34 @@ class UploadServiceStub:
     BeginUpload: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.BeginUploadRequest, _cloud_storage_pb2.BeginUploadResponse]
     """Reserve storage for a file. If an unfinished upload has the same request_id, return that upload and its progress."""
     PutChunks: _grpc.StreamUnaryMultiCallable[_cloud_storage_pb2.PutChunksRequest, _cloud_storage_pb2.PutChunksResponse]
-    """Send a part of the file that begins with a new chunk. Complete chunks are kept, even if the stream is interrupted."""
+    """Send part of the file, starting at a chunk boundary. Complete chunks are kept even if the stream is interrupted."""
     GetUpload: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetUploadRequest, _cloud_storage_pb2.GetUploadResponse]
     """Return the progress of an upload."""
     ListUploads: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListUploadsRequest, _cloud_storage_pb2.ListUploadsResponse]
     """List the caller's unfinished uploads."""
     FinishUpload: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.FinishUploadRequest, _cloud_storage_pb2.FinishUploadResponse]
-    """Verify the complete content after everything was sent, and make it the file's newest version."""
+    """Verify the content once all of it has been sent, and make it the file's latest version."""
     CancelUpload: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.CancelUploadRequest, _cloud_storage_pb2.CancelUploadResponse]
-    """Cancel an unfinished upload and delete what was sent. An owner can cancel every upload to their drive."""
+    """Cancel an unfinished upload and delete the data sent so far. An owner can cancel any upload to their drive."""
     FindContents: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.FindContentsRequest, _cloud_storage_pb2.FindContentsResponse]
-    """--- Content that the drive has already ---
+    """--- Content already in the drive ---
 
-    Tell which contents the caller's own drive has, so that CopyContent is worth a try.
+    Check which content is already in the caller's own drive. Use this to decide whether to try CopyContent.
     """
     CopyContent: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.CopyContentRequest, _cloud_storage_pb2.CopyContentResponse]
-    """Upload a file without its bytes, if the caller's own drive has the content and the file goes there, too."""
+    """Upload a file without sending its data. The content must already be in the caller's own drive, and the new file
+    must go to that drive too.
+    """
     CheckBackup: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.CheckBackupRequest, _cloud_storage_pb2.CheckBackupResponse]
-    """Tell which files of a device are backed up. Needs a session."""
+    """Check which of a device's files are backed up. Requires a session."""
     RecordBackup: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.RecordBackupRequest, _cloud_storage_pb2.RecordBackupResponse]
-    """Remember that files of a device were uploaded, so that CheckBackup knows them by their marks. Needs a session."""
+    """Record that a device's files have been uploaded, so that CheckBackup can recognise them by their `mark`. Requires a
+    session.
+    """
 
 @_typing.type_check_only
 class UploadServiceAsyncStub(UploadServiceStub):
-    """Added: uploads that can be interrupted and resumed, also through another gateway.
+    """Added: uploads that can be interrupted and resumed, even through a different gateway.
     --- Resumable uploads ---
     """
 
@@ -1479,29 +1574,33 @@ class UploadServiceAsyncStub(UploadServiceStub):
     BeginUpload: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.BeginUploadRequest, _cloud_storage_pb2.BeginUploadResponse]  # type: ignore[assignment]
     """Reserve storage for a file. If an unfinished upload has the same request_id, return that upload and its progress."""
     PutChunks: _aio.StreamUnaryMultiCallable[_cloud_storage_pb2.PutChunksRequest, _cloud_storage_pb2.PutChunksResponse]  # type: ignore[assignment]
-    """Send a part of the file that begins with a new chunk. Complete chunks are kept, even if the stream is interrupted."""
+    """Send part of the file, starting at a chunk boundary. Complete chunks are kept even if the stream is interrupted."""
     GetUpload: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetUploadRequest, _cloud_storage_pb2.GetUploadResponse]  # type: ignore[assignment]
     """Return the progress of an upload."""
     ListUploads: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListUploadsRequest, _cloud_storage_pb2.ListUploadsResponse]  # type: ignore[assignment]
     """List the caller's unfinished uploads."""
     FinishUpload: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.FinishUploadRequest, _cloud_storage_pb2.FinishUploadResponse]  # type: ignore[assignment]
-    """Verify the complete content after everything was sent, and make it the file's newest version."""
+    """Verify the content once all of it has been sent, and make it the file's latest version."""
     CancelUpload: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.CancelUploadRequest, _cloud_storage_pb2.CancelUploadResponse]  # type: ignore[assignment]
-    """Cancel an unfinished upload and delete what was sent. An owner can cancel every upload to their drive."""
+    """Cancel an unfinished upload and delete the data sent so far. An owner can cancel any upload to their drive."""
     FindContents: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.FindContentsRequest, _cloud_storage_pb2.FindContentsResponse]  # type: ignore[assignment]
-    """--- Content that the drive has already ---
+    """--- Content already in the drive ---
 
-    Tell which contents the caller's own drive has, so that CopyContent is worth a try.
+    Check which content is already in the caller's own drive. Use this to decide whether to try CopyContent.
     """
     CopyContent: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.CopyContentRequest, _cloud_storage_pb2.CopyContentResponse]  # type: ignore[assignment]
-    """Upload a file without its bytes, if the caller's own drive has the content and the file goes there, too."""
+    """Upload a file without sending its data. The content must already be in the caller's own drive, and the new file
+    must go to that drive too.
+    """
     CheckBackup: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.CheckBackupRequest, _cloud_storage_pb2.CheckBackupResponse]  # type: ignore[assignment]
-    """Tell which files of a device are backed up. Needs a session."""
+    """Check which of a device's files are backed up. Requires a session."""
     RecordBackup: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.RecordBackupRequest, _cloud_storage_pb2.RecordBackupResponse]  # type: ignore[assignment]
-    """Remember that files of a device were uploaded, so that CheckBackup knows them by their marks. Needs a session."""
+    """Record that a device's files have been uploaded, so that CheckBackup can recognise them by their `mark`. Requires a
+    session.
+    """
 
 class UploadServiceServicer(metaclass=_abc_1.ABCMeta):
-    """Added: uploads that can be interrupted and resumed, also through another gateway.
+    """Added: uploads that can be interrupted and resumed, even through a different gateway.
     --- Resumable uploads ---
     """
 
@@ -1519,7 +1618,7 @@ class UploadServiceServicer(metaclass=_abc_1.ABCMeta):
         request_iterator: _MaybeAsyncIterator[_cloud_storage_pb2.PutChunksRequest],
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.PutChunksResponse, _abc.Awaitable[_cloud_storage_pb2.PutChunksResponse]]:
-        """Send a part of the file that begins with a new chunk. Complete chunks are kept, even if the stream is interrupted."""
+        """Send part of the file, starting at a chunk boundary. Complete chunks are kept even if the stream is interrupted."""
 
     @_abc_1.abstractmethod
     def GetUpload(
@@ -1543,7 +1642,7 @@ class UploadServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.FinishUploadRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.FinishUploadResponse, _abc.Awaitable[_cloud_storage_pb2.FinishUploadResponse]]:
-        """Verify the complete content after everything was sent, and make it the file's newest version."""
+        """Verify the content once all of it has been sent, and make it the file's latest version."""
 
     @_abc_1.abstractmethod
     def CancelUpload(
@@ -1551,7 +1650,7 @@ class UploadServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.CancelUploadRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.CancelUploadResponse, _abc.Awaitable[_cloud_storage_pb2.CancelUploadResponse]]:
-        """Cancel an unfinished upload and delete what was sent. An owner can cancel every upload to their drive."""
+        """Cancel an unfinished upload and delete the data sent so far. An owner can cancel any upload to their drive."""
 
     @_abc_1.abstractmethod
     def FindContents(
@@ -1559,9 +1658,9 @@ class UploadServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.FindContentsRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.FindContentsResponse, _abc.Awaitable[_cloud_storage_pb2.FindContentsResponse]]:
-        """--- Content that the drive has already ---
+        """--- Content already in the drive ---
 
-        Tell which contents the caller's own drive has, so that CopyContent is worth a try.
+        Check which content is already in the caller's own drive. Use this to decide whether to try CopyContent.
         """
 
     @_abc_1.abstractmethod
@@ -1570,7 +1669,9 @@ class UploadServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.CopyContentRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.CopyContentResponse, _abc.Awaitable[_cloud_storage_pb2.CopyContentResponse]]:
-        """Upload a file without its bytes, if the caller's own drive has the content and the file goes there, too."""
+        """Upload a file without sending its data. The content must already be in the caller's own drive, and the new file
+        must go to that drive too.
+        """
 
     @_abc_1.abstractmethod
     def CheckBackup(
@@ -1578,7 +1679,7 @@ class UploadServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.CheckBackupRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.CheckBackupResponse, _abc.Awaitable[_cloud_storage_pb2.CheckBackupResponse]]:
-        """Tell which files of a device are backed up. Needs a session."""
+        """Check which of a device's files are backed up. Requires a session."""
 
     @_abc_1.abstractmethod
     def RecordBackup(
@@ -1586,12 +1687,14 @@ class UploadServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.RecordBackupRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.RecordBackupResponse, _abc.Awaitable[_cloud_storage_pb2.RecordBackupResponse]]:
-        """Remember that files of a device were uploaded, so that CheckBackup knows them by their marks. Needs a session."""
+        """Record that a device's files have been uploaded, so that CheckBackup can recognise them by their `mark`. Requires a
+        session.
+        """
 
 def add_UploadServiceServicer_to_server(servicer: UploadServiceServicer, server: _typing.Union[_grpc.Server, _aio.Server]) -> None: ...
 
 class StorageServiceStub:
-    """The quota and what uses it."""
+    """Storage quota and usage."""
 
     @_typing.overload
     def __new__(cls, channel: _grpc.Channel) -> _Self: ...
@@ -1600,36 +1703,44 @@ class StorageServiceStub:
     GetStorageInfo: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.StorageInfoRequest, _cloud_storage_pb2.StorageInfoResponse]
     """Return the caller's quota and how much of it is used."""
     GetStorageUsage: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.StorageUsageRequest, _cloud_storage_pb2.StorageUsageResponse]
-    """Return what uses the quota: files, versions, the trash and uploads, and each type of file."""
+    """Return a breakdown of storage usage. It covers files, versions, the trash and uploads, as well as each file type."""
     SetAutoFree: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.SetAutoFreeRequest, _cloud_storage_pb2.SetAutoFreeResponse]
-    """Choose whether the oldest trash and older versions are deleted when the owner's upload or copy needs their storage."""
+    """Turn automatic freeing of storage on or off. When it's on, the oldest items in the trash and the oldest previous
+    versions are deleted if the owner needs the space for an upload or a copy.
+    """
     ListLargestFiles: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListLargestFilesRequest, _cloud_storage_pb2.ListLargestFilesResponse]
-    """Added: list the caller's own files by size, the largest first, each with what deleting it would free."""
+    """Added: list the caller's own files, largest first, with the space that deleting each one would free."""
     ListDuplicates: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListDuplicatesRequest, _cloud_storage_pb2.ListDuplicatesResponse]
-    """Added: list groups of the caller's own files that have equal contents, the largest contents first."""
+    """Added: list groups of duplicates among the caller's own files, largest file size first."""
     TrashDuplicate: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.TrashDuplicateRequest, _cloud_storage_pb2.TrashDuplicateResponse]
-    """Added: move a file to the trash, but only if another file of the caller still has its content. That file gets its date, marks and albums."""
+    """Added: move a file to the trash, but only if the caller still has another file with the same content. The kept file
+    inherits its date, caption, albums, and favourite and hidden flags.
+    """
 
 @_typing.type_check_only
 class StorageServiceAsyncStub(StorageServiceStub):
-    """The quota and what uses it."""
+    """Storage quota and usage."""
 
     def __init__(self, channel: _aio.Channel) -> None: ...
     GetStorageInfo: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.StorageInfoRequest, _cloud_storage_pb2.StorageInfoResponse]  # type: ignore[assignment]
     """Return the caller's quota and how much of it is used."""
     GetStorageUsage: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.StorageUsageRequest, _cloud_storage_pb2.StorageUsageResponse]  # type: ignore[assignment]
-    """Return what uses the quota: files, versions, the trash and uploads, and each type of file."""
+    """Return a breakdown of storage usage. It covers files, versions, the trash and uploads, as well as each file type."""
     SetAutoFree: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.SetAutoFreeRequest, _cloud_storage_pb2.SetAutoFreeResponse]  # type: ignore[assignment]
-    """Choose whether the oldest trash and older versions are deleted when the owner's upload or copy needs their storage."""
+    """Turn automatic freeing of storage on or off. When it's on, the oldest items in the trash and the oldest previous
+    versions are deleted if the owner needs the space for an upload or a copy.
+    """
     ListLargestFiles: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListLargestFilesRequest, _cloud_storage_pb2.ListLargestFilesResponse]  # type: ignore[assignment]
-    """Added: list the caller's own files by size, the largest first, each with what deleting it would free."""
+    """Added: list the caller's own files, largest first, with the space that deleting each one would free."""
     ListDuplicates: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListDuplicatesRequest, _cloud_storage_pb2.ListDuplicatesResponse]  # type: ignore[assignment]
-    """Added: list groups of the caller's own files that have equal contents, the largest contents first."""
+    """Added: list groups of duplicates among the caller's own files, largest file size first."""
     TrashDuplicate: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.TrashDuplicateRequest, _cloud_storage_pb2.TrashDuplicateResponse]  # type: ignore[assignment]
-    """Added: move a file to the trash, but only if another file of the caller still has its content. That file gets its date, marks and albums."""
+    """Added: move a file to the trash, but only if the caller still has another file with the same content. The kept file
+    inherits its date, caption, albums, and favourite and hidden flags.
+    """
 
 class StorageServiceServicer(metaclass=_abc_1.ABCMeta):
-    """The quota and what uses it."""
+    """Storage quota and usage."""
 
     @_abc_1.abstractmethod
     def GetStorageInfo(
@@ -1645,7 +1756,7 @@ class StorageServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.StorageUsageRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.StorageUsageResponse, _abc.Awaitable[_cloud_storage_pb2.StorageUsageResponse]]:
-        """Return what uses the quota: files, versions, the trash and uploads, and each type of file."""
+        """Return a breakdown of storage usage. It covers files, versions, the trash and uploads, as well as each file type."""
 
     @_abc_1.abstractmethod
     def SetAutoFree(
@@ -1653,7 +1764,9 @@ class StorageServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.SetAutoFreeRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.SetAutoFreeResponse, _abc.Awaitable[_cloud_storage_pb2.SetAutoFreeResponse]]:
-        """Choose whether the oldest trash and older versions are deleted when the owner's upload or copy needs their storage."""
+        """Turn automatic freeing of storage on or off. When it's on, the oldest items in the trash and the oldest previous
+        versions are deleted if the owner needs the space for an upload or a copy.
+        """
 
     @_abc_1.abstractmethod
     def ListLargestFiles(
@@ -1661,7 +1774,7 @@ class StorageServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.ListLargestFilesRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.ListLargestFilesResponse, _abc.Awaitable[_cloud_storage_pb2.ListLargestFilesResponse]]:
-        """Added: list the caller's own files by size, the largest first, each with what deleting it would free."""
+        """Added: list the caller's own files, largest first, with the space that deleting each one would free."""
 
     @_abc_1.abstractmethod
     def ListDuplicates(
@@ -1669,7 +1782,7 @@ class StorageServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.ListDuplicatesRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.ListDuplicatesResponse, _abc.Awaitable[_cloud_storage_pb2.ListDuplicatesResponse]]:
-        """Added: list groups of the caller's own files that have equal contents, the largest contents first."""
+        """Added: list groups of duplicates among the caller's own files, largest file size first."""
 
     @_abc_1.abstractmethod
     def TrashDuplicate(
@@ -1677,12 +1790,14 @@ class StorageServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.TrashDuplicateRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.TrashDuplicateResponse, _abc.Awaitable[_cloud_storage_pb2.TrashDuplicateResponse]]:
-        """Added: move a file to the trash, but only if another file of the caller still has its content. That file gets its date, marks and albums."""
+        """Added: move a file to the trash, but only if the caller still has another file with the same content. The kept file
+        inherits its date, caption, albums, and favourite and hidden flags.
+        """
 
 def add_StorageServiceServicer_to_server(servicer: StorageServiceServicer, server: _typing.Union[_grpc.Server, _aio.Server]) -> None: ...
 
 class PaymentServiceStub:
-    """Buying storage by mobile money or with a voucher.
+    """Storage purchases with mobile money or a voucher.
     --- Buying storage ---
     """
 
@@ -1691,58 +1806,68 @@ class PaymentServiceStub:
     @_typing.overload
     def __new__(cls, channel: _aio.Channel) -> PaymentServiceAsyncStub: ...
     GetStorageTiers: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetStorageTiersRequest, _cloud_storage_pb2.GetStorageTiersResponse]
-    """List what is for sale and, with a session, what the caller has and needs."""
+    """List the storage tiers for sale. With a session, also return how much storage the caller has and needs."""
     InitiatePayment: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.InitiatePaymentRequest, _cloud_storage_pb2.InitiatePaymentResponse]
-    """Ask a phone to pay for a tier, or order it for a transfer. The storage is added when the money has arrived."""
+    """Start a payment for a tier, either by sending a payment request to a phone or by placing an order to pay by
+    transfer. The storage is added when the money arrives.
+    """
     CheckPaymentStatus: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.CheckPaymentStatusRequest, _cloud_storage_pb2.CheckPaymentStatusResponse]
-    """Return the state of one of the caller's payments."""
+    """Return the status of one of the caller's payments."""
     GetPaymentHistory: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetPaymentHistoryRequest, _cloud_storage_pb2.GetPaymentHistoryResponse]
     """List the caller's payments."""
     ClaimPayment: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ClaimPaymentRequest, _cloud_storage_pb2.ClaimPaymentResponse]
-    """Report the transaction by which a transfer was paid, or correct it."""
+    """Submit or correct the transaction that paid for a transfer."""
     CancelPayment: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.CancelPaymentRequest, _cloud_storage_pb2.CancelPaymentResponse]
     """Stop waiting for a payment."""
     IssueGiftVoucher: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.IssueGiftVoucherRequest, _cloud_storage_pb2.IssueGiftVoucherResponse]
     """--- Vouchers ---
 
-    Return the voucher of a gift that the caller has paid and nobody has used. Repeating it returns the same code.
+    Return the voucher for a gift that the caller has paid for and that no one has redeemed yet. Calling this again
+    returns the same code.
     """
     PreviewVoucher: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.PreviewVoucherRequest, _cloud_storage_pb2.PreviewVoucherResponse]
     """Show what redeeming a voucher would do."""
     RedeemVoucher: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.RedeemVoucherRequest, _cloud_storage_pb2.RedeemVoucherResponse]
-    """Add the storage that a voucher is worth. Repeating it with the same account returns the same payment."""
+    """Redeem a voucher and add its storage to the account. Calling this again from the same account returns the same
+    payment.
+    """
 
 @_typing.type_check_only
 class PaymentServiceAsyncStub(PaymentServiceStub):
-    """Buying storage by mobile money or with a voucher.
+    """Storage purchases with mobile money or a voucher.
     --- Buying storage ---
     """
 
     def __init__(self, channel: _aio.Channel) -> None: ...
     GetStorageTiers: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetStorageTiersRequest, _cloud_storage_pb2.GetStorageTiersResponse]  # type: ignore[assignment]
-    """List what is for sale and, with a session, what the caller has and needs."""
+    """List the storage tiers for sale. With a session, also return how much storage the caller has and needs."""
     InitiatePayment: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.InitiatePaymentRequest, _cloud_storage_pb2.InitiatePaymentResponse]  # type: ignore[assignment]
-    """Ask a phone to pay for a tier, or order it for a transfer. The storage is added when the money has arrived."""
+    """Start a payment for a tier, either by sending a payment request to a phone or by placing an order to pay by
+    transfer. The storage is added when the money arrives.
+    """
     CheckPaymentStatus: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.CheckPaymentStatusRequest, _cloud_storage_pb2.CheckPaymentStatusResponse]  # type: ignore[assignment]
-    """Return the state of one of the caller's payments."""
+    """Return the status of one of the caller's payments."""
     GetPaymentHistory: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetPaymentHistoryRequest, _cloud_storage_pb2.GetPaymentHistoryResponse]  # type: ignore[assignment]
     """List the caller's payments."""
     ClaimPayment: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ClaimPaymentRequest, _cloud_storage_pb2.ClaimPaymentResponse]  # type: ignore[assignment]
-    """Report the transaction by which a transfer was paid, or correct it."""
+    """Submit or correct the transaction that paid for a transfer."""
     CancelPayment: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.CancelPaymentRequest, _cloud_storage_pb2.CancelPaymentResponse]  # type: ignore[assignment]
     """Stop waiting for a payment."""
     IssueGiftVoucher: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.IssueGiftVoucherRequest, _cloud_storage_pb2.IssueGiftVoucherResponse]  # type: ignore[assignment]
     """--- Vouchers ---
 
-    Return the voucher of a gift that the caller has paid and nobody has used. Repeating it returns the same code.
+    Return the voucher for a gift that the caller has paid for and that no one has redeemed yet. Calling this again
+    returns the same code.
     """
     PreviewVoucher: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.PreviewVoucherRequest, _cloud_storage_pb2.PreviewVoucherResponse]  # type: ignore[assignment]
     """Show what redeeming a voucher would do."""
     RedeemVoucher: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.RedeemVoucherRequest, _cloud_storage_pb2.RedeemVoucherResponse]  # type: ignore[assignment]
-    """Add the storage that a voucher is worth. Repeating it with the same account returns the same payment."""
+    """Redeem a voucher and add its storage to the account. Calling this again from the same account returns the same
+    payment.
+    """
 
 class PaymentServiceServicer(metaclass=_abc_1.ABCMeta):
-    """Buying storage by mobile money or with a voucher.
+    """Storage purchases with mobile money or a voucher.
     --- Buying storage ---
     """
 
@@ -1752,7 +1877,7 @@ class PaymentServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.GetStorageTiersRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.GetStorageTiersResponse, _abc.Awaitable[_cloud_storage_pb2.GetStorageTiersResponse]]:
-        """List what is for sale and, with a session, what the caller has and needs."""
+        """List the storage tiers for sale. With a session, also return how much storage the caller has and needs."""
 
     @_abc_1.abstractmethod
     def InitiatePayment(
@@ -1760,7 +1885,9 @@ class PaymentServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.InitiatePaymentRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.InitiatePaymentResponse, _abc.Awaitable[_cloud_storage_pb2.InitiatePaymentResponse]]:
-        """Ask a phone to pay for a tier, or order it for a transfer. The storage is added when the money has arrived."""
+        """Start a payment for a tier, either by sending a payment request to a phone or by placing an order to pay by
+        transfer. The storage is added when the money arrives.
+        """
 
     @_abc_1.abstractmethod
     def CheckPaymentStatus(
@@ -1768,7 +1895,7 @@ class PaymentServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.CheckPaymentStatusRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.CheckPaymentStatusResponse, _abc.Awaitable[_cloud_storage_pb2.CheckPaymentStatusResponse]]:
-        """Return the state of one of the caller's payments."""
+        """Return the status of one of the caller's payments."""
 
     @_abc_1.abstractmethod
     def GetPaymentHistory(
@@ -1784,7 +1911,7 @@ class PaymentServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.ClaimPaymentRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.ClaimPaymentResponse, _abc.Awaitable[_cloud_storage_pb2.ClaimPaymentResponse]]:
-        """Report the transaction by which a transfer was paid, or correct it."""
+        """Submit or correct the transaction that paid for a transfer."""
 
     @_abc_1.abstractmethod
     def CancelPayment(
@@ -1802,7 +1929,8 @@ class PaymentServiceServicer(metaclass=_abc_1.ABCMeta):
     ) -> _typing.Union[_cloud_storage_pb2.IssueGiftVoucherResponse, _abc.Awaitable[_cloud_storage_pb2.IssueGiftVoucherResponse]]:
         """--- Vouchers ---
 
-        Return the voucher of a gift that the caller has paid and nobody has used. Repeating it returns the same code.
+        Return the voucher for a gift that the caller has paid for and that no one has redeemed yet. Calling this again
+        returns the same code.
         """
 
     @_abc_1.abstractmethod
@@ -1819,12 +1947,14 @@ class PaymentServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.RedeemVoucherRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.RedeemVoucherResponse, _abc.Awaitable[_cloud_storage_pb2.RedeemVoucherResponse]]:
-        """Add the storage that a voucher is worth. Repeating it with the same account returns the same payment."""
+        """Redeem a voucher and add its storage to the account. Calling this again from the same account returns the same
+        payment.
+        """
 
 def add_PaymentServiceServicer_to_server(servicer: PaymentServiceServicer, server: _typing.Union[_grpc.Server, _aio.Server]) -> None: ...
 
 class NodeServiceStub:
-    """Calls between gateways and nodes. Each side serves some of them.
+    """RPCs between gateways and nodes. Some are served by the gateway, and others by the node.
     --- Calls from a node to a gateway ---
     """
 
@@ -1833,14 +1963,15 @@ class NodeServiceStub:
     @_typing.overload
     def __new__(cls, channel: _aio.Channel) -> NodeServiceAsyncStub: ...
     RegisterNode: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.RegisterNodeRequest, _cloud_storage_pb2.RegisterNodeResponse]
-    """Served by the gateway: let a node enter the cluster, at each of its starts."""
+    """Served by the gateway: register a node with the cluster each time the node starts."""
     Heartbeat: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.HeartbeatRequest, _cloud_storage_pb2.HeartbeatResponse]
     """Served by the gateway: report that a node is alive, and how full it is."""
     RenewCertificate: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.RenewCertificateRequest, _cloud_storage_pb2.RenewCertificateResponse]
     """Added, served by the gateway: renew the certificate that the node presents on this connection."""
     Tunnel: _grpc.StreamStreamMultiCallable[_cloud_storage_pb2.TunnelRequest, _cloud_storage_pb2.TunnelResponse]
-    """Added, served by the gateway: carry one connection from the gateway to the node's own port, for a gateway that
-    cannot connect to the node. The metadata "cloudgrpc-node" names the node. An unused tunnel ends after five minutes.
+    """Added, served by the gateway: tunnel one connection from the gateway to the node's own port. Used when the gateway
+    can't connect to the node directly. The "cloudgrpc-node" metadata identifies the node. An unused tunnel is closed
+    after five minutes.
     """
     StoreChunk: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.StoreChunkRequest, _cloud_storage_pb2.StoreChunkResponse]
     """--- Calls to a node ---
@@ -1858,32 +1989,33 @@ class NodeServiceStub:
     RetrieveChunks: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.RetrieveChunksRequest, _cloud_storage_pb2.RetrieveChunksResponse]
     """Added, served by a node: read several small chunks. Each succeeds or fails separately."""
     DeleteChunks: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.DeleteChunksRequest, _cloud_storage_pb2.DeleteChunksResponse]
-    """Added, served by a node: delete many chunks. Missing chunks count as deleted."""
+    """Added, served by a node: delete multiple chunks. Missing chunks count as deleted."""
     CopyChunk: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.CopyChunkRequest, _cloud_storage_pb2.CopyChunkResponse]
     """Added, served by a node: copy a chunk from another node to this node."""
     VerifyChunks: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.VerifyChunksRequest, _cloud_storage_pb2.VerifyChunksResponse]
-    """Added, served by a node: read chunks from disk and report which are intact. Damaged ones are moved to quarantine."""
+    """Added, served by a node: read chunks from disk and report which are intact. Damaged chunks are quarantined."""
     GetDirectAccess: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetDirectAccessRequest, _cloud_storage_pb2.GetDirectAccessResponse]
-    """Added, served by a node: report where it serves clients, and the keys for its tickets."""
+    """Added, served by a node: return the address where it serves clients, and its ticket keys."""
     GetUpkeepLimits: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetUpkeepLimitsRequest, _cloud_storage_pb2.GetUpkeepLimitsResponse]
-    """Added, served by a node: report the limits that it sets for repair and scrubbing now."""
+    """Added, served by a node: return its current limits for repair and scrubbing."""
 
 @_typing.type_check_only
 class NodeServiceAsyncStub(NodeServiceStub):
-    """Calls between gateways and nodes. Each side serves some of them.
+    """RPCs between gateways and nodes. Some are served by the gateway, and others by the node.
     --- Calls from a node to a gateway ---
     """
 
     def __init__(self, channel: _aio.Channel) -> None: ...
     RegisterNode: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.RegisterNodeRequest, _cloud_storage_pb2.RegisterNodeResponse]  # type: ignore[assignment]
-    """Served by the gateway: let a node enter the cluster, at each of its starts."""
+    """Served by the gateway: register a node with the cluster each time the node starts."""
     Heartbeat: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.HeartbeatRequest, _cloud_storage_pb2.HeartbeatResponse]  # type: ignore[assignment]
     """Served by the gateway: report that a node is alive, and how full it is."""
     RenewCertificate: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.RenewCertificateRequest, _cloud_storage_pb2.RenewCertificateResponse]  # type: ignore[assignment]
     """Added, served by the gateway: renew the certificate that the node presents on this connection."""
     Tunnel: _aio.StreamStreamMultiCallable[_cloud_storage_pb2.TunnelRequest, _cloud_storage_pb2.TunnelResponse]  # type: ignore[assignment]
-    """Added, served by the gateway: carry one connection from the gateway to the node's own port, for a gateway that
-    cannot connect to the node. The metadata "cloudgrpc-node" names the node. An unused tunnel ends after five minutes.
+    """Added, served by the gateway: tunnel one connection from the gateway to the node's own port. Used when the gateway
+    can't connect to the node directly. The "cloudgrpc-node" metadata identifies the node. An unused tunnel is closed
+    after five minutes.
     """
     StoreChunk: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.StoreChunkRequest, _cloud_storage_pb2.StoreChunkResponse]  # type: ignore[assignment]
     """--- Calls to a node ---
@@ -1901,18 +2033,18 @@ class NodeServiceAsyncStub(NodeServiceStub):
     RetrieveChunks: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.RetrieveChunksRequest, _cloud_storage_pb2.RetrieveChunksResponse]  # type: ignore[assignment]
     """Added, served by a node: read several small chunks. Each succeeds or fails separately."""
     DeleteChunks: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.DeleteChunksRequest, _cloud_storage_pb2.DeleteChunksResponse]  # type: ignore[assignment]
-    """Added, served by a node: delete many chunks. Missing chunks count as deleted."""
+    """Added, served by a node: delete multiple chunks. Missing chunks count as deleted."""
     CopyChunk: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.CopyChunkRequest, _cloud_storage_pb2.CopyChunkResponse]  # type: ignore[assignment]
     """Added, served by a node: copy a chunk from another node to this node."""
     VerifyChunks: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.VerifyChunksRequest, _cloud_storage_pb2.VerifyChunksResponse]  # type: ignore[assignment]
-    """Added, served by a node: read chunks from disk and report which are intact. Damaged ones are moved to quarantine."""
+    """Added, served by a node: read chunks from disk and report which are intact. Damaged chunks are quarantined."""
     GetDirectAccess: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetDirectAccessRequest, _cloud_storage_pb2.GetDirectAccessResponse]  # type: ignore[assignment]
-    """Added, served by a node: report where it serves clients, and the keys for its tickets."""
+    """Added, served by a node: return the address where it serves clients, and its ticket keys."""
     GetUpkeepLimits: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetUpkeepLimitsRequest, _cloud_storage_pb2.GetUpkeepLimitsResponse]  # type: ignore[assignment]
-    """Added, served by a node: report the limits that it sets for repair and scrubbing now."""
+    """Added, served by a node: return its current limits for repair and scrubbing."""
 
 class NodeServiceServicer(metaclass=_abc_1.ABCMeta):
-    """Calls between gateways and nodes. Each side serves some of them.
+    """RPCs between gateways and nodes. Some are served by the gateway, and others by the node.
     --- Calls from a node to a gateway ---
     """
 
@@ -1922,7 +2054,7 @@ class NodeServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.RegisterNodeRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.RegisterNodeResponse, _abc.Awaitable[_cloud_storage_pb2.RegisterNodeResponse]]:
-        """Served by the gateway: let a node enter the cluster, at each of its starts."""
+        """Served by the gateway: register a node with the cluster each time the node starts."""
 
     @_abc_1.abstractmethod
     def Heartbeat(
@@ -1946,8 +2078,9 @@ class NodeServiceServicer(metaclass=_abc_1.ABCMeta):
         request_iterator: _MaybeAsyncIterator[_cloud_storage_pb2.TunnelRequest],
         context: _ServicerContext,
     ) -> _typing.Union[_abc.Iterator[_cloud_storage_pb2.TunnelResponse], _abc.AsyncIterator[_cloud_storage_pb2.TunnelResponse]]:
-        """Added, served by the gateway: carry one connection from the gateway to the node's own port, for a gateway that
-        cannot connect to the node. The metadata "cloudgrpc-node" names the node. An unused tunnel ends after five minutes.
+        """Added, served by the gateway: tunnel one connection from the gateway to the node's own port. Used when the gateway
+        can't connect to the node directly. The "cloudgrpc-node" metadata identifies the node. An unused tunnel is closed
+        after five minutes.
         """
 
     @_abc_1.abstractmethod
@@ -2007,7 +2140,7 @@ class NodeServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.DeleteChunksRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.DeleteChunksResponse, _abc.Awaitable[_cloud_storage_pb2.DeleteChunksResponse]]:
-        """Added, served by a node: delete many chunks. Missing chunks count as deleted."""
+        """Added, served by a node: delete multiple chunks. Missing chunks count as deleted."""
 
     @_abc_1.abstractmethod
     def CopyChunk(
@@ -2023,7 +2156,7 @@ class NodeServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.VerifyChunksRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.VerifyChunksResponse, _abc.Awaitable[_cloud_storage_pb2.VerifyChunksResponse]]:
-        """Added, served by a node: read chunks from disk and report which are intact. Damaged ones are moved to quarantine."""
+        """Added, served by a node: read chunks from disk and report which are intact. Damaged chunks are quarantined."""
 
     @_abc_1.abstractmethod
     def GetDirectAccess(
@@ -2031,7 +2164,7 @@ class NodeServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.GetDirectAccessRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.GetDirectAccessResponse, _abc.Awaitable[_cloud_storage_pb2.GetDirectAccessResponse]]:
-        """Added, served by a node: report where it serves clients, and the keys for its tickets."""
+        """Added, served by a node: return the address where it serves clients, and its ticket keys."""
 
     @_abc_1.abstractmethod
     def GetUpkeepLimits(
@@ -2039,34 +2172,38 @@ class NodeServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.GetUpkeepLimitsRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.GetUpkeepLimitsResponse, _abc.Awaitable[_cloud_storage_pb2.GetUpkeepLimitsResponse]]:
-        """Added, served by a node: report the limits that it sets for repair and scrubbing now."""
+        """Added, served by a node: return its current limits for repair and scrubbing."""
 
 def add_NodeServiceServicer_to_server(servicer: NodeServiceServicer, server: _typing.Union[_grpc.Server, _aio.Server]) -> None: ...
 
 class JoinServiceStub:
-    """Available on the port for users, because a joining node has no certificate yet."""
+    """Served on the same port that users connect to, because a joining node doesn't have a certificate yet."""
 
     @_typing.overload
     def __new__(cls, channel: _grpc.Channel) -> _Self: ...
     @_typing.overload
     def __new__(cls, channel: _aio.Channel) -> JoinServiceAsyncStub: ...
     Join: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.JoinRequest, _cloud_storage_pb2.JoinResponse]
-    """Exchange a join code for a node's certificate and the cluster's secrets."""
+    """Exchange a join code for a node certificate and the cluster secrets."""
     Rejoin: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.RejoinRequest, _cloud_storage_pb2.RejoinResponse]
-    """Replace a node's certificate that has expired or is not valid yet. The node proves that it has its key."""
+    """Replace a node certificate that has expired or isn't valid yet. The node must prove that it has the certificate's
+    key.
+    """
 
 @_typing.type_check_only
 class JoinServiceAsyncStub(JoinServiceStub):
-    """Available on the port for users, because a joining node has no certificate yet."""
+    """Served on the same port that users connect to, because a joining node doesn't have a certificate yet."""
 
     def __init__(self, channel: _aio.Channel) -> None: ...
     Join: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.JoinRequest, _cloud_storage_pb2.JoinResponse]  # type: ignore[assignment]
-    """Exchange a join code for a node's certificate and the cluster's secrets."""
+    """Exchange a join code for a node certificate and the cluster secrets."""
     Rejoin: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.RejoinRequest, _cloud_storage_pb2.RejoinResponse]  # type: ignore[assignment]
-    """Replace a node's certificate that has expired or is not valid yet. The node proves that it has its key."""
+    """Replace a node certificate that has expired or isn't valid yet. The node must prove that it has the certificate's
+    key.
+    """
 
 class JoinServiceServicer(metaclass=_abc_1.ABCMeta):
-    """Available on the port for users, because a joining node has no certificate yet."""
+    """Served on the same port that users connect to, because a joining node doesn't have a certificate yet."""
 
     @_abc_1.abstractmethod
     def Join(
@@ -2074,7 +2211,7 @@ class JoinServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.JoinRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.JoinResponse, _abc.Awaitable[_cloud_storage_pb2.JoinResponse]]:
-        """Exchange a join code for a node's certificate and the cluster's secrets."""
+        """Exchange a join code for a node certificate and the cluster secrets."""
 
     @_abc_1.abstractmethod
     def Rejoin(
@@ -2082,12 +2219,14 @@ class JoinServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.RejoinRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.RejoinResponse, _abc.Awaitable[_cloud_storage_pb2.RejoinResponse]]:
-        """Replace a node's certificate that has expired or is not valid yet. The node proves that it has its key."""
+        """Replace a node certificate that has expired or isn't valid yet. The node must prove that it has the certificate's
+        key.
+        """
 
 def add_JoinServiceServicer_to_server(servicer: JoinServiceServicer, server: _typing.Union[_grpc.Server, _aio.Server]) -> None: ...
 
 class AdminServiceStub:
-    """Operating the cluster. Every request has an admin key.
+    """Cluster administration. Every request includes an admin key.
     --- Monitoring ---
     """
 
@@ -2098,162 +2237,185 @@ class AdminServiceStub:
     GetSystemStatus: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.SystemStatusRequest, _cloud_storage_pb2.SystemStatusResponse]
     """Return the cluster's capacity, health and warnings."""
     StreamSystemEvents: _grpc.UnaryStreamMultiCallable[_cloud_storage_pb2.StreamEventsRequest, _cloud_storage_pb2.SystemEvent]
-    """Stream events as they happen, or from an earlier one on. A stream can continue at any gateway."""
+    """Stream events as they happen, or starting from an earlier event. You can resume a stream on any gateway."""
     ListAllUsers: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListUsersRequest, _cloud_storage_pb2.ListUsersResponse]
     """List the accounts."""
     ListAllNodes: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListNodesRequest, _cloud_storage_pb2.ListNodesResponse]
-    """List the nodes with their state."""
+    """List the nodes and their status."""
     GetUserDetails: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.UserDetailsRequest, _cloud_storage_pb2.UserDetailsResponse]
-    """Describe one account with its newest files, sessions, payments and events."""
+    """Return an account's details, including its most recent files, sessions, payments and events."""
     ListPayments: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListPaymentsRequest, _cloud_storage_pb2.ListPaymentsResponse]
     """--- Payments ---
 
-    List the payments of all accounts, the newest first.
+    List payments for all accounts, newest first.
     """
     GetPaymentTotals: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.PaymentTotalsRequest, _cloud_storage_pb2.PaymentTotalsResponse]
     """Return the number of payments by status, and the revenue."""
     GetPaymentStats: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.PaymentStatsRequest, _cloud_storage_pb2.PaymentStatsResponse]
-    """The main figures of GetPaymentTotals, under the name that other admin clients call."""
+    """Return the main figures from GetPaymentTotals. This is the RPC name that other admin clients use."""
     GetAllPayments: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetAllPaymentsRequest, _cloud_storage_pb2.GetAllPaymentsResponse]
-    """The newest payments of ListPayments, under the name that other admin clients call."""
+    """Return the most recent payments from ListPayments. This is the RPC name that other admin clients use."""
     ReconcilePayment: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ReconcilePaymentRequest, _cloud_storage_pb2.ReconcilePaymentResponse]
     """Check a payment with Campay now."""
     SetPaymentReference: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.SetPaymentReferenceRequest, _cloud_storage_pb2.SetPaymentReferenceResponse]
-    """Record Campay's reference for a payment that has none, then check the payment with Campay."""
+    """Add a Campay reference to a payment that doesn't have one, then check the payment with Campay."""
     RefundPayment: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.RefundPaymentRequest, _cloud_storage_pb2.RefundPaymentResponse]
-    """Record that a completed payment was refunded at the mobile operator, and remove the bought storage from the quota."""
+    """Record that a completed payment was refunded through the mobile network, and remove the purchased storage from the
+    quota.
+    """
     ClosePayment: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ClosePaymentRequest, _cloud_storage_pb2.ClosePaymentResponse]
-    """Close a payment that is not expected to complete. If its money still arrives, it is credited."""
+    """Close a payment that isn't expected to complete. If the money arrives later, it will still be credited."""
     ListClaims: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListClaimsRequest, _cloud_storage_pb2.ListClaimsResponse]
-    """List the transfers that buyers have claimed, and that wait for a decision."""
+    """List the transfers that customers have claimed and that are waiting for a decision."""
     MatchStatement: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.MatchStatementRequest, _cloud_storage_pb2.MatchStatementResponse]
-    """Look for the open claims in the operator's statement. It confirms nothing, and keeps nothing of the statement."""
+    """Match open claims against the admin's statement. This doesn't confirm any payments or store any part of the
+    statement.
+    """
     ConfirmPayment: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ConfirmPaymentRequest, _cloud_storage_pb2.ConfirmPaymentResponse]
-    """Add the storage of a transfer that the operator's own statement shows. Repeating it adds nothing more."""
+    """Confirm a transfer that appears in the admin's own statement, and add its storage. Calling this again doesn't add
+    more storage.
+    """
     RefusePayment: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.RefusePaymentRequest, _cloud_storage_pb2.RefusePaymentResponse]
-    """Refuse a claimed transfer, and tell its buyer why."""
+    """Reject a claimed transfer and tell the customer why."""
     ImportTransactions: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ImportTransactionsRequest, _cloud_storage_pb2.ImportTransactionsResponse]
-    """Add the money that a statement or pasted messages report to the incoming transactions, each once."""
+    """Import incoming transactions from a statement or from pasted messages. Each transaction is only added once."""
     ListTransactions: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListTransactionsRequest, _cloud_storage_pb2.ListTransactionsResponse]
-    """List the unused incoming transactions, and the used ones that are in doubt."""
+    """List incoming transactions that are unused, or that have been used but are in doubt."""
     KeepPayment: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.KeepPaymentRequest, _cloud_storage_pb2.KeepPaymentResponse]
-    """End the alarm about a payment whose transaction was reversed, or is missing from a statement."""
+    """Dismiss the alarm for a payment whose transaction was reversed or is missing from a statement."""
     GetForwarder: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetForwarderRequest, _cloud_storage_pb2.GetForwarderResponse]
-    """Show the settings of the SMS forwarder, and its last deliveries."""
+    """Return the SMS forwarder's settings and its most recent deliveries."""
     SetForwarder: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.SetForwarderRequest, _cloud_storage_pb2.SetForwarderResponse]
-    """Replace the settings of the SMS forwarder, and optionally its key."""
+    """Replace the SMS forwarder's settings and, optionally, its key."""
     DisconnectForwarder: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.DisconnectForwarderRequest, _cloud_storage_pb2.DisconnectForwarderResponse]
-    """End the key of the SMS forwarder, and turn automatic confirmations off."""
+    """Revoke the SMS forwarder's key and turn off automatic confirmation."""
     GetPaymentPlaces: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetPaymentPlacesRequest, _cloud_storage_pb2.GetPaymentPlacesResponse]
-    """List the numbers to which buyers can send money."""
+    """List the payment numbers that customers can send money to."""
     SetPaymentPlaces: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.SetPaymentPlacesRequest, _cloud_storage_pb2.SetPaymentPlacesResponse]
-    """Replace the numbers to which buyers can send money. This sends an alert."""
+    """Replace the payment numbers that customers can send money to. This sends an alert."""
     CreateVouchers: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.CreateVouchersRequest, _cloud_storage_pb2.CreateVouchersResponse]
     """--- Vouchers and sales ---
 
-    Create codes that are each worth a tier. Only this reply contains the codes.
+    Create voucher codes that can each be redeemed for a tier. The codes are only returned in this response.
     """
     ListVouchers: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListVouchersRequest, _cloud_storage_pb2.ListVouchersResponse]
     """List the vouchers without their codes."""
     RevokeVoucher: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.RevokeVoucherRequest, _cloud_storage_pb2.RevokeVoucherResponse]
-    """Withdraw a voucher that was not redeemed."""
+    """Revoke an unredeemed voucher."""
     GetShopReport: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ShopReportRequest, _cloud_storage_pb2.ShopReportResponse]
-    """Revenue by month, the plans that end soon, renewals, and free against paid storage."""
+    """Return a report of monthly revenue, plans that expire soon, renewals, and free versus paid storage."""
     SetQuota: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.SetQuotaRequest, _cloud_storage_pb2.SetQuotaResponse]
     """--- Accounts and invitations ---
 
-    Change the quota of an account.
+    Change an account's quota.
     """
     SetUserDisabled: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.SetUserDisabledRequest, _cloud_storage_pb2.SetUserDisabledResponse]
-    """Disable an account, or enable it again. Its files are kept."""
+    """Disable or re-enable an account. Its files are kept."""
     CreateUser: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.CreateUserRequest, _cloud_storage_pb2.CreateUserResponse]
-    """Create an account, whatever the rule for joining says. Its owner signs in with a code."""
+    """Create an account, regardless of the sign-up policy. Its owner signs in with a code."""
     MakeSignInLink: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.MakeSignInLinkRequest, _cloud_storage_pb2.MakeSignInLinkResponse]
-    """Make a link that signs a person in once, without mail. Create the account if there is none."""
+    """Create a one-time sign-in link that works without email. The account is created if it doesn't exist."""
     BeginImport: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.BeginImportRequest, _cloud_storage_pb2.BeginImportResponse]
-    """Open a session of an account for `admin import`, which its history shows. It also needs the server's secrets."""
+    """Start a session on an account for `admin import`. The session appears in the account's history. This also requires
+    the server's secrets.
+    """
     RenameUser: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.RenameUserRequest, _cloud_storage_pb2.RenameUserResponse]
-    """Change the name or the address of an account. A new address ends its sessions and access keys."""
+    """Change an account's name or email address. Changing the email address signs out its sessions and revokes its access
+    keys.
+    """
     RemoveUser: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.RemoveUserRequest, _cloud_storage_pb2.RemoveUserResponse]
-    """Delete an account and its files at once and permanently. Its payments are kept."""
+    """Delete an account and its files immediately and permanently. Its payments are kept."""
     InviteUsers: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.InviteUsersRequest, _cloud_storage_pb2.InviteUsersResponse]
-    """Let the owners of these addresses create an account."""
+    """Invite people by email address to create an account."""
     ListInvitations: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListInvitationsRequest, _cloud_storage_pb2.ListInvitationsResponse]
-    """List the invitations that were not used yet, by address."""
+    """List unused invitations, sorted by email address."""
     RevokeInvitation: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.RevokeInvitationRequest, _cloud_storage_pb2.RevokeInvitationResponse]
-    """Withdraw an invitation."""
+    """Revoke an invitation."""
     GetSite: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetSiteRequest, _cloud_storage_pb2.SiteResponse]
-    """--- The site ---
+    """--- Site settings ---
 
-    Return who may join, how the drive presents itself, and the prices.
+    Return the site settings: who can sign up, branding and prices.
     """
     SetSite: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.SetSiteRequest, _cloud_storage_pb2.SetSiteResponse]
-    """Change some of these settings for all gateways. They then override the gateways' configuration."""
+    """Update selected site settings on all gateways. The new values override the gateways' configuration."""
     Announce: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.AnnounceRequest, _cloud_storage_pb2.AnnounceResponse]
-    """Write to all accounts: into their notices at once, and by mail within the daily budget."""
+    """Send an announcement to all accounts. It appears in their notifications immediately, and is emailed within the
+    daily email limit.
+    """
     AddUserKey: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.AddUserKeyRequest, _cloud_storage_pb2.AddUserKeyResponse]
-    """--- Access keys of users ---
+    """--- User access keys ---
 
-    Create an access key for a service account, which is one that nobody has signed in to.
+    Create an access key for a service account. A service account is an account that no one has signed in to.
     """
     ListUserKeys: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListUserKeysRequest, _cloud_storage_pb2.ListUserKeysResponse]
-    """List the access keys of any account."""
+    """List any account's access keys."""
     EndUserKey: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.EndUserKeyRequest, _cloud_storage_pb2.EndUserKeyResponse]
-    """End an access key of any account."""
+    """Revoke an access key for any account."""
     ListAllLinks: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListAllLinksRequest, _cloud_storage_pb2.ListAllLinksResponse]
     """--- Public links and reports ---
 
-    List public links without their addresses, the newest first.
+    List public links, newest first, without their URLs.
     """
     EndLinks: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.EndLinksRequest, _cloud_storage_pb2.EndLinksResponse]
-    """End one public link, or all of an account, permanently."""
+    """Permanently disable one public link, or all of an account's links."""
     ListReports: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListReportsRequest, _cloud_storage_pb2.ListReportsResponse]
-    """List up to 200 reported links, the open ones first, and the accounts whose links send most."""
+    """List up to 200 reported links, open reports first, and the accounts with the most link traffic."""
     HandleReport: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.HandleReportRequest, _cloud_storage_pb2.HandleReportResponse]
-    """Open a reported link, decide about a link, or undo that."""
+    """Review a reported link, take action on a link, or undo that action."""
     ChangeNode: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ChangeNodeRequest, _cloud_storage_pb2.ChangeNodeResponse]
     """--- Nodes and maintenance ---
 
-    Limit a node's capacity, or trust it again after it failed proofs.
+    Limit a node's capacity, or trust it again after it has failed proofs.
     """
     DrainNode: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.DrainNodeRequest, _cloud_storage_pb2.DrainNodeResponse]
-    """Drain a node: it gets no new chunks, and its copies move to other nodes. This can be undone."""
+    """Drain a node, so that it gets no new chunks and its copies move to other nodes. This can be undone."""
     RemoveNode: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.RemoveNodeRequest, _cloud_storage_pb2.RemoveNodeResponse]
-    """Remove an empty node, or a lost node together with the data that only it had."""
+    """Remove an empty node, or remove a lost node along with any data that was stored only on it."""
     StartRepair: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.StartRepairRequest, _cloud_storage_pb2.StartRepairResponse]
-    """Look for missing copies immediately. With `now`, also replace the copies on nodes that just went offline."""
+    """Check for missing copies immediately. If `now` is set, also replace the copies on nodes that have only just gone
+    offline.
+    """
     StartScrub: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.StartScrubRequest, _cloud_storage_pb2.StartScrubResponse]
-    """Read every chunk on one or all nodes, as fast as the settings allow."""
+    """Read every chunk on one node or on all nodes, as fast as the settings allow."""
     ReclaimSpace: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ReclaimSpaceRequest, _cloud_storage_pb2.ReclaimSpaceResponse]
-    """Delete unused chunks before their grace period ends. Earlier backups can no longer restore their files."""
+    """Delete unused chunks before their grace period expires. Earlier backups will no longer be able to restore the files
+    that used those chunks.
+    """
     ConfirmClock: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ConfirmClockRequest, _cloud_storage_pb2.ConfirmClockResponse]
-    """Confirm the cluster's time after a jump of its clock. Until then nothing expired is deleted."""
+    """Confirm the cluster's time after its clock has jumped. Expired items aren't deleted until you do."""
     RetryPreviews: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.RetryPreviewsRequest, _cloud_storage_pb2.RetryPreviewsResponse]
-    """Try again, in the background, to make the previews that have failed."""
+    """Retry failed previews in the background."""
     CheckCluster: _grpc.UnaryStreamMultiCallable[_cloud_storage_pb2.CheckClusterRequest, _cloud_storage_pb2.CheckClusterResponse]
     """Compare the metadata with the chunks on the nodes, in both directions. Nothing is changed."""
     AnnounceExport: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.AnnounceExportRequest, _cloud_storage_pb2.AnnounceExportResponse]
     """--- Exports ---
 
-    Tell owners that the operator keeps an unencrypted copy of their files. Each gets one notice, however often this is called.
+    Notify owners that the admin keeps an unencrypted copy of their files. Each owner gets only one notification,
+    however many times you call this.
     """
     ExportChunks: _grpc.UnaryStreamMultiCallable[_cloud_storage_pb2.ExportChunksRequest, _cloud_storage_pb2.ExportChunksResponse]
-    """Read chunks as the nodes store them. Like AnnounceExport, it also needs a proof of the gateway's secrets."""
+    """Read chunks as they are stored on the nodes. Like AnnounceExport, this also requires proof that you have the
+    gateway's secrets.
+    """
     BackupMetadata: _grpc.UnaryStreamMultiCallable[_cloud_storage_pb2.BackupMetadataRequest, _cloud_storage_pb2.BackupMetadataResponse]
     """--- Backups and restores ---
 
-    Back up the complete metadata as a consistent snapshot.
+    Back up all metadata as a consistent snapshot.
     """
     ListNodeBackups: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListNodeBackupsRequest, _cloud_storage_pb2.ListNodeBackupsResponse]
-    """List the backups that the gateway keeps on the nodes, the newest first."""
+    """List the backups that the gateway stores on the nodes, newest first."""
     RestoreMetadata: _grpc.StreamUnaryMultiCallable[_cloud_storage_pb2.RestoreMetadataRequest, _cloud_storage_pb2.RestoreMetadataResponse]
-    """Restore a backup to an empty gateway. The gateway stays read-only until ReconcileCluster opens it."""
+    """Restore a backup to an empty gateway. The gateway stays read-only until you open it with ReconcileCluster."""
     MoveDrive: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.MoveDriveRequest, _cloud_storage_pb2.MoveDriveResponse]
-    """Move the drive to another server, or call that off."""
+    """Move the installation to another server, or cancel the move."""
     ReconcileCluster: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ReconcileClusterRequest, _cloud_storage_pb2.ReconcileClusterResponse]
-    """After a restore: report which nodes and payments were checked. With `open`, the gateway accepts writes again."""
+    """Report which nodes and payments have been checked after a restore. If `open` is set, the gateway starts accepting
+    writes again.
+    """
     RestoreNewerState: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.RestoreNewerStateRequest, _cloud_storage_pb2.RestoreNewerStateResponse]
-    """Replace the database of a read-only gateway with the newer state on its nodes. ReconcileCluster then opens it."""
+    """Replace a read-only gateway's database with the newer state stored on its nodes. Then use ReconcileCluster to open
+    the gateway.
+    """
     ReviewRestoredAccess: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ReviewRestoredAccessRequest, _cloud_storage_pb2.ReviewRestoredAccessResponse]
     """List, suspend or resume the links, shares and accounts that a restore brought back."""
     AddAdminKey: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.AddAdminKeyRequest, _cloud_storage_pb2.AddAdminKeyResponse]
@@ -2262,24 +2424,25 @@ class AdminServiceStub:
     Create another admin key, with a name and a role.
     """
     ListAdminKeys: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListAdminKeysRequest, _cloud_storage_pb2.ListAdminKeysResponse]
-    """List the keys that AddAdminKey has created."""
+    """List the admin keys created with AddAdminKey."""
     RevokeAdminKey: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.RevokeAdminKeyRequest, _cloud_storage_pb2.RevokeAdminKeyResponse]
-    """End such a key."""
+    """Revoke an admin key created with AddAdminKey."""
     ListMasterKeys: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListMasterKeysRequest, _cloud_storage_pb2.ListMasterKeysResponse]
     """List the master keys and how many accounts use each one. The keys themselves are never returned."""
     InviteNode: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.InviteNodeRequest, _cloud_storage_pb2.InviteNodeResponse]
-    """--- Certificates of nodes ---
+    """--- Node certificates ---
 
-    Create a code that lets one machine join as this node. It is valid once, for 15 minutes.
+    Create a join code that lets one machine join as the given node. The code can be used once and expires after 15
+    minutes.
     """
     RevokeNode: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.RevokeNodeRequest, _cloud_storage_pb2.RevokeNodeResponse]
-    """Revoke all certificates and join codes of a node."""
+    """Revoke all of a node's certificates and join codes."""
     ListCertificates: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListCertificatesRequest, _cloud_storage_pb2.ListCertificatesResponse]
-    """List the nodes' certificates, the unused join codes and the authorities."""
+    """List the node certificates, unused join codes and certificate authorities."""
 
 @_typing.type_check_only
 class AdminServiceAsyncStub(AdminServiceStub):
-    """Operating the cluster. Every request has an admin key.
+    """Cluster administration. Every request includes an admin key.
     --- Monitoring ---
     """
 
@@ -2287,162 +2450,185 @@ class AdminServiceAsyncStub(AdminServiceStub):
     GetSystemStatus: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.SystemStatusRequest, _cloud_storage_pb2.SystemStatusResponse]  # type: ignore[assignment]
     """Return the cluster's capacity, health and warnings."""
     StreamSystemEvents: _aio.UnaryStreamMultiCallable[_cloud_storage_pb2.StreamEventsRequest, _cloud_storage_pb2.SystemEvent]  # type: ignore[assignment]
-    """Stream events as they happen, or from an earlier one on. A stream can continue at any gateway."""
+    """Stream events as they happen, or starting from an earlier event. You can resume a stream on any gateway."""
     ListAllUsers: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListUsersRequest, _cloud_storage_pb2.ListUsersResponse]  # type: ignore[assignment]
     """List the accounts."""
     ListAllNodes: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListNodesRequest, _cloud_storage_pb2.ListNodesResponse]  # type: ignore[assignment]
-    """List the nodes with their state."""
+    """List the nodes and their status."""
     GetUserDetails: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.UserDetailsRequest, _cloud_storage_pb2.UserDetailsResponse]  # type: ignore[assignment]
-    """Describe one account with its newest files, sessions, payments and events."""
+    """Return an account's details, including its most recent files, sessions, payments and events."""
     ListPayments: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListPaymentsRequest, _cloud_storage_pb2.ListPaymentsResponse]  # type: ignore[assignment]
     """--- Payments ---
 
-    List the payments of all accounts, the newest first.
+    List payments for all accounts, newest first.
     """
     GetPaymentTotals: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.PaymentTotalsRequest, _cloud_storage_pb2.PaymentTotalsResponse]  # type: ignore[assignment]
     """Return the number of payments by status, and the revenue."""
     GetPaymentStats: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.PaymentStatsRequest, _cloud_storage_pb2.PaymentStatsResponse]  # type: ignore[assignment]
-    """The main figures of GetPaymentTotals, under the name that other admin clients call."""
+    """Return the main figures from GetPaymentTotals. This is the RPC name that other admin clients use."""
     GetAllPayments: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetAllPaymentsRequest, _cloud_storage_pb2.GetAllPaymentsResponse]  # type: ignore[assignment]
-    """The newest payments of ListPayments, under the name that other admin clients call."""
+    """Return the most recent payments from ListPayments. This is the RPC name that other admin clients use."""
     ReconcilePayment: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ReconcilePaymentRequest, _cloud_storage_pb2.ReconcilePaymentResponse]  # type: ignore[assignment]
     """Check a payment with Campay now."""
     SetPaymentReference: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.SetPaymentReferenceRequest, _cloud_storage_pb2.SetPaymentReferenceResponse]  # type: ignore[assignment]
-    """Record Campay's reference for a payment that has none, then check the payment with Campay."""
+    """Add a Campay reference to a payment that doesn't have one, then check the payment with Campay."""
     RefundPayment: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.RefundPaymentRequest, _cloud_storage_pb2.RefundPaymentResponse]  # type: ignore[assignment]
-    """Record that a completed payment was refunded at the mobile operator, and remove the bought storage from the quota."""
+    """Record that a completed payment was refunded through the mobile network, and remove the purchased storage from the
+    quota.
+    """
     ClosePayment: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ClosePaymentRequest, _cloud_storage_pb2.ClosePaymentResponse]  # type: ignore[assignment]
-    """Close a payment that is not expected to complete. If its money still arrives, it is credited."""
+    """Close a payment that isn't expected to complete. If the money arrives later, it will still be credited."""
     ListClaims: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListClaimsRequest, _cloud_storage_pb2.ListClaimsResponse]  # type: ignore[assignment]
-    """List the transfers that buyers have claimed, and that wait for a decision."""
+    """List the transfers that customers have claimed and that are waiting for a decision."""
     MatchStatement: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.MatchStatementRequest, _cloud_storage_pb2.MatchStatementResponse]  # type: ignore[assignment]
-    """Look for the open claims in the operator's statement. It confirms nothing, and keeps nothing of the statement."""
+    """Match open claims against the admin's statement. This doesn't confirm any payments or store any part of the
+    statement.
+    """
     ConfirmPayment: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ConfirmPaymentRequest, _cloud_storage_pb2.ConfirmPaymentResponse]  # type: ignore[assignment]
-    """Add the storage of a transfer that the operator's own statement shows. Repeating it adds nothing more."""
+    """Confirm a transfer that appears in the admin's own statement, and add its storage. Calling this again doesn't add
+    more storage.
+    """
     RefusePayment: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.RefusePaymentRequest, _cloud_storage_pb2.RefusePaymentResponse]  # type: ignore[assignment]
-    """Refuse a claimed transfer, and tell its buyer why."""
+    """Reject a claimed transfer and tell the customer why."""
     ImportTransactions: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ImportTransactionsRequest, _cloud_storage_pb2.ImportTransactionsResponse]  # type: ignore[assignment]
-    """Add the money that a statement or pasted messages report to the incoming transactions, each once."""
+    """Import incoming transactions from a statement or from pasted messages. Each transaction is only added once."""
     ListTransactions: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListTransactionsRequest, _cloud_storage_pb2.ListTransactionsResponse]  # type: ignore[assignment]
-    """List the unused incoming transactions, and the used ones that are in doubt."""
+    """List incoming transactions that are unused, or that have been used but are in doubt."""
     KeepPayment: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.KeepPaymentRequest, _cloud_storage_pb2.KeepPaymentResponse]  # type: ignore[assignment]
-    """End the alarm about a payment whose transaction was reversed, or is missing from a statement."""
+    """Dismiss the alarm for a payment whose transaction was reversed or is missing from a statement."""
     GetForwarder: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetForwarderRequest, _cloud_storage_pb2.GetForwarderResponse]  # type: ignore[assignment]
-    """Show the settings of the SMS forwarder, and its last deliveries."""
+    """Return the SMS forwarder's settings and its most recent deliveries."""
     SetForwarder: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.SetForwarderRequest, _cloud_storage_pb2.SetForwarderResponse]  # type: ignore[assignment]
-    """Replace the settings of the SMS forwarder, and optionally its key."""
+    """Replace the SMS forwarder's settings and, optionally, its key."""
     DisconnectForwarder: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.DisconnectForwarderRequest, _cloud_storage_pb2.DisconnectForwarderResponse]  # type: ignore[assignment]
-    """End the key of the SMS forwarder, and turn automatic confirmations off."""
+    """Revoke the SMS forwarder's key and turn off automatic confirmation."""
     GetPaymentPlaces: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetPaymentPlacesRequest, _cloud_storage_pb2.GetPaymentPlacesResponse]  # type: ignore[assignment]
-    """List the numbers to which buyers can send money."""
+    """List the payment numbers that customers can send money to."""
     SetPaymentPlaces: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.SetPaymentPlacesRequest, _cloud_storage_pb2.SetPaymentPlacesResponse]  # type: ignore[assignment]
-    """Replace the numbers to which buyers can send money. This sends an alert."""
+    """Replace the payment numbers that customers can send money to. This sends an alert."""
     CreateVouchers: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.CreateVouchersRequest, _cloud_storage_pb2.CreateVouchersResponse]  # type: ignore[assignment]
     """--- Vouchers and sales ---
 
-    Create codes that are each worth a tier. Only this reply contains the codes.
+    Create voucher codes that can each be redeemed for a tier. The codes are only returned in this response.
     """
     ListVouchers: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListVouchersRequest, _cloud_storage_pb2.ListVouchersResponse]  # type: ignore[assignment]
     """List the vouchers without their codes."""
     RevokeVoucher: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.RevokeVoucherRequest, _cloud_storage_pb2.RevokeVoucherResponse]  # type: ignore[assignment]
-    """Withdraw a voucher that was not redeemed."""
+    """Revoke an unredeemed voucher."""
     GetShopReport: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ShopReportRequest, _cloud_storage_pb2.ShopReportResponse]  # type: ignore[assignment]
-    """Revenue by month, the plans that end soon, renewals, and free against paid storage."""
+    """Return a report of monthly revenue, plans that expire soon, renewals, and free versus paid storage."""
     SetQuota: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.SetQuotaRequest, _cloud_storage_pb2.SetQuotaResponse]  # type: ignore[assignment]
     """--- Accounts and invitations ---
 
-    Change the quota of an account.
+    Change an account's quota.
     """
     SetUserDisabled: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.SetUserDisabledRequest, _cloud_storage_pb2.SetUserDisabledResponse]  # type: ignore[assignment]
-    """Disable an account, or enable it again. Its files are kept."""
+    """Disable or re-enable an account. Its files are kept."""
     CreateUser: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.CreateUserRequest, _cloud_storage_pb2.CreateUserResponse]  # type: ignore[assignment]
-    """Create an account, whatever the rule for joining says. Its owner signs in with a code."""
+    """Create an account, regardless of the sign-up policy. Its owner signs in with a code."""
     MakeSignInLink: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.MakeSignInLinkRequest, _cloud_storage_pb2.MakeSignInLinkResponse]  # type: ignore[assignment]
-    """Make a link that signs a person in once, without mail. Create the account if there is none."""
+    """Create a one-time sign-in link that works without email. The account is created if it doesn't exist."""
     BeginImport: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.BeginImportRequest, _cloud_storage_pb2.BeginImportResponse]  # type: ignore[assignment]
-    """Open a session of an account for `admin import`, which its history shows. It also needs the server's secrets."""
+    """Start a session on an account for `admin import`. The session appears in the account's history. This also requires
+    the server's secrets.
+    """
     RenameUser: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.RenameUserRequest, _cloud_storage_pb2.RenameUserResponse]  # type: ignore[assignment]
-    """Change the name or the address of an account. A new address ends its sessions and access keys."""
+    """Change an account's name or email address. Changing the email address signs out its sessions and revokes its access
+    keys.
+    """
     RemoveUser: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.RemoveUserRequest, _cloud_storage_pb2.RemoveUserResponse]  # type: ignore[assignment]
-    """Delete an account and its files at once and permanently. Its payments are kept."""
+    """Delete an account and its files immediately and permanently. Its payments are kept."""
     InviteUsers: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.InviteUsersRequest, _cloud_storage_pb2.InviteUsersResponse]  # type: ignore[assignment]
-    """Let the owners of these addresses create an account."""
+    """Invite people by email address to create an account."""
     ListInvitations: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListInvitationsRequest, _cloud_storage_pb2.ListInvitationsResponse]  # type: ignore[assignment]
-    """List the invitations that were not used yet, by address."""
+    """List unused invitations, sorted by email address."""
     RevokeInvitation: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.RevokeInvitationRequest, _cloud_storage_pb2.RevokeInvitationResponse]  # type: ignore[assignment]
-    """Withdraw an invitation."""
+    """Revoke an invitation."""
     GetSite: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetSiteRequest, _cloud_storage_pb2.SiteResponse]  # type: ignore[assignment]
-    """--- The site ---
+    """--- Site settings ---
 
-    Return who may join, how the drive presents itself, and the prices.
+    Return the site settings: who can sign up, branding and prices.
     """
     SetSite: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.SetSiteRequest, _cloud_storage_pb2.SetSiteResponse]  # type: ignore[assignment]
-    """Change some of these settings for all gateways. They then override the gateways' configuration."""
+    """Update selected site settings on all gateways. The new values override the gateways' configuration."""
     Announce: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.AnnounceRequest, _cloud_storage_pb2.AnnounceResponse]  # type: ignore[assignment]
-    """Write to all accounts: into their notices at once, and by mail within the daily budget."""
+    """Send an announcement to all accounts. It appears in their notifications immediately, and is emailed within the
+    daily email limit.
+    """
     AddUserKey: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.AddUserKeyRequest, _cloud_storage_pb2.AddUserKeyResponse]  # type: ignore[assignment]
-    """--- Access keys of users ---
+    """--- User access keys ---
 
-    Create an access key for a service account, which is one that nobody has signed in to.
+    Create an access key for a service account. A service account is an account that no one has signed in to.
     """
     ListUserKeys: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListUserKeysRequest, _cloud_storage_pb2.ListUserKeysResponse]  # type: ignore[assignment]
-    """List the access keys of any account."""
+    """List any account's access keys."""
     EndUserKey: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.EndUserKeyRequest, _cloud_storage_pb2.EndUserKeyResponse]  # type: ignore[assignment]
-    """End an access key of any account."""
+    """Revoke an access key for any account."""
     ListAllLinks: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListAllLinksRequest, _cloud_storage_pb2.ListAllLinksResponse]  # type: ignore[assignment]
     """--- Public links and reports ---
 
-    List public links without their addresses, the newest first.
+    List public links, newest first, without their URLs.
     """
     EndLinks: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.EndLinksRequest, _cloud_storage_pb2.EndLinksResponse]  # type: ignore[assignment]
-    """End one public link, or all of an account, permanently."""
+    """Permanently disable one public link, or all of an account's links."""
     ListReports: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListReportsRequest, _cloud_storage_pb2.ListReportsResponse]  # type: ignore[assignment]
-    """List up to 200 reported links, the open ones first, and the accounts whose links send most."""
+    """List up to 200 reported links, open reports first, and the accounts with the most link traffic."""
     HandleReport: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.HandleReportRequest, _cloud_storage_pb2.HandleReportResponse]  # type: ignore[assignment]
-    """Open a reported link, decide about a link, or undo that."""
+    """Review a reported link, take action on a link, or undo that action."""
     ChangeNode: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ChangeNodeRequest, _cloud_storage_pb2.ChangeNodeResponse]  # type: ignore[assignment]
     """--- Nodes and maintenance ---
 
-    Limit a node's capacity, or trust it again after it failed proofs.
+    Limit a node's capacity, or trust it again after it has failed proofs.
     """
     DrainNode: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.DrainNodeRequest, _cloud_storage_pb2.DrainNodeResponse]  # type: ignore[assignment]
-    """Drain a node: it gets no new chunks, and its copies move to other nodes. This can be undone."""
+    """Drain a node, so that it gets no new chunks and its copies move to other nodes. This can be undone."""
     RemoveNode: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.RemoveNodeRequest, _cloud_storage_pb2.RemoveNodeResponse]  # type: ignore[assignment]
-    """Remove an empty node, or a lost node together with the data that only it had."""
+    """Remove an empty node, or remove a lost node along with any data that was stored only on it."""
     StartRepair: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.StartRepairRequest, _cloud_storage_pb2.StartRepairResponse]  # type: ignore[assignment]
-    """Look for missing copies immediately. With `now`, also replace the copies on nodes that just went offline."""
+    """Check for missing copies immediately. If `now` is set, also replace the copies on nodes that have only just gone
+    offline.
+    """
     StartScrub: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.StartScrubRequest, _cloud_storage_pb2.StartScrubResponse]  # type: ignore[assignment]
-    """Read every chunk on one or all nodes, as fast as the settings allow."""
+    """Read every chunk on one node or on all nodes, as fast as the settings allow."""
     ReclaimSpace: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ReclaimSpaceRequest, _cloud_storage_pb2.ReclaimSpaceResponse]  # type: ignore[assignment]
-    """Delete unused chunks before their grace period ends. Earlier backups can no longer restore their files."""
+    """Delete unused chunks before their grace period expires. Earlier backups will no longer be able to restore the files
+    that used those chunks.
+    """
     ConfirmClock: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ConfirmClockRequest, _cloud_storage_pb2.ConfirmClockResponse]  # type: ignore[assignment]
-    """Confirm the cluster's time after a jump of its clock. Until then nothing expired is deleted."""
+    """Confirm the cluster's time after its clock has jumped. Expired items aren't deleted until you do."""
     RetryPreviews: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.RetryPreviewsRequest, _cloud_storage_pb2.RetryPreviewsResponse]  # type: ignore[assignment]
-    """Try again, in the background, to make the previews that have failed."""
+    """Retry failed previews in the background."""
     CheckCluster: _aio.UnaryStreamMultiCallable[_cloud_storage_pb2.CheckClusterRequest, _cloud_storage_pb2.CheckClusterResponse]  # type: ignore[assignment]
     """Compare the metadata with the chunks on the nodes, in both directions. Nothing is changed."""
     AnnounceExport: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.AnnounceExportRequest, _cloud_storage_pb2.AnnounceExportResponse]  # type: ignore[assignment]
     """--- Exports ---
 
-    Tell owners that the operator keeps an unencrypted copy of their files. Each gets one notice, however often this is called.
+    Notify owners that the admin keeps an unencrypted copy of their files. Each owner gets only one notification,
+    however many times you call this.
     """
     ExportChunks: _aio.UnaryStreamMultiCallable[_cloud_storage_pb2.ExportChunksRequest, _cloud_storage_pb2.ExportChunksResponse]  # type: ignore[assignment]
-    """Read chunks as the nodes store them. Like AnnounceExport, it also needs a proof of the gateway's secrets."""
+    """Read chunks as they are stored on the nodes. Like AnnounceExport, this also requires proof that you have the
+    gateway's secrets.
+    """
     BackupMetadata: _aio.UnaryStreamMultiCallable[_cloud_storage_pb2.BackupMetadataRequest, _cloud_storage_pb2.BackupMetadataResponse]  # type: ignore[assignment]
     """--- Backups and restores ---
 
-    Back up the complete metadata as a consistent snapshot.
+    Back up all metadata as a consistent snapshot.
     """
     ListNodeBackups: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListNodeBackupsRequest, _cloud_storage_pb2.ListNodeBackupsResponse]  # type: ignore[assignment]
-    """List the backups that the gateway keeps on the nodes, the newest first."""
+    """List the backups that the gateway stores on the nodes, newest first."""
     RestoreMetadata: _aio.StreamUnaryMultiCallable[_cloud_storage_pb2.RestoreMetadataRequest, _cloud_storage_pb2.RestoreMetadataResponse]  # type: ignore[assignment]
-    """Restore a backup to an empty gateway. The gateway stays read-only until ReconcileCluster opens it."""
+    """Restore a backup to an empty gateway. The gateway stays read-only until you open it with ReconcileCluster."""
     MoveDrive: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.MoveDriveRequest, _cloud_storage_pb2.MoveDriveResponse]  # type: ignore[assignment]
-    """Move the drive to another server, or call that off."""
+    """Move the installation to another server, or cancel the move."""
     ReconcileCluster: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ReconcileClusterRequest, _cloud_storage_pb2.ReconcileClusterResponse]  # type: ignore[assignment]
-    """After a restore: report which nodes and payments were checked. With `open`, the gateway accepts writes again."""
+    """Report which nodes and payments have been checked after a restore. If `open` is set, the gateway starts accepting
+    writes again.
+    """
     RestoreNewerState: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.RestoreNewerStateRequest, _cloud_storage_pb2.RestoreNewerStateResponse]  # type: ignore[assignment]
-    """Replace the database of a read-only gateway with the newer state on its nodes. ReconcileCluster then opens it."""
+    """Replace a read-only gateway's database with the newer state stored on its nodes. Then use ReconcileCluster to open
+    the gateway.
+    """
     ReviewRestoredAccess: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ReviewRestoredAccessRequest, _cloud_storage_pb2.ReviewRestoredAccessResponse]  # type: ignore[assignment]
     """List, suspend or resume the links, shares and accounts that a restore brought back."""
     AddAdminKey: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.AddAdminKeyRequest, _cloud_storage_pb2.AddAdminKeyResponse]  # type: ignore[assignment]
@@ -2451,23 +2637,24 @@ class AdminServiceAsyncStub(AdminServiceStub):
     Create another admin key, with a name and a role.
     """
     ListAdminKeys: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListAdminKeysRequest, _cloud_storage_pb2.ListAdminKeysResponse]  # type: ignore[assignment]
-    """List the keys that AddAdminKey has created."""
+    """List the admin keys created with AddAdminKey."""
     RevokeAdminKey: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.RevokeAdminKeyRequest, _cloud_storage_pb2.RevokeAdminKeyResponse]  # type: ignore[assignment]
-    """End such a key."""
+    """Revoke an admin key created with AddAdminKey."""
     ListMasterKeys: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListMasterKeysRequest, _cloud_storage_pb2.ListMasterKeysResponse]  # type: ignore[assignment]
     """List the master keys and how many accounts use each one. The keys themselves are never returned."""
     InviteNode: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.InviteNodeRequest, _cloud_storage_pb2.InviteNodeResponse]  # type: ignore[assignment]
-    """--- Certificates of nodes ---
+    """--- Node certificates ---
 
-    Create a code that lets one machine join as this node. It is valid once, for 15 minutes.
+    Create a join code that lets one machine join as the given node. The code can be used once and expires after 15
+    minutes.
     """
     RevokeNode: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.RevokeNodeRequest, _cloud_storage_pb2.RevokeNodeResponse]  # type: ignore[assignment]
-    """Revoke all certificates and join codes of a node."""
+    """Revoke all of a node's certificates and join codes."""
     ListCertificates: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListCertificatesRequest, _cloud_storage_pb2.ListCertificatesResponse]  # type: ignore[assignment]
-    """List the nodes' certificates, the unused join codes and the authorities."""
+    """List the node certificates, unused join codes and certificate authorities."""
 
 class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
-    """Operating the cluster. Every request has an admin key.
+    """Cluster administration. Every request includes an admin key.
     --- Monitoring ---
     """
 
@@ -2485,7 +2672,7 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.StreamEventsRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_abc.Iterator[_cloud_storage_pb2.SystemEvent], _abc.AsyncIterator[_cloud_storage_pb2.SystemEvent]]:
-        """Stream events as they happen, or from an earlier one on. A stream can continue at any gateway."""
+        """Stream events as they happen, or starting from an earlier event. You can resume a stream on any gateway."""
 
     @_abc_1.abstractmethod
     def ListAllUsers(
@@ -2501,7 +2688,7 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.ListNodesRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.ListNodesResponse, _abc.Awaitable[_cloud_storage_pb2.ListNodesResponse]]:
-        """List the nodes with their state."""
+        """List the nodes and their status."""
 
     @_abc_1.abstractmethod
     def GetUserDetails(
@@ -2509,7 +2696,7 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.UserDetailsRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.UserDetailsResponse, _abc.Awaitable[_cloud_storage_pb2.UserDetailsResponse]]:
-        """Describe one account with its newest files, sessions, payments and events."""
+        """Return an account's details, including its most recent files, sessions, payments and events."""
 
     @_abc_1.abstractmethod
     def ListPayments(
@@ -2519,7 +2706,7 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
     ) -> _typing.Union[_cloud_storage_pb2.ListPaymentsResponse, _abc.Awaitable[_cloud_storage_pb2.ListPaymentsResponse]]:
         """--- Payments ---
 
-        List the payments of all accounts, the newest first.
+        List payments for all accounts, newest first.
         """
 
     @_abc_1.abstractmethod
@@ -2536,7 +2723,7 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.PaymentStatsRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.PaymentStatsResponse, _abc.Awaitable[_cloud_storage_pb2.PaymentStatsResponse]]:
-        """The main figures of GetPaymentTotals, under the name that other admin clients call."""
+        """Return the main figures from GetPaymentTotals. This is the RPC name that other admin clients use."""
 
     @_abc_1.abstractmethod
     def GetAllPayments(
@@ -2544,7 +2731,7 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.GetAllPaymentsRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.GetAllPaymentsResponse, _abc.Awaitable[_cloud_storage_pb2.GetAllPaymentsResponse]]:
-        """The newest payments of ListPayments, under the name that other admin clients call."""
+        """Return the most recent payments from ListPayments. This is the RPC name that other admin clients use."""
 
     @_abc_1.abstractmethod
     def ReconcilePayment(
@@ -2560,7 +2747,7 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.SetPaymentReferenceRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.SetPaymentReferenceResponse, _abc.Awaitable[_cloud_storage_pb2.SetPaymentReferenceResponse]]:
-        """Record Campay's reference for a payment that has none, then check the payment with Campay."""
+        """Add a Campay reference to a payment that doesn't have one, then check the payment with Campay."""
 
     @_abc_1.abstractmethod
     def RefundPayment(
@@ -2568,7 +2755,9 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.RefundPaymentRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.RefundPaymentResponse, _abc.Awaitable[_cloud_storage_pb2.RefundPaymentResponse]]:
-        """Record that a completed payment was refunded at the mobile operator, and remove the bought storage from the quota."""
+        """Record that a completed payment was refunded through the mobile network, and remove the purchased storage from the
+        quota.
+        """
 
     @_abc_1.abstractmethod
     def ClosePayment(
@@ -2576,7 +2765,7 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.ClosePaymentRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.ClosePaymentResponse, _abc.Awaitable[_cloud_storage_pb2.ClosePaymentResponse]]:
-        """Close a payment that is not expected to complete. If its money still arrives, it is credited."""
+        """Close a payment that isn't expected to complete. If the money arrives later, it will still be credited."""
 
     @_abc_1.abstractmethod
     def ListClaims(
@@ -2584,7 +2773,7 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.ListClaimsRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.ListClaimsResponse, _abc.Awaitable[_cloud_storage_pb2.ListClaimsResponse]]:
-        """List the transfers that buyers have claimed, and that wait for a decision."""
+        """List the transfers that customers have claimed and that are waiting for a decision."""
 
     @_abc_1.abstractmethod
     def MatchStatement(
@@ -2592,7 +2781,9 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.MatchStatementRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.MatchStatementResponse, _abc.Awaitable[_cloud_storage_pb2.MatchStatementResponse]]:
-        """Look for the open claims in the operator's statement. It confirms nothing, and keeps nothing of the statement."""
+        """Match open claims against the admin's statement. This doesn't confirm any payments or store any part of the
+        statement.
+        """
 
     @_abc_1.abstractmethod
     def ConfirmPayment(
@@ -2600,7 +2791,9 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.ConfirmPaymentRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.ConfirmPaymentResponse, _abc.Awaitable[_cloud_storage_pb2.ConfirmPaymentResponse]]:
-        """Add the storage of a transfer that the operator's own statement shows. Repeating it adds nothing more."""
+        """Confirm a transfer that appears in the admin's own statement, and add its storage. Calling this again doesn't add
+        more storage.
+        """
 
     @_abc_1.abstractmethod
     def RefusePayment(
@@ -2608,7 +2801,7 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.RefusePaymentRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.RefusePaymentResponse, _abc.Awaitable[_cloud_storage_pb2.RefusePaymentResponse]]:
-        """Refuse a claimed transfer, and tell its buyer why."""
+        """Reject a claimed transfer and tell the customer why."""
 
     @_abc_1.abstractmethod
     def ImportTransactions(
@@ -2616,7 +2809,7 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.ImportTransactionsRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.ImportTransactionsResponse, _abc.Awaitable[_cloud_storage_pb2.ImportTransactionsResponse]]:
-        """Add the money that a statement or pasted messages report to the incoming transactions, each once."""
+        """Import incoming transactions from a statement or from pasted messages. Each transaction is only added once."""
 
     @_abc_1.abstractmethod
     def ListTransactions(
@@ -2624,7 +2817,7 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.ListTransactionsRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.ListTransactionsResponse, _abc.Awaitable[_cloud_storage_pb2.ListTransactionsResponse]]:
-        """List the unused incoming transactions, and the used ones that are in doubt."""
+        """List incoming transactions that are unused, or that have been used but are in doubt."""
 
     @_abc_1.abstractmethod
     def KeepPayment(
@@ -2632,7 +2825,7 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.KeepPaymentRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.KeepPaymentResponse, _abc.Awaitable[_cloud_storage_pb2.KeepPaymentResponse]]:
-        """End the alarm about a payment whose transaction was reversed, or is missing from a statement."""
+        """Dismiss the alarm for a payment whose transaction was reversed or is missing from a statement."""
 
     @_abc_1.abstractmethod
     def GetForwarder(
@@ -2640,7 +2833,7 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.GetForwarderRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.GetForwarderResponse, _abc.Awaitable[_cloud_storage_pb2.GetForwarderResponse]]:
-        """Show the settings of the SMS forwarder, and its last deliveries."""
+        """Return the SMS forwarder's settings and its most recent deliveries."""
 
     @_abc_1.abstractmethod
     def SetForwarder(
@@ -2648,7 +2841,7 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.SetForwarderRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.SetForwarderResponse, _abc.Awaitable[_cloud_storage_pb2.SetForwarderResponse]]:
-        """Replace the settings of the SMS forwarder, and optionally its key."""
+        """Replace the SMS forwarder's settings and, optionally, its key."""
 
     @_abc_1.abstractmethod
     def DisconnectForwarder(
@@ -2656,7 +2849,7 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.DisconnectForwarderRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.DisconnectForwarderResponse, _abc.Awaitable[_cloud_storage_pb2.DisconnectForwarderResponse]]:
-        """End the key of the SMS forwarder, and turn automatic confirmations off."""
+        """Revoke the SMS forwarder's key and turn off automatic confirmation."""
 
     @_abc_1.abstractmethod
     def GetPaymentPlaces(
@@ -2664,7 +2857,7 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.GetPaymentPlacesRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.GetPaymentPlacesResponse, _abc.Awaitable[_cloud_storage_pb2.GetPaymentPlacesResponse]]:
-        """List the numbers to which buyers can send money."""
+        """List the payment numbers that customers can send money to."""
 
     @_abc_1.abstractmethod
     def SetPaymentPlaces(
@@ -2672,7 +2865,7 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.SetPaymentPlacesRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.SetPaymentPlacesResponse, _abc.Awaitable[_cloud_storage_pb2.SetPaymentPlacesResponse]]:
-        """Replace the numbers to which buyers can send money. This sends an alert."""
+        """Replace the payment numbers that customers can send money to. This sends an alert."""
 
     @_abc_1.abstractmethod
     def CreateVouchers(
@@ -2682,7 +2875,7 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
     ) -> _typing.Union[_cloud_storage_pb2.CreateVouchersResponse, _abc.Awaitable[_cloud_storage_pb2.CreateVouchersResponse]]:
         """--- Vouchers and sales ---
 
-        Create codes that are each worth a tier. Only this reply contains the codes.
+        Create voucher codes that can each be redeemed for a tier. The codes are only returned in this response.
         """
 
     @_abc_1.abstractmethod
@@ -2699,7 +2892,7 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.RevokeVoucherRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.RevokeVoucherResponse, _abc.Awaitable[_cloud_storage_pb2.RevokeVoucherResponse]]:
-        """Withdraw a voucher that was not redeemed."""
+        """Revoke an unredeemed voucher."""
 
     @_abc_1.abstractmethod
     def GetShopReport(
@@ -2707,7 +2900,7 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.ShopReportRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.ShopReportResponse, _abc.Awaitable[_cloud_storage_pb2.ShopReportResponse]]:
-        """Revenue by month, the plans that end soon, renewals, and free against paid storage."""
+        """Return a report of monthly revenue, plans that expire soon, renewals, and free versus paid storage."""
 
     @_abc_1.abstractmethod
     def SetQuota(
@@ -2717,7 +2910,7 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
     ) -> _typing.Union[_cloud_storage_pb2.SetQuotaResponse, _abc.Awaitable[_cloud_storage_pb2.SetQuotaResponse]]:
         """--- Accounts and invitations ---
 
-        Change the quota of an account.
+        Change an account's quota.
         """
 
     @_abc_1.abstractmethod
@@ -2726,7 +2919,7 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.SetUserDisabledRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.SetUserDisabledResponse, _abc.Awaitable[_cloud_storage_pb2.SetUserDisabledResponse]]:
-        """Disable an account, or enable it again. Its files are kept."""
+        """Disable or re-enable an account. Its files are kept."""
 
     @_abc_1.abstractmethod
     def CreateUser(
@@ -2734,7 +2927,7 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.CreateUserRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.CreateUserResponse, _abc.Awaitable[_cloud_storage_pb2.CreateUserResponse]]:
-        """Create an account, whatever the rule for joining says. Its owner signs in with a code."""
+        """Create an account, regardless of the sign-up policy. Its owner signs in with a code."""
 
     @_abc_1.abstractmethod
     def MakeSignInLink(
@@ -2742,7 +2935,7 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.MakeSignInLinkRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.MakeSignInLinkResponse, _abc.Awaitable[_cloud_storage_pb2.MakeSignInLinkResponse]]:
-        """Make a link that signs a person in once, without mail. Create the account if there is none."""
+        """Create a one-time sign-in link that works without email. The account is created if it doesn't exist."""
 
     @_abc_1.abstractmethod
     def BeginImport(
@@ -2750,7 +2943,9 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.BeginImportRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.BeginImportResponse, _abc.Awaitable[_cloud_storage_pb2.BeginImportResponse]]:
-        """Open a session of an account for `admin import`, which its history shows. It also needs the server's secrets."""
+        """Start a session on an account for `admin import`. The session appears in the account's history. This also requires
+        the server's secrets.
+        """
 
     @_abc_1.abstractmethod
     def RenameUser(
@@ -2758,7 +2953,9 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.RenameUserRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.RenameUserResponse, _abc.Awaitable[_cloud_storage_pb2.RenameUserResponse]]:
-        """Change the name or the address of an account. A new address ends its sessions and access keys."""
+        """Change an account's name or email address. Changing the email address signs out its sessions and revokes its access
+        keys.
+        """
 
     @_abc_1.abstractmethod
     def RemoveUser(
@@ -2766,7 +2963,7 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.RemoveUserRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.RemoveUserResponse, _abc.Awaitable[_cloud_storage_pb2.RemoveUserResponse]]:
-        """Delete an account and its files at once and permanently. Its payments are kept."""
+        """Delete an account and its files immediately and permanently. Its payments are kept."""
 
     @_abc_1.abstractmethod
     def InviteUsers(
@@ -2774,7 +2971,7 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.InviteUsersRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.InviteUsersResponse, _abc.Awaitable[_cloud_storage_pb2.InviteUsersResponse]]:
-        """Let the owners of these addresses create an account."""
+        """Invite people by email address to create an account."""
 
     @_abc_1.abstractmethod
     def ListInvitations(
@@ -2782,7 +2979,7 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.ListInvitationsRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.ListInvitationsResponse, _abc.Awaitable[_cloud_storage_pb2.ListInvitationsResponse]]:
-        """List the invitations that were not used yet, by address."""
+        """List unused invitations, sorted by email address."""
 
     @_abc_1.abstractmethod
     def RevokeInvitation(
@@ -2790,7 +2987,7 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.RevokeInvitationRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.RevokeInvitationResponse, _abc.Awaitable[_cloud_storage_pb2.RevokeInvitationResponse]]:
-        """Withdraw an invitation."""
+        """Revoke an invitation."""
 
     @_abc_1.abstractmethod
     def GetSite(
@@ -2798,9 +2995,9 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.GetSiteRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.SiteResponse, _abc.Awaitable[_cloud_storage_pb2.SiteResponse]]:
-        """--- The site ---
+        """--- Site settings ---
 
-        Return who may join, how the drive presents itself, and the prices.
+        Return the site settings: who can sign up, branding and prices.
         """
 
     @_abc_1.abstractmethod
@@ -2809,7 +3006,7 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.SetSiteRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.SetSiteResponse, _abc.Awaitable[_cloud_storage_pb2.SetSiteResponse]]:
-        """Change some of these settings for all gateways. They then override the gateways' configuration."""
+        """Update selected site settings on all gateways. The new values override the gateways' configuration."""
 
     @_abc_1.abstractmethod
     def Announce(
@@ -2817,7 +3014,9 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.AnnounceRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.AnnounceResponse, _abc.Awaitable[_cloud_storage_pb2.AnnounceResponse]]:
-        """Write to all accounts: into their notices at once, and by mail within the daily budget."""
+        """Send an announcement to all accounts. It appears in their notifications immediately, and is emailed within the
+        daily email limit.
+        """
 
     @_abc_1.abstractmethod
     def AddUserKey(
@@ -2825,9 +3024,9 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.AddUserKeyRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.AddUserKeyResponse, _abc.Awaitable[_cloud_storage_pb2.AddUserKeyResponse]]:
-        """--- Access keys of users ---
+        """--- User access keys ---
 
-        Create an access key for a service account, which is one that nobody has signed in to.
+        Create an access key for a service account. A service account is an account that no one has signed in to.
         """
 
     @_abc_1.abstractmethod
@@ -2836,7 +3035,7 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.ListUserKeysRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.ListUserKeysResponse, _abc.Awaitable[_cloud_storage_pb2.ListUserKeysResponse]]:
-        """List the access keys of any account."""
+        """List any account's access keys."""
 
     @_abc_1.abstractmethod
     def EndUserKey(
@@ -2844,7 +3043,7 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.EndUserKeyRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.EndUserKeyResponse, _abc.Awaitable[_cloud_storage_pb2.EndUserKeyResponse]]:
-        """End an access key of any account."""
+        """Revoke an access key for any account."""
 
     @_abc_1.abstractmethod
     def ListAllLinks(
@@ -2854,7 +3053,7 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
     ) -> _typing.Union[_cloud_storage_pb2.ListAllLinksResponse, _abc.Awaitable[_cloud_storage_pb2.ListAllLinksResponse]]:
         """--- Public links and reports ---
 
-        List public links without their addresses, the newest first.
+        List public links, newest first, without their URLs.
         """
 
     @_abc_1.abstractmethod
@@ -2863,7 +3062,7 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.EndLinksRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.EndLinksResponse, _abc.Awaitable[_cloud_storage_pb2.EndLinksResponse]]:
-        """End one public link, or all of an account, permanently."""
+        """Permanently disable one public link, or all of an account's links."""
 
     @_abc_1.abstractmethod
     def ListReports(
@@ -2871,7 +3070,7 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.ListReportsRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.ListReportsResponse, _abc.Awaitable[_cloud_storage_pb2.ListReportsResponse]]:
-        """List up to 200 reported links, the open ones first, and the accounts whose links send most."""
+        """List up to 200 reported links, open reports first, and the accounts with the most link traffic."""
 
     @_abc_1.abstractmethod
     def HandleReport(
@@ -2879,7 +3078,7 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.HandleReportRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.HandleReportResponse, _abc.Awaitable[_cloud_storage_pb2.HandleReportResponse]]:
-        """Open a reported link, decide about a link, or undo that."""
+        """Review a reported link, take action on a link, or undo that action."""
 
     @_abc_1.abstractmethod
     def ChangeNode(
@@ -2889,7 +3088,7 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
     ) -> _typing.Union[_cloud_storage_pb2.ChangeNodeResponse, _abc.Awaitable[_cloud_storage_pb2.ChangeNodeResponse]]:
         """--- Nodes and maintenance ---
 
-        Limit a node's capacity, or trust it again after it failed proofs.
+        Limit a node's capacity, or trust it again after it has failed proofs.
         """
 
     @_abc_1.abstractmethod
@@ -2898,7 +3097,7 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.DrainNodeRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.DrainNodeResponse, _abc.Awaitable[_cloud_storage_pb2.DrainNodeResponse]]:
-        """Drain a node: it gets no new chunks, and its copies move to other nodes. This can be undone."""
+        """Drain a node, so that it gets no new chunks and its copies move to other nodes. This can be undone."""
 
     @_abc_1.abstractmethod
     def RemoveNode(
@@ -2906,7 +3105,7 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.RemoveNodeRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.RemoveNodeResponse, _abc.Awaitable[_cloud_storage_pb2.RemoveNodeResponse]]:
-        """Remove an empty node, or a lost node together with the data that only it had."""
+        """Remove an empty node, or remove a lost node along with any data that was stored only on it."""
 
     @_abc_1.abstractmethod
     def StartRepair(
@@ -2914,7 +3113,9 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.StartRepairRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.StartRepairResponse, _abc.Awaitable[_cloud_storage_pb2.StartRepairResponse]]:
-        """Look for missing copies immediately. With `now`, also replace the copies on nodes that just went offline."""
+        """Check for missing copies immediately. If `now` is set, also replace the copies on nodes that have only just gone
+        offline.
+        """
 
     @_abc_1.abstractmethod
     def StartScrub(
@@ -2922,7 +3123,7 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.StartScrubRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.StartScrubResponse, _abc.Awaitable[_cloud_storage_pb2.StartScrubResponse]]:
-        """Read every chunk on one or all nodes, as fast as the settings allow."""
+        """Read every chunk on one node or on all nodes, as fast as the settings allow."""
 
     @_abc_1.abstractmethod
     def ReclaimSpace(
@@ -2930,7 +3131,9 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.ReclaimSpaceRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.ReclaimSpaceResponse, _abc.Awaitable[_cloud_storage_pb2.ReclaimSpaceResponse]]:
-        """Delete unused chunks before their grace period ends. Earlier backups can no longer restore their files."""
+        """Delete unused chunks before their grace period expires. Earlier backups will no longer be able to restore the files
+        that used those chunks.
+        """
 
     @_abc_1.abstractmethod
     def ConfirmClock(
@@ -2938,7 +3141,7 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.ConfirmClockRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.ConfirmClockResponse, _abc.Awaitable[_cloud_storage_pb2.ConfirmClockResponse]]:
-        """Confirm the cluster's time after a jump of its clock. Until then nothing expired is deleted."""
+        """Confirm the cluster's time after its clock has jumped. Expired items aren't deleted until you do."""
 
     @_abc_1.abstractmethod
     def RetryPreviews(
@@ -2946,7 +3149,7 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.RetryPreviewsRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.RetryPreviewsResponse, _abc.Awaitable[_cloud_storage_pb2.RetryPreviewsResponse]]:
-        """Try again, in the background, to make the previews that have failed."""
+        """Retry failed previews in the background."""
 
     @_abc_1.abstractmethod
     def CheckCluster(
@@ -2964,7 +3167,8 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
     ) -> _typing.Union[_cloud_storage_pb2.AnnounceExportResponse, _abc.Awaitable[_cloud_storage_pb2.AnnounceExportResponse]]:
         """--- Exports ---
 
-        Tell owners that the operator keeps an unencrypted copy of their files. Each gets one notice, however often this is called.
+        Notify owners that the admin keeps an unencrypted copy of their files. Each owner gets only one notification,
+        however many times you call this.
         """
 
     @_abc_1.abstractmethod
@@ -2973,7 +3177,9 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.ExportChunksRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_abc.Iterator[_cloud_storage_pb2.ExportChunksResponse], _abc.AsyncIterator[_cloud_storage_pb2.ExportChunksResponse]]:
-        """Read chunks as the nodes store them. Like AnnounceExport, it also needs a proof of the gateway's secrets."""
+        """Read chunks as they are stored on the nodes. Like AnnounceExport, this also requires proof that you have the
+        gateway's secrets.
+        """
 
     @_abc_1.abstractmethod
     def BackupMetadata(
@@ -2983,7 +3189,7 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
     ) -> _typing.Union[_abc.Iterator[_cloud_storage_pb2.BackupMetadataResponse], _abc.AsyncIterator[_cloud_storage_pb2.BackupMetadataResponse]]:
         """--- Backups and restores ---
 
-        Back up the complete metadata as a consistent snapshot.
+        Back up all metadata as a consistent snapshot.
         """
 
     @_abc_1.abstractmethod
@@ -2992,7 +3198,7 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.ListNodeBackupsRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.ListNodeBackupsResponse, _abc.Awaitable[_cloud_storage_pb2.ListNodeBackupsResponse]]:
-        """List the backups that the gateway keeps on the nodes, the newest first."""
+        """List the backups that the gateway stores on the nodes, newest first."""
 
     @_abc_1.abstractmethod
     def RestoreMetadata(
@@ -3000,7 +3206,7 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         request_iterator: _MaybeAsyncIterator[_cloud_storage_pb2.RestoreMetadataRequest],
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.RestoreMetadataResponse, _abc.Awaitable[_cloud_storage_pb2.RestoreMetadataResponse]]:
-        """Restore a backup to an empty gateway. The gateway stays read-only until ReconcileCluster opens it."""
+        """Restore a backup to an empty gateway. The gateway stays read-only until you open it with ReconcileCluster."""
 
     @_abc_1.abstractmethod
     def MoveDrive(
@@ -3008,7 +3214,7 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.MoveDriveRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.MoveDriveResponse, _abc.Awaitable[_cloud_storage_pb2.MoveDriveResponse]]:
-        """Move the drive to another server, or call that off."""
+        """Move the installation to another server, or cancel the move."""
 
     @_abc_1.abstractmethod
     def ReconcileCluster(
@@ -3016,7 +3222,9 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.ReconcileClusterRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.ReconcileClusterResponse, _abc.Awaitable[_cloud_storage_pb2.ReconcileClusterResponse]]:
-        """After a restore: report which nodes and payments were checked. With `open`, the gateway accepts writes again."""
+        """Report which nodes and payments have been checked after a restore. If `open` is set, the gateway starts accepting
+        writes again.
+        """
 
     @_abc_1.abstractmethod
     def RestoreNewerState(
@@ -3024,7 +3232,9 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.RestoreNewerStateRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.RestoreNewerStateResponse, _abc.Awaitable[_cloud_storage_pb2.RestoreNewerStateResponse]]:
-        """Replace the database of a read-only gateway with the newer state on its nodes. ReconcileCluster then opens it."""
+        """Replace a read-only gateway's database with the newer state stored on its nodes. Then use ReconcileCluster to open
+        the gateway.
+        """
 
     @_abc_1.abstractmethod
     def ReviewRestoredAccess(
@@ -3051,7 +3261,7 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.ListAdminKeysRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.ListAdminKeysResponse, _abc.Awaitable[_cloud_storage_pb2.ListAdminKeysResponse]]:
-        """List the keys that AddAdminKey has created."""
+        """List the admin keys created with AddAdminKey."""
 
     @_abc_1.abstractmethod
     def RevokeAdminKey(
@@ -3059,7 +3269,7 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.RevokeAdminKeyRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.RevokeAdminKeyResponse, _abc.Awaitable[_cloud_storage_pb2.RevokeAdminKeyResponse]]:
-        """End such a key."""
+        """Revoke an admin key created with AddAdminKey."""
 
     @_abc_1.abstractmethod
     def ListMasterKeys(
@@ -3075,9 +3285,10 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.InviteNodeRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.InviteNodeResponse, _abc.Awaitable[_cloud_storage_pb2.InviteNodeResponse]]:
-        """--- Certificates of nodes ---
+        """--- Node certificates ---
 
-        Create a code that lets one machine join as this node. It is valid once, for 15 minutes.
+        Create a join code that lets one machine join as the given node. The code can be used once and expires after 15
+        minutes.
         """
 
     @_abc_1.abstractmethod
@@ -3086,7 +3297,7 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.RevokeNodeRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.RevokeNodeResponse, _abc.Awaitable[_cloud_storage_pb2.RevokeNodeResponse]]:
-        """Revoke all certificates and join codes of a node."""
+        """Revoke all of a node's certificates and join codes."""
 
     @_abc_1.abstractmethod
     def ListCertificates(
@@ -3094,42 +3305,46 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.ListCertificatesRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.ListCertificatesResponse, _abc.Awaitable[_cloud_storage_pb2.ListCertificatesResponse]]:
-        """List the nodes' certificates, the unused join codes and the authorities."""
+        """List the node certificates, unused join codes and certificate authorities."""
 
 def add_AdminServiceServicer_to_server(servicer: AdminServiceServicer, server: _typing.Union[_grpc.Server, _aio.Server]) -> None: ...
 
 class DirectServiceStub:
-    """Added: move the encrypted chunks of large files straight between a client and nodes, by HTTP with tickets."""
+    """Added: transfer the encrypted chunks of large files directly between a client and the nodes, over HTTP using tickets."""
 
     @_typing.overload
     def __new__(cls, channel: _grpc.Channel) -> _Self: ...
     @_typing.overload
     def __new__(cls, channel: _aio.Channel) -> DirectServiceAsyncStub: ...
     ListDirectNodes: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListDirectNodesRequest, _cloud_storage_pb2.ListDirectNodesResponse]
-    """List the nodes that serve clients."""
+    """List the nodes that accept direct connections from clients."""
     GetDownloadTickets: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetDownloadTicketsRequest, _cloud_storage_pb2.GetDownloadTicketsResponse]
-    """Return tickets for up to 32 chunks of a part of a file."""
+    """Get download tickets for up to 32 chunks in a range of a file."""
     GetUploadTickets: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetUploadTicketsRequest, _cloud_storage_pb2.GetUploadTicketsResponse]
-    """Give chunks of an unfinished upload new IDs, and return tickets for them. What was stored there is dropped."""
+    """Assign new IDs to chunks of an unfinished upload and get upload tickets for them. Any data already stored at those
+    positions is discarded.
+    """
     RecordReceipts: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.RecordReceiptsRequest, _cloud_storage_pb2.RecordReceiptsResponse]
-    """Record chunks that nodes have confirmed. Nodes first make the copies that are missing."""
+    """Record the chunks that nodes have acknowledged. The nodes first create any missing copies."""
 
 @_typing.type_check_only
 class DirectServiceAsyncStub(DirectServiceStub):
-    """Added: move the encrypted chunks of large files straight between a client and nodes, by HTTP with tickets."""
+    """Added: transfer the encrypted chunks of large files directly between a client and the nodes, over HTTP using tickets."""
 
     def __init__(self, channel: _aio.Channel) -> None: ...
     ListDirectNodes: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListDirectNodesRequest, _cloud_storage_pb2.ListDirectNodesResponse]  # type: ignore[assignment]
-    """List the nodes that serve clients."""
+    """List the nodes that accept direct connections from clients."""
     GetDownloadTickets: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetDownloadTicketsRequest, _cloud_storage_pb2.GetDownloadTicketsResponse]  # type: ignore[assignment]
-    """Return tickets for up to 32 chunks of a part of a file."""
+    """Get download tickets for up to 32 chunks in a range of a file."""
     GetUploadTickets: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetUploadTicketsRequest, _cloud_storage_pb2.GetUploadTicketsResponse]  # type: ignore[assignment]
-    """Give chunks of an unfinished upload new IDs, and return tickets for them. What was stored there is dropped."""
+    """Assign new IDs to chunks of an unfinished upload and get upload tickets for them. Any data already stored at those
+    positions is discarded.
+    """
     RecordReceipts: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.RecordReceiptsRequest, _cloud_storage_pb2.RecordReceiptsResponse]  # type: ignore[assignment]
-    """Record chunks that nodes have confirmed. Nodes first make the copies that are missing."""
+    """Record the chunks that nodes have acknowledged. The nodes first create any missing copies."""
 
 class DirectServiceServicer(metaclass=_abc_1.ABCMeta):
-    """Added: move the encrypted chunks of large files straight between a client and nodes, by HTTP with tickets."""
+    """Added: transfer the encrypted chunks of large files directly between a client and the nodes, over HTTP using tickets."""
 
     @_abc_1.abstractmethod
     def ListDirectNodes(
@@ -3137,7 +3352,7 @@ class DirectServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.ListDirectNodesRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.ListDirectNodesResponse, _abc.Awaitable[_cloud_storage_pb2.ListDirectNodesResponse]]:
-        """List the nodes that serve clients."""
+        """List the nodes that accept direct connections from clients."""
 
     @_abc_1.abstractmethod
     def GetDownloadTickets(
@@ -3145,7 +3360,7 @@ class DirectServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.GetDownloadTicketsRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.GetDownloadTicketsResponse, _abc.Awaitable[_cloud_storage_pb2.GetDownloadTicketsResponse]]:
-        """Return tickets for up to 32 chunks of a part of a file."""
+        """Get download tickets for up to 32 chunks in a range of a file."""
 
     @_abc_1.abstractmethod
     def GetUploadTickets(
@@ -3153,7 +3368,9 @@ class DirectServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.GetUploadTicketsRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.GetUploadTicketsResponse, _abc.Awaitable[_cloud_storage_pb2.GetUploadTicketsResponse]]:
-        """Give chunks of an unfinished upload new IDs, and return tickets for them. What was stored there is dropped."""
+        """Assign new IDs to chunks of an unfinished upload and get upload tickets for them. Any data already stored at those
+        positions is discarded.
+        """
 
     @_abc_1.abstractmethod
     def RecordReceipts(
@@ -3161,6 +3378,6 @@ class DirectServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.RecordReceiptsRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.RecordReceiptsResponse, _abc.Awaitable[_cloud_storage_pb2.RecordReceiptsResponse]]:
-        """Record chunks that nodes have confirmed. Nodes first make the copies that are missing."""
+        """Record the chunks that nodes have acknowledged. The nodes first create any missing copies."""
 
 def add_DirectServiceServicer_to_server(servicer: DirectServiceServicer, server: _typing.Union[_grpc.Server, _aio.Server]) -> None: ...

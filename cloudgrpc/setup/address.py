@@ -130,7 +130,7 @@ class AddressQuestions:
                 reason=tr("selling storage requires a public domain; to use your home network instead, add --sells no")
             )
         if url and self._flag("tunnel", "no") == "yes":
-            raise SetupFailed(reason=tr("--tunnel requires --domain, set to the HTTPS hostname of your tunnel or VPN"))
+            raise SetupFailed(reason=tr("--tunnel requires --domain to be the HTTPS hostname of your tunnel or VPN"))
         if url:
             self._save_plain(url)
         elif self._is_tunnel(typed, sells=sells):

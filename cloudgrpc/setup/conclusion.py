@@ -88,8 +88,8 @@ def _show_address(config: Config, outcome: SetupOutcome) -> None:
     if reach is Reach.HOME and is_new and not outcome.is_recovery:
         print(
             tr(
-                "It's only available on your home network, without HTTPS. Reserve its IP address in your router's "
-                "settings."
+                "The server is only available on your home network, without HTTPS. Reserve its IP address in your "
+                "router's settings."
             )
         )
     elif reach is Reach.TUNNEL:
@@ -109,7 +109,10 @@ def _show_public(config: Config, *, is_new: bool) -> None:
     count = gateways.fitting()
     if config.database.host and config.gateway.processes < count:
         print(
-            tr("To use more of this server's cores:  sudo cloudgrpc setup --set gateway.processes={count}", count=count)
+            tr(
+                "To use more of this server's CPU cores, run:  sudo cloudgrpc setup --set gateway.processes={count}",
+                count=count,
+            )
         )
     if config.web.former_hosts and is_new:
         _show_former_hosts(", ".join(config.web.former_hosts))
@@ -119,11 +122,12 @@ def _show_former_hosts(former: str) -> None:
     print(
         tr(
             """
-The server is also still available at {former_address}. Keep that address pointing here, because these depend on it:
-  - links, apps and shells set up before the change, and the webhook until you update it in Campay
+The server is also still available at {former_address}. Keep that address pointing to this server, because it's still used by:
+  - links, apps and shells set up before the change
+  - the webhook, until you update its URL in Campay
   - offline nodes and older nodes; to list them, run:  sudo cloudgrpc admin --status
   - recovery kits created before the change (your recovery code is still valid)
-Passkeys created before the change no longer work. Users can sign in with an emailed code and add new ones.
+Passkeys created before the change no longer work. Users can sign in with an emailed code and add new passkeys.
 Once the old domain has expired, run:  sudo cloudgrpc setup --set 'web.former_hosts=[]'""",
             former_address=former,
         )
@@ -148,9 +152,11 @@ def _next_step(config: Config, outcome: SetupOutcome, *, has_one_copy: bool) -> 
         )
     destination = nightly_export.installed()
     if destination and outcome.has_new_export and not outcome.is_recovery:
-        return tr("Next: to make the first export now, run:  {command}", command=nightly_export.command(destination))
+        return tr("Next: start the first export by running:  {command}", command=nightly_export.command(destination))
     if config.cluster.gateway_host not in {"", outcome.before.cluster.gateway_host, address.host_of(config)}:
-        return "\n".join([_way_for_boxes(config), tr("Next: invite a remote node:  sudo cloudgrpc certs invite NAME")])
+        return "\n".join(
+            [_way_for_boxes(config), tr("Next: invite a remote node by running:  sudo cloudgrpc certs invite NAME")]
+        )
     if has_one_copy:
         return tr("Next: mount another disk, and run:  sudo cloudgrpc setup")
     if not outcome.is_first_run and config.web.public_url != outcome.before.web.public_url:
@@ -171,11 +177,13 @@ def _show_next_node(config: Config, taken: set[str]) -> None:
     line = machine.own("certs", "invite", node_id, "--line").strip()
     print(
         tr(
-            "\nFiles are stored on nodes. You need {copies} to store the copies, plus a spare in case a node fails.",
+            "\n"
+            "Files are stored on nodes. You need one node for each copy ({copies} in total), plus a spare in case a "
+            "node fails.",
             copies=config.cluster.replication_factor,
         )
     )
-    print(tr("Run this command within 15 minutes on a machine that has a disk:"))
+    print(tr("To add a node, run this command within 15 minutes on a machine with a disk for storing files:"))
     print(f"  {line}")
     if config.cluster.gateway_host:
         print(_way_for_boxes(config))
@@ -198,6 +206,6 @@ def _show_first_account(config: Config) -> None:
     if not sys.stdout.isatty():
         print(tr("\nYour account is {email}. To get a sign-in link, run:  {command}", email=email, command=command))
         return
-    print(tr("Next: to sign in, scan this QR code with your phone or open the link. It can only be used once."))
+    print(tr("Next: to sign in, scan this QR code with your phone or open the link. The link only works once."))
     print(qr_code.for_terminal(link["url"], has_colors=True))
     print(link["url"])

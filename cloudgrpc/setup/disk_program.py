@@ -30,7 +30,7 @@ def add_steps(plan: machine.Plan, new_nodes: Sequence[local_nodes.NewNode]) -> N
         release = machine.RELEASES.folder_for(machine.own_release())
         copy = folder / heirs_note.PROGRAM_FOLDER
         if not node.missing_mount(folder) and _is_outdated(copy, release):
-            words = tr("save a copy of CloudGrpc in {path} for your heirs", path=copy)
+            words = tr("save a copy of CloudGrpc in {path}, so that your heirs can recover the files", path=copy)
             plan.add(words, partial(_copy, release, copy))
 
 

@@ -19,11 +19,11 @@ def add_setup(roles: argparse._SubParsersAction[argparse.ArgumentParser], _commo
     setup = roles.add_parser(
         "setup",
         help=tr("set up a server or a storage node on this Debian or Ubuntu machine"),
-        description=tr("""Set up CloudGrpc on this Debian or Ubuntu server: the system user, settings,
-secrets, services and a trusted certificate. Run it as root. Setup asks for
-anything you don't pass as a flag, tests each answer, and shows what it will
-change. Running it again only applies what's different, and never replaces
-a secret.
+        description=tr("""Set up CloudGrpc on this Debian or Ubuntu server, including the system user,
+settings, secrets, services and a trusted certificate. Run this command as root.
+Setup asks for anything you don't pass as a flag, tests each answer, and shows
+what it will change. If you run setup again, it only applies what has changed,
+and never replaces a secret.
 """),
         epilog=tr("examples:")
         + """
@@ -50,12 +50,18 @@ a secret.
     drive.add_argument(
         "--sells",
         choices=["yes", "no"],
-        help=tr("whether to sell storage (default: unchanged; on a new server, no when prompted and yes with --yes)"),
+        help=tr(
+            "whether to sell storage (default: keep the current setting; a new server defaults to no, or to yes if "
+            "you pass --yes)"
+        ),
     )
     drive.add_argument(
         "--domain",
         metavar="HOST",
-        help=tr("hostname that points to this server, or its home network address; use home to detect that address"),
+        help=tr(
+            'hostname that points to this server, or its home network address; pass "home" to detect the home '
+            "network address automatically"
+        ),
     )
     drive.add_argument(
         "--tunnel", choices=["yes", "no"], help=tr("whether your tunnel or VPN serves --domain over HTTPS")
@@ -84,7 +90,8 @@ a secret.
         "--time-zone",
         metavar="ZONE",
         help=tr(
-            "time zone, such as Africa/Nairobi (default: the country's, or this machine's if you don't sell storage)"
+            "time zone, such as Africa/Nairobi (default: your country's time zone, or this machine's if you don't "
+            "sell storage)"
         ),
     )
     drive.add_argument(
@@ -151,11 +158,14 @@ a secret.
         const=OWN_DISKS,
         type=Path,
         help=tr(
-            "recover a lost server from its disks and recovery code, or from this recovery kit or recovery.sealed file"
+            "recover a lost server using its disks and recovery code, or using KIT (a recovery kit or recovery.sealed "
+            "file)"
         ),
     )
     drive.add_argument(
-        "--moved", metavar="BACKUP", help=tr("with --recover: take over using the backup made by cloudgrpc move")
+        "--moved",
+        metavar="BACKUP",
+        help=tr("with --recover: take over from the old server using the backup made by cloudgrpc move"),
     )
     drive.add_argument(
         "--lost", metavar="NODE,…", help=tr("with --recover: continue without these permanently lost nodes")
@@ -169,7 +179,10 @@ a secret.
     node.add_argument(
         "--upgrades",
         choices=["yes", "no"],
-        help=tr("allow the server to upgrade this machine's nodes (default: unchanged; yes on first setup)"),
+        help=tr(
+            "allow the server to upgrade this machine's nodes (default: keep the current setting, or yes on first "
+            "setup)"
+        ),
     )
     node.add_argument(
         "--folder", metavar="DIR", type=Path, help=tr("disk to store chunks on (default: the system disk)")
@@ -190,8 +203,8 @@ def _add_later_commands(roles: argparse._SubParsersAction[argparse.ArgumentParse
         "upgrade",
         help=tr("upgrade this machine's services to a new release, or roll back"),
         description=tr(
-            "Back up the server, switch every service on this machine to a release, and check that it works. If it "
-            "doesn't, roll back automatically. Run this command as root."
+            "Back up the server, switch every service on this machine to the chosen release, and check that "
+            "everything works. If the check fails, the upgrade is rolled back automatically. Run this command as root."
         ),
     )
     choice = upgrade.add_mutually_exclusive_group()

@@ -223,7 +223,7 @@ class Interview:
         self._settings.put("mail", user=user)
         if user:
             self._secret(
-                "mail", "password", tr("Password (for Gmail, an app password, which needs 2-Step Verification)")
+                "mail", "password", tr("Password (for Gmail, turn on 2-Step Verification and use an app password)")
             )
         default = mail.sender or (user if "@" in user and not checks_integrations.is_login(user) else "")
         sender = self._answer("mail_sender", tr("Sender address (must be verified with your email provider)"), default)
@@ -232,7 +232,10 @@ class Interview:
         config = self._check("[mail]")
         if not config.mail.is_on:
             raise SetupFailed(
-                reason=tr("users sign in by email, so you must set --mail-user, or use a relay and set --mail-sender")
+                reason=tr(
+                    "email is required because users sign in with it; set --mail-user, or use a relay and set "
+                    "--mail-sender"
+                )
             )
         with self._only_warning("[mail]"):
             self._try_mail(config)
@@ -266,8 +269,8 @@ class Interview:
         if email and checks_integrations.is_login(config.mail.sender or config.mail.user):
             raise SetupFailed(
                 reason=tr(
-                    "emails sent from the relay's login address won't be delivered; set --mail-sender to your own "
-                    "email address"
+                    "the relay won't deliver emails that use its SMTP username as the sender; set --mail-sender to "
+                    "your own email address"
                 )
             )
         if fault := fault_of(config.mail, email, code, partial(compose_test, language=reader().language)):
@@ -295,7 +298,9 @@ class Interview:
 
     def _mail_limit(self) -> None:
         earlier = self._current().limits.codes_per_day
-        question = tr("Maximum emails per day, slightly below your provider's limit (Gmail: 500, Brevo free plan: 300)")
+        question = tr(
+            "Maximum emails per day; stay slightly below your provider's limit (Gmail: 500, Brevo free plan: 300)"
+        )
         answer = self._answer("mails_per_day", question, str(earlier))
         if not re.fullmatch(r"[1-9][0-9]{0,8}|1000000000", answer):
             raise SetupFailed(reason=tr("--mails-per-day must be a whole number greater than 0"))
@@ -359,7 +364,8 @@ class Interview:
                 _judge(checks_integrations.look_at_campay(config))
         if not self._settings.has("payments", "tiers") and (self._flags["photo_prices"] or (user and not earlier)):
             question = tr(
-                "Also sell monthly and yearly 10, 50 and 200 GB plans, at example prices you can change? (yes, no)"
+                "Add monthly and yearly plans for 10, 50 and 200 GB? They come with example prices that you can "
+                "change. (yes, no)"
             )
             if yes_no.read(self._answer("photo_prices", question, yes_no.word(is_yes=False))):
                 tiers = [*self._current().payments.tiers, *EXAMPLE_TIERS]
@@ -380,7 +386,8 @@ class Interview:
         if self._flags["postgres"] is None and (has_data or self._before.database.host):
             return
         question = tr(
-            "PostgreSQL: {local} or a database URL ({dash} for the built-in database, which is enough for one server)",
+            'Database: enter a PostgreSQL URL, "{local}" to install PostgreSQL on this machine, or {dash} for the '
+            "built-in database (enough for one server)",
             local=LOCAL,
             dash=NONE,
         )

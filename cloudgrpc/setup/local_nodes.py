@@ -448,7 +448,8 @@ def _plan_mounting(plan: machine.Plan, folder: Path) -> None:
     if not fstab.plan_mount(plan, mount):
         print(
             tr(
-                "Warning: {mount_point} isn't in {fstab}. After a reboot, its node will wait until you mount it.",
+                "Warning: {mount_point} isn't in {fstab}. After a reboot, its node will stay offline until you mount "
+                "the disk.",
                 mount_point=mount.point,
                 fstab=FSTAB,
             )

@@ -29,7 +29,7 @@ def run(_load: object, args: argparse.Namespace) -> None:
     if not gateways.has_run():
         raise SetupFailed(
             reason=tr(
-                "this machine has no server installed by cloudgrpc setup; for a manually configured gateway, use: "
+                "this machine has no server installed by cloudgrpc setup; to move a manually configured gateway, run: "
                 "cloudgrpc admin move"
             )
         )
@@ -91,8 +91,8 @@ def _next_steps(names: str, backup: str) -> list[str]:
     # A server that has nodes of its own still holds chunks after the move.
     if machine.nodes():
         last = tr(
-            "  4. Once the new server is accepting changes, drain this server's nodes. KEEP this server until they're "
-            "drained, because it still stores files. For each node, run:  sudo cloudgrpc admin node drain ID"
+            "  4. KEEP the old server until its nodes are drained, because they still store files. Once the new "
+            "server is accepting changes, drain each of those nodes:  sudo cloudgrpc admin node drain ID"
         )
     else:
         last = tr("  4. Once the new server is accepting changes, run this on the old one:  sudo cloudgrpc uninstall")

@@ -168,7 +168,8 @@ def consequences_of_switch(program: Path, destination: Destination | None) -> li
         return []
     return [
         tr(
-            "PAUSE the nightly export to {folder} until the next upgrade, because that release doesn't support exports",
+            "PAUSE the nightly export to {folder} until the next upgrade, because the selected release doesn't "
+            "support exports",
             folder=destination.folder,
         )
     ]
@@ -176,7 +177,12 @@ def consequences_of_switch(program: Path, destination: Destination | None) -> li
 
 def _check(folder: Path, new_nodes: Sequence[local_nodes.NewNode]) -> None:
     if not PLAIN_PATH.fullmatch(str(folder)):
-        raise SetupFailed(reason=tr("{folder} can only contain letters, numbers, spaces and . @ + - _", folder=folder))
+        raise SetupFailed(
+            reason=tr(
+                "the path {folder} can only contain letters, numbers, spaces and these characters: . @ + - _",
+                folder=folder,
+            )
+        )
     mount = disks.mount_of(folder)
     stores = filter(None, map(node.disk_of, node.installed()))
     occupied = [disks.ROOT, HOME, *stores, *(new.disk.folder for new in new_nodes)]
@@ -249,7 +255,7 @@ def _plan_mounting(plan: machine.Plan, mount: disks.Mount, owner_ids: tuple[int,
     if not fstab.plan_mount(plan, mount, owner_ids if owner_ids[0] else None):
         print(
             tr(
-                "Warning: {mount_point} isn't in {fstab}. The export will only run while it's mounted.",
+                "Warning: {mount_point} isn't in {fstab}. The export will only run while that disk is mounted.",
                 mount_point=mount.point,
                 fstab=FSTAB,
             )

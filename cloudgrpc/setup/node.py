@@ -97,7 +97,7 @@ def set_up(args: argparse.Namespace) -> None:
     if upgrades == "yes":
         print(
             tr(
-                "The server is allowed to upgrade this node, but never as root. To opt out, run:  sudo cloudgrpc "
+                "The server can upgrade this node remotely, without root access. To opt out, run:  sudo cloudgrpc "
                 "setup node --upgrades no"
             )
         )
@@ -164,8 +164,8 @@ def _check_code(code: JoinCode, gateways: str) -> str:
         if fault := _fault_of_port(host, port):
             raise SetupFailed(
                 reason=tr(
-                    "this machine can't reach {host} on port {port} ({reason}); every firewall and proxy in between "
-                    "must allow this port, not just 443. The join code is still valid",
+                    "this machine can't reach {host} on port {port} ({reason}). Make sure every firewall and proxy in "
+                    "between allows this port, not just 443. Your join code is still valid",
                     port=port,
                     host=host,
                     reason=fault,
@@ -260,7 +260,9 @@ def start(node_id: str, port: int) -> str:
     files has changed, or if its disk was replaced or mounted again.
     """
     if not has_joined(node_id):
-        return tr("{node} hasn't joined the cluster yet; add --join - and enter a join code", node=node_id)
+        return tr(
+            '{node} hasn\'t joined the cluster yet; run setup again with "--join -" and enter a join code', node=node_id
+        )
     service = _service(node_id)
     disk = disk_of(node_id)
     inputs = (settings_file.PATH, _options(node_id), _drop_in(node_id), machine.UNITS / UNIT)

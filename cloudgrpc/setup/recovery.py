@@ -107,7 +107,7 @@ def restore_drive(moved: str | None, missing: MissingNodes) -> None:
         print(
             tr(
                 "This server is using the old server's database. Stop the gateways on the old server, then run this "
-                "command here: sudo cloudgrpc move --cancel"
+                "command on the new server: sudo cloudgrpc move --cancel"
             )
         )
     elif mode == "restored":
@@ -127,8 +127,8 @@ def _restore_newest(missing: MissingNodes) -> None:
     if backups and not missing.are_lost(listing["nodes_missing"], backups[0]["made_at"]):
         raise SetupFailed(
             reason=tr(
-                "newer files may be on {nodes}; connect and mount each disk, or if it's permanently lost, add --lost "
-                "{nodes}",
+                "there may be newer files on {nodes}; connect and mount the missing disks or, if they're permanently "
+                "lost, add --lost {nodes}",
                 nodes=",".join(listing["nodes_missing"]),
             )
         )
@@ -171,8 +171,8 @@ def _open(moved: str | None, missing: MissingNodes) -> None:
             )
         )
         advice = tr(
-            "If the old server is still running, point the domain back to it, run sudo cloudgrpc move there, then "
-            "start again on an empty server."
+            "If the old server is still running, point the domain back to it and run sudo cloudgrpc move on it. Then "
+            "start the recovery again on an empty server."
         )
         print(advice, flush=True)
     may_open = not is_losing or (

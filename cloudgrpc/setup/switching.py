@@ -209,11 +209,13 @@ def _try(switch: Switch, baseline: Baseline) -> None:
         if baseline.takes_files:
             trial.check_files(settings_file.installed())
         else:
-            print(tr("The server wasn't accepting files before, so only the web app will be checked."))
+            print(
+                tr("The server wasn't accepting files before switching releases, so only the web app will be checked.")
+            )
 
     for service, port in machine.nodes().items():
         if service not in baseline.running_nodes:
-            print(tr("{service} wasn't running before, so it won't be checked.", service=service))
+            print(tr("{service} wasn't running before switching releases, so it won't be checked.", service=service))
         elif not machine.wait_for_service(service, partial(listening_program, port), node.JOIN_S):
             raise SetupFailed(
                 reason=tr("{service} failed to start; for details, run: sudo journalctl -u {service}", service=service)

@@ -25,7 +25,9 @@ def check() -> None:
     if has_drive and not is_managed_by_setup and not has_services:
         raise SetupFailed(
             reason=tr(
-                "{folder} was set up manually; first enable its systemd units from scripts/deploy/systemd", folder=HOME
+                "the installation in {folder} was set up manually; first enable its systemd units from "
+                "scripts/deploy/systemd",
+                folder=HOME,
             )
         )
 

@@ -22,7 +22,8 @@ def _questions() -> dict[str, str]:
     """Return the questions by key. Each key is both a setting of `[site]` and a flag of `setup`."""
     return {
         "server_countries": tr(
-            "Countries where your servers are located, to publish template terms that a lawyer must review (- for none)"
+            "Countries where your servers are located (used to publish terms from a template, which a lawyer must "
+            "review; - for none)"
         ),
         "seller_name": tr("Your legal name as the seller"),
         "seller_address": tr("Your postal address"),

@@ -38,15 +38,15 @@ def run(args: argparse.Namespace) -> None:
     print(
         tr(
             "\n"
-            "Your encrypted data is still in {folder}, {settings_folder}, the nodes' disks, and PostgreSQL if you "
-            "used it.",
+            "Your encrypted data is still in {folder} and {settings_folder}, on the nodes' disks, and in PostgreSQL "
+            "if you used it.",
             folder=HOME,
             settings_folder=RECORDS.parent,
         )
     )
     print(
         tr(
-            "To use it again, run setup with this release or a later one.\n"
+            "To use your data again, run setup with this release or a later one.\n"
             "You can also export the files with your recovery code: sudo cloudgrpc export FOLDER --from DISK"
         )
     )

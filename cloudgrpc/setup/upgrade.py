@@ -102,7 +102,7 @@ def _plan_with_gateway(earlier: Path, target: Path, *, is_back: bool) -> Switch:
     facts = schema_facts(target / NAME)
     if "fault" in facts:
         fault = facts["fault"].rstrip(".")
-        raise SetupFailed(reason=tr("that release can't run on this machine: {reason}", reason=fault))
+        raise SetupFailed(reason=tr("the selected release can't run on this machine: {reason}", reason=fault))
     config = settings_file.installed()
     if not (config.data_folder / "certs").is_dir():
         raise SetupFailed(
@@ -115,16 +115,18 @@ def _plan_with_gateway(earlier: Path, target: Path, *, is_back: bool) -> Switch:
 
     if not is_back:
         raise SetupFailed(
-            reason=tr("that release is older than the database; to roll back, run: sudo cloudgrpc upgrade --back")
+            reason=tr(
+                "the database is too new for the selected release; to roll back, run: sudo cloudgrpc upgrade --back"
+            )
         )
     backup = switching.backup_of(facts["known"])
     if not backup.exists():
         raise SetupFailed(
             reason=trn(
-                "that release is older than the database, and {folder} has no backup for it; backups there are only "
-                "kept for {n} day",
-                "that release is older than the database, and {folder} has no backup for it; backups there are only "
-                "kept for {n} days",
+                "the database is too new for the selected release, and {folder} has no compatible backup (backups "
+                "there are only kept for {n} day)",
+                "the database is too new for the selected release, and {folder} has no compatible backup (backups "
+                "there are only kept for {n} days)",
                 upgrade_words.retention_days(config),
                 folder=BACKUPS,
             )
@@ -133,8 +135,8 @@ def _plan_with_gateway(earlier: Path, target: Path, *, is_back: bool) -> Switch:
     if recovery.status().get("mode") == "moving":
         raise SetupFailed(
             reason=tr(
-                "this installation is moving or has moved to another server; to keep it here, run: sudo cloudgrpc "
-                "move --cancel"
+                "this installation is moving or has moved to another server; to keep it on this machine, run: sudo "
+                "cloudgrpc move --cancel"
             )
         )
     return Switch(earlier, target, is_back=True, has_gateway=True, schema_step=step, backup_to_restore=backup)
@@ -169,7 +171,9 @@ def _offer_recovery_code(*, is_asking: bool) -> None:
     config = settings_file.installed()
     if sheet.has_code(config):
         return
-    question = tr("You don't have a recovery code. It unlocks your files if this machine fails. Create one now?")
+    question = tr(
+        "You don't have a recovery code, which lets you unlock your files if this machine fails. Create one now?"
+    )
     if is_asking and terminal.confirm(question):
         sheet.offer(config, is_asking=True)
     sheet.remind(config)

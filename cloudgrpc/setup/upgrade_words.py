@@ -52,7 +52,10 @@ def consequences(switch: Switch) -> list[str]:
         lines.append(tr("be irreversible, because the previous release was removed by pip or uninstall"))
     elif switch.has_gateway and not switch.is_back and not recovery.status():
         lines.append(
-            tr("be irreversible if the migration succeeds: `--back` needs a backup from the gateway, which is down")
+            tr(
+                "be irreversible if the database migration succeeds, because the gateway is down and can't make the "
+                "backup that `--back` needs"
+            )
         )
     return lines
 
@@ -82,8 +85,8 @@ def _losses_by_restoring(backup: Path) -> list[str]:
         ),
         *lost_sales,
         trn(
-            "  deleted files will reappear, but without their contents if deleted more than {n} day ago",
-            "  deleted files will reappear, but without their contents if deleted more than {n} days ago",
+            "  deleted files will reappear, but any deleted more than {n} day ago will be missing their contents",
+            "  deleted files will reappear, but any deleted more than {n} days ago will be missing their contents",
             _grace_days(config),
         ),
         *lost_revocations,
@@ -104,8 +107,8 @@ def _lost_sales(backup_step: str) -> list[str]:
     number = reader().number
     return [
         tr(
-            "  that release doesn't support these sales, so customers will lose the storage and their codes will stop "
-            "working:"
+            "  the previous release doesn't support the following sales, so those customers will lose the storage "
+            "they bought and their codes will stop working:"
         ),
         tr(
             "    transfers: {transfers}; gifts: {gifts}", transfers=number(counts.transfers), gifts=number(counts.gifts)
@@ -128,8 +131,8 @@ def next_steps(switch: Switch) -> list[str]:
                 new_backup=switch.new_backup,
             ),
             tr(
-                'For instructions, see "Installing and upgrading" in the manual. Once that time is up, delete the '
-                "backups in {folder}.",
+                'For instructions, see "Installing and upgrading" in the manual. After the recovery period ends, '
+                "delete the backups in {folder}.",
                 folder=BACKUPS,
             ),
         ]

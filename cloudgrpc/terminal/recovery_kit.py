@@ -106,8 +106,8 @@ def _find(place: Path) -> Iterator[Path]:
 def _warn_of_newer(path: Path) -> None:
     _warn(
         tr(
-            "Warning: {path} looks newer, but this code can't unlock it. If you have a newer recovery sheet, use that "
-            "instead.",
+            "Warning: {path} appears to be a newer recovery kit, but this code can't unlock it. If you have a newer "
+            "recovery sheet, use its code instead.",
             path=path,
         )
     )

@@ -55,7 +55,8 @@ def is_copied(code: str, address: str) -> bool:
                 return False
             if not recovery_code.is_group(code, number, typed):
                 remark = tr(
-                    "That doesn't match group {number}. Check your whole sheet against this one.", number=number
+                    "That doesn't match group {number}. Check the whole code you wrote down against the one above.",
+                    number=number,
                 )
                 break
         else:

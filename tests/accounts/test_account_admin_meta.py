@@ -80,7 +80,7 @@ def test_the_quota_it_has_already_is_no_event(database: Meta, alice: Caller) -> 
 
 
 def test_a_quota_that_moved_meanwhile_is_left_alone(database: Meta, alice: Caller) -> None:
-    with pytest.raises(QuotaMoved, match=r"is now 1\.0 GB"):
+    with pytest.raises(QuotaMoved, match=r"from 2\.0 GB to 1\.0 GB"):
         set_quota(database, alice, 3 * GB, expected=2 * GB)
     assert quota(database, alice) == GB
     set_quota(database, alice, 3 * GB, expected=GB)

@@ -465,7 +465,7 @@ def test_a_person_enrolls_by_the_code_in_the_mail(make_cluster: Callable[..., Cl
         pb.EnrollRequest(email=ALICE, full_name="Alice", verification_token=proof), timeout=CALL_S
     )
     assert User(mailing, ALICE, enrolled.user_id, enrolled.session_token).names() == []
-    assert "only existing accounts can receive more" in admin(mailing, "--status")
+    assert "Only existing accounts can receive emails" in admin(mailing, "--status")
     stranger, alice = (
         mailing.auth.SendOTP(pb.SendOTPRequest(email=email), timeout=CALL_S) for email in ("x@example.org", ALICE)
     )

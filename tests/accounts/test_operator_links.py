@@ -225,7 +225,7 @@ def test_the_shell_takes_a_link_in_place_of_a_code(drive, email, tmp_path):
     screen = Person(drive, tmp_path).terminal("login", email)
     screen.expect("(?s)can't email a code.*Code: ")
     screen.sendline(replaced.code)
-    screen.expect("(?s)was replaced by a newer one.*Code: ")
+    screen.expect("(?s)replaced by a newer link.*Code: ")
     screen.sendline(link.url)
     assert screen.left() == Exit.OK
 

@@ -110,7 +110,7 @@ def test_an_error_with_missing_or_foreign_facts_keeps_its_message_and_hint(facts
 
 
 def test_a_file_name_that_quotes_the_server_does_not_change_the_advice() -> None:
-    name = "Items shared with you use storage that belongs to their owner ({owner}) [{left}].txt"
+    name = "Items shared with you count towards their owner's storage ({owner}) [{left}].txt"
     error = errors.CopyTooLarge(name=name, most=1)
     assert (str(error).startswith(name), error.advice) == (True, errors.CopyTooLarge.hint)
 

@@ -157,7 +157,7 @@ def test_a_node_that_withholds_swaps_or_alters_segments_is_outvoted(make_drive):
     first.replace(newest)
     second.replace(first)
     newest.replace(second)
-    assert "node1 has files that claim to be backups" in recover(cluster)
+    assert "node1 has files that look like backups" in recover(cluster)
     assert sorted(cluster.login(alice.email).names()) == ["a", "b", "c", "d"]
 
 

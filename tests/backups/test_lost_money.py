@@ -81,7 +81,7 @@ def test_a_server_that_is_deleted_during_payments_loses_no_file_and_no_franc(mak
         cluster.start_gateway()
         cluster.wait(lambda: len(cluster.online()) == 3, what="the nodes at the empty gateway")
         assert DatabaseEmpty.code in warning_codes(cluster)
-        assert "node2 has files that claim to be backups" in admin(cluster, "backups", "--restore", "newest", "--yes")
+        assert "node2 has files that look like backups" in admin(cluster, "backups", "--restore", "newest", "--yes")
         assert warning_codes(cluster) & {DatabaseEmpty.code, Restored.code} == {Restored.code}
 
         def is_checked():

@@ -215,9 +215,9 @@ def test_a_node_that_plants_pieces_is_named_and_the_newest_backup_is_restored(ma
     listing = admin_json(cluster, "backups")
     assert [one["name"] for one in listing["backups"]] == names
     assert (listing["unreadable"], listing["nodes_suspect"]) == (0, ["node2"])
-    cluster.wait(lambda: "node2 has files that claim to be backups" in admin(cluster, "--status"), what="the warning")
+    cluster.wait(lambda: "node2 has files that look like backups" in admin(cluster, "--status"), what="the warning")
     lose_database(cluster)
-    assert "node2 has files that claim to be backups" in admin(cluster, "backups", "--restore", "newest", "--yes")
+    assert "node2 has files that look like backups" in admin(cluster, "backups", "--restore", "newest", "--yes")
     assert User(cluster, alice.email, alice.user_id, kept_key).names() == []
     with refused("UNAUTHENTICATED"):
         User(cluster, alice.email, alice.user_id, stolen).names()

@@ -127,7 +127,7 @@ def test_older_database_is_read_only_until_admin_returns_to_state_on_nodes(start
     assert sorted(alice.names()) == ["a", "b", "c", "old"]
     assert not warning_codes(cluster) & {BEHIND, ABANDONED}
     admin(cluster, "check")
-    assert "isn't waiting to restore" in admin(cluster, "reconcile", "--use-nodes", "--yes", exit_code=Exit.NOT_NOW)
+    assert "no newer data waiting" in admin(cluster, "reconcile", "--use-nodes", "--yes", exit_code=Exit.NOT_NOW)
     save(alice, "d")
     assert recovered_names(cluster) == ["a", "b", "c", "d", "old"]
 

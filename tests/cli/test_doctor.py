@@ -236,7 +236,7 @@ def test_a_language_that_sorts_ids_in_its_own_way_is_wrong(
 def test_a_node_whose_disk_lacks_its_folder_is_sent_to_setup(ask: Doctor, folder: Path, tmp_path: Path) -> None:
     folder.mkdir(mode=0o700)
     (folder / "node_storage_a").symlink_to(tmp_path / "disk" / "node_storage_a")
-    assert "run sudo cloudgrpc setup" in ask().of("node", "wrong")
+    assert "run: sudo cloudgrpc setup" in ask().of("node", "wrong")
 
 
 def test_a_page_on_the_home_network_that_does_not_open_is_a_problem(ask: Doctor) -> None:

@@ -159,15 +159,15 @@ def test_a_whole_trial_makes_one_ordinary_sale_and_reports_no_secret_or_personal
 ):
     user = drive.enroll("ngono@example.org", "Ngono Atangana")
     operator = start(**mail_server.variables(), **sms)
-    operator.answer("at a provider other than", "no address")
-    operator.answer("at a provider other than", OUTSIDE)
+    operator.answer("email address for the test", "no address")
+    operator.answer("email address for the test", OUTSIDE)
     operator.answer("code from the subject line", "wrong")
     code = mail_server.mail_to(OUTSIDE).code
     operator.answer("code from the subject line", code)
     operator.answer("spam folder?", "n")
     operator.answer("number for the test SMS", "6 70 00 00 01")
     operator.answer("will charge you for it", "y")
-    operator.answer("Has it arrived?", "y")
+    operator.answer("Have you received it?", "y")
     operator.answer("both accents?", "y")
     operator.pay(user.email, PAYS_AT_ONCE)
     operator.answer("using the web app?", "y")
@@ -182,7 +182,7 @@ def test_a_whole_trial_makes_one_ordinary_sale_and_reports_no_secret_or_personal
     phone.run(Shot("Wedding.jpg", media_files.jpeg(), (640, 480)))
     operator.type("\n")
     operator.answer("Media tab?", "y")
-    operator.answer("with Wi-Fi turned off?", "y")
+    operator.answer("are uploaded later?", "y")
     operator.expect("Press Enter when")
     phone.run(Shot("Market.jpg", media_files.jpeg(), (640, 480)))
     operator.type("\n")
@@ -222,13 +222,13 @@ def test_answers_that_differ_from_our_assumptions_are_named(start, campay, mail_
     monkeypatch.setattr(Transaction, "entry", lambda one: entry(one) | {"status": "Paid by Ngono"})
     monkeypatch.setattr(campay.sandbox, "_key", "another-key-than-the-gateway-has")
     operator = start(**mail_server.variables(), **sms, web_public_url="")
-    operator.answer("at a provider other than", OUTSIDE)
+    operator.answer("email address for the test", OUTSIDE)
     operator.answer("code from the subject line", "n")
     operator.answer("number for the test SMS", PAYS_AT_ONCE)
     operator.answer("will charge you for it", "y")
-    operator.answer("Has it arrived?", "n")
+    operator.answer("Have you received it?", "n")
     operator.pay("differs", PAYS_AT_ONCE)
-    operator.expect("unexpected result: these fields don't match in Campay's history: status")
+    operator.expect("unexpected result: these fields in Campay's history don't match the payment: status")
 
     exit_code, steps = operator.end()
     assert (steps["mail"]["differences"], steps["sms"]["differences"]) == (["mail_lost"], ["sms_lost"])
@@ -239,7 +239,7 @@ def test_answers_that_differ_from_our_assumptions_are_named(start, campay, mail_
 
 def test_declined_questions_send_nothing_and_cost_nothing(start, campay, mail_server, sms, httpserver):
     operator = start(**mail_server.variables(), **sms)
-    operator.answer("at a provider other than", "")
+    operator.answer("email address for the test", "")
     operator.answer("number for the test SMS", PAYS_AT_ONCE)
     operator.answer("will charge you for it", "")
     operator.pay("declines", PAYS_AT_ONCE, consent="")
@@ -337,7 +337,7 @@ def test_a_drive_that_sells_nothing_skips_the_payment_and_a_refused_mail_fails(d
     admin(drive, "site", "set", "--sells", "no", "--yes")
     try:
         operator = start(**mail_server.variables(), web_public_url="")
-        operator.answer("at a provider other than", OUTSIDE)
+        operator.answer("email address for the test", OUTSIDE)
         exit_code, steps = operator.end()
     finally:
         admin(drive, "site", "set", "--sells", "yes", "--yes")

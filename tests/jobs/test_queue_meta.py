@@ -96,7 +96,7 @@ def test_the_operator_is_warned_of_a_job_that_keeps_failing_until_it_succeeds(da
         pass_time(database, DAY_US)
         attempt_with(database, CopiesUnreachable(name="a"))
     (warning,) = warnings(database)
-    assert "every day: 1 video_copy (copies_unreachable)." in warning
+    assert "keep failing: 1 video_copy (copies_unreachable)." in warning
     database.run(queue.remove, VIDEO_COPY, SUBJECT)
     assert warnings(database) == []
 

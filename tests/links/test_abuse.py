@@ -119,7 +119,7 @@ def test_beyond_the_allowance_visitors_wait_for_more_storage_or_the_next_day(dri
     assert [fetch(link.url, Range="bytes=1-").status_code for _ in range(2)] == [206, 206]
     counted(owner, 42 * MB - 2)
     refusal = fetch(owner.link(file_id).url, **{"Accept-Language": "fr"})
-    assert (refusal.status_code, "Revenez dans" in refusal.text) == (429, True)
+    assert (refusal.status_code, "limite de trafic quotidienne" in refusal.text) == (429, True)
     assert 3600 < int(refusal.headers["Retry-After"]) <= DAY_S
     assert told(owner).count("MB downloaded today. Paused until") == 1
     assert all([requests.get(drop.url), report(link.url), owner.download(file_id)])

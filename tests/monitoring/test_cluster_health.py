@@ -80,15 +80,15 @@ def test_a_healthy_cluster_has_no_warning() -> None:
         (replace(WELL, nodes=[replace(NODE, is_collecting=False), OTHER]), "Cleanup is paused on node1"),
         (
             replace(WELL, missing=2, copies_missing=3, bytes_missing=GB),
-            "2 chunks don't have enough copies: 3 more (1.0 GB) must be created",
+            "2 chunks don't have enough copies. Copies to create: 3 (1.0 GB)",
         ),
         (
             replace(WELL, promised_bytes=9 * GB + 1),
-            "quotas add up to 9.0 GB, and the limit is 10.0 GB. Add a node",
+            "quotas add up to 9.0 GB, and the server can allocate at most 10.0 GB. Add a node",
         ),
         (
             replace(WELL, is_key_unsaved=True),
-            "you'll lose every file. To save it, run: cloudgrpc secrets code",
+            "you'll lose every file. To back up the key, run: cloudgrpc secrets code",
         ),
         (
             replace(WELL, endings=[Ending(Whose.NODE, "node4", 0)]),

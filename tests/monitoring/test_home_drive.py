@@ -33,7 +33,7 @@ def test_the_bell_and_the_status_tell_a_stopped_node_from_a_dead_disk(make_clust
     disk.rename(tmp_path / "unplugged")
     cluster.wait(lambda: "stopped sending new chunks to local2" in cluster.gateway.tail(), what="failed calls")
     cluster.silence("local2")
-    remedy = "Mount that disk or a replacement there, then run: sudo cloudgrpc setup"
+    remedy = "Mount that disk or a replacement at the same path, then run: sudo cloudgrpc setup"
     expected = f"The disk at {disk} (local2) is missing or has failed. {remedy}"
     cluster.wait(lambda: newest_notice().startswith(expected), what="the notice of the disk")
     assert admin_json(cluster, "--status")["warnings"][0] == expected

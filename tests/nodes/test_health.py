@@ -105,7 +105,7 @@ def test_a_machine_that_is_merely_slow_still_takes_chunks() -> None:
     ("vitals", "words", "is_unwell"),
     [
         ({"heartbeat_age_s": 14, "silence_s": 14, "error_rate": 0.2}, "its last heartbeat was 14 s ago", True),
-        ({"error_rate": 0.75, "latency_s": 1}, "75% of recent requests to it failed", True),
+        ({"error_rate": 0.75, "latency_s": 1}, "75% of recent requests to the node failed", True),
         ({"free_bytes": 50 << 20}, "almost full: 50.0 MB of 2.0 GB free", False),
         ({"latency_s": 8, "error_rate": 0.4}, "it takes 8.0 s to respond to a small request", True),
     ],

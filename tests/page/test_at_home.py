@@ -68,7 +68,7 @@ def test_a_child_gets_a_link_from_the_console_and_backs_up_a_photo(make_cluster,
     assert reported.value.ok
     expect(lea.page).to_have_url(f"{page}/")
     preview.press("Open my files")
-    preview.sees("This sign-in link has expired, has already been used")
+    preview.sees("This sign-in link isn't valid")
 
     photo = tmp_path / "IMG_1.jpg"
     photo.write_bytes(jpeg())

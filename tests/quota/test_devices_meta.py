@@ -69,7 +69,7 @@ def test_an_account_far_over_its_quota_is_told_the_excess_and_room_for_photos(da
     ada = database.enroll()
     database.put(ada, "photos", 73)
     set_quota(database, 10)
-    with pytest.raises(QuotaExceeded, match="Another 142 B would be enough for everything"):
+    with pytest.raises(QuotaExceeded, match="Another 142 B of storage would be enough for all your files"):
         database.begin(ada, "next.jpg", 3)
     assert database.read(quota.shortage, ada.account_id, 3).needed_bytes == 142
     refuse(database, connect(database, ada), "next.jpg", 3)

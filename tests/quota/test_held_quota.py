@@ -153,4 +153,4 @@ def test_a_refusal_tells_only_the_owner_what_unfinished_uploads_hold(owner: User
     for user, is_told in ((owner, True), (guest, False)):
         with refused("RESOURCE_EXHAUSTED", "quota_exceeded") as errors:
             user.begin("large", owner.quota() + 1, folder)
-        assert ("Unfinished uploads hold 10.0 MB." in str(errors[0])) == is_told
+        assert ("Unfinished uploads are using 10.0 MB." in str(errors[0])) == is_told

@@ -160,7 +160,7 @@ def test_a_node_whose_calls_fail_gets_no_new_chunks_until_they_succeed_again(
                 assert await here.upload(size) == [{"node2", "node3"}]
                 assert tries < 10
             found = await here.health("node1")
-            assert found.reason == "100% of recent requests to it failed"
+            assert found.reason == "100% of recent requests to the node failed"
             assert (found.is_unwell, found.score, found.error_rate) == (True, 0, 1)
             before = tries
             for _ in range(5):
@@ -175,7 +175,7 @@ def test_a_node_whose_calls_fail_gets_no_new_chunks_until_they_succeed_again(
             told = [message for message in caplog.messages if "healthy" in message or "new chunks" in message]
             words = (
                 # 3 of 4 calls, but the weight of failures drops with time.
-                r"this gateway has stopped sending new chunks to node1: \d\d% of recent requests to it failed"
+                r"this gateway has stopped sending new chunks to node1: \d\d% of recent requests to the node failed"
             )
             assert re.fullmatch(words, told[0])
             assert told[1:] == ["node1 is healthy again"]

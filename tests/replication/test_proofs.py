@@ -148,7 +148,7 @@ def test_proofs_keep_to_the_hours_and_the_rate_of_a_node_and_a_long_gap_is_repor
     cluster.wait(lambda: proofs(cluster, "node1") >= 20 and proofs(cluster, "metered"), 120, "some proofs")
     assert (proofs(cluster, "asleep"), proofs(cluster, "metered")) == (0, 1)
     cluster.change("UPDATE node SET proved_at = 1 WHERE node_id = 'asleep'")
-    assert "days since a chunk was successfully read back from asleep" in str(admin_json(cluster, "--status"))
+    assert "No chunks have been successfully read from asleep" in str(admin_json(cluster, "--status"))
     assert "asleep" in admin(cluster, "--nodes")
 
 

@@ -182,7 +182,7 @@ def test_it_shows_the_code_that_a_person_needs_and_keeps_it_out_of_the_logs(demo
 @pytest.mark.usefixtures("alice")
 def test_it_shows_the_other_mails_too(demo: Demo) -> None:
     assert demo.shell("share", "bob@example.com", "kept.txt", "--notify").returncode == Exit.OK
-    wait(lambda: "Sign in with your email address to open it." in demo.screen, "the mail", demo)
+    wait(lambda: "To open it, sign in with your email address." in demo.screen, "the mail", demo)
     assert "alice@example.com" in demo.screen.partition("Mail for bob@example.com")[2]
 
 

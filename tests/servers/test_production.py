@@ -192,9 +192,9 @@ def home_nodes(**sizes):
     [
         ({"a1": 99}, "note", "one copy"),
         ({"a1": 99, "a2": 99}, "note", "no spare node"),
-        ({"a1": 99, "a2": 99, "box": 10}, "ok", "without a1 and a2"),
-        ({"a1": 99, "a2": 99, "box": 9}, "wrong", "no room for"),
-        ({"a1": 9, "a2": 9, "a3": 9}, "wrong", "no room for"),
+        ({"a1": 99, "a2": 99, "box": 10}, "ok", "if you lost a1 and a2, each remaining node"),
+        ({"a1": 99, "a2": 99, "box": 9}, "wrong", "would need another"),
+        ({"a1": 9, "a2": 9, "a3": 9}, "wrong", "would need another"),
     ],
 )
 def test_a_drive_with_accepted_copies_needs_no_spare_node_but_space(sizes, status, words):

@@ -79,7 +79,7 @@ def test_going_back_to_a_released_drive_names_the_loss_and_keeps_the_keys(world,
     server.sh("cloudgrpc admin access-key end alice@example.org phone --yes")
     later = drive.names() - names
     if engine == "postgres":
-        assert "KEEP this server" in server.sh("cloudgrpc move --yes")  # it has nodes
+        assert "KEEP the old server" in server.sh("cloudgrpc move --yes")  # it has nodes
         assert "is moving" in server.sh("cloudgrpc upgrade --back --yes", exit_code=15)
         server.sh("cloudgrpc move --cancel --yes")
     said = server.sh("cloudgrpc upgrade --back --yes")
@@ -219,7 +219,7 @@ def test_an_uninstalled_drive_comes_back_with_its_files_but_not_with_its_nodes_a
     server.sh("! curl -s 127.0.0.1:9090/healthz; test ! -e /opt/cloudgrpc/releases")
     server.sh(f"sudo cloudgrpc setup node --yes; cloudgrpc upgrade {server.release('next')} --yes")
     assert "gateway" not in server.sh("find /etc/systemd/system"), "a former server may serve as a box"
-    assert "irreversible if the migration succeeds" in server.sh("sudo /opt/venv/cloudgrpc setup --yes")
+    assert "irreversible if the database migration succeeds" in server.sh("sudo /opt/venv/cloudgrpc setup --yes")
     check(drive, NEW_STATE)
 
 

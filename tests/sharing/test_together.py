@@ -202,7 +202,7 @@ def test_a_member_restores_a_file_and_the_folder_that_they_deleted_after_it(anna
 def test_a_full_quota_is_named_as_the_owners(anna, ben, folder):
     with refused("RESOURCE_EXHAUSTED", "quota_exceeded") as errors:
         ben.begin("film", anna.quota() + 1, folder)
-    assert f"their owner ({anna.email}), not to you" in str(errors[0])
+    assert f"their owner's storage ({anna.email}), not yours" in str(errors[0])
     assert "owner" in errors[0].advice
     with refused("RESOURCE_EXHAUSTED", "quota_exceeded") as errors:
         anna.begin("film", anna.quota() + 1, folder)
@@ -224,7 +224,9 @@ def test_so_is_a_limit_on_the_number_of_things(anna, ben, folder):
         for user in (ben, anna):
             with refused("RESOURCE_EXHAUSTED", code) as errors:
                 attempt(user)
-            assert (f"their owner ({anna.email})" in str(errors[0])) == ("owner" in errors[0].advice) == (user is ben)
+            assert (
+                (f"owner's storage ({anna.email})" in str(errors[0])) == ("owner" in errors[0].advice) == (user is ben)
+            )
     answer = requests.post(anna.link(folder, access="drop").url, files={"files": ("bill", b"1")}, timeout=CALL_S)
     assert (answer.ok, anna.email in answer.text) == (False, False)
     anna.cluster.change(

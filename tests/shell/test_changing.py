@@ -171,7 +171,7 @@ def test_an_edit_of_a_version_that_moved_on_is_refused(alice: Person, hers: User
     hers.mkdir("folder")
     for words in (["mv", "a", "b"], ["rm", "a"], ["cp", "--replace", "c", "a"]):
         told = alice.here(*words, "--if-version", "1", exit_code=Exit.CONFLICT)
-        assert "now at version 2, not 1" in told
+        assert "current version is 2, not 1" in told
     for words in (["mv", "a", "c", "folder"], ["rm", "-r", "folder"], ["rm", "a", "c"], ["cp", "c", "folder"]):
         alice.here(*words, "--if-version", "2", exit_code=Exit.USAGE)
     for number in ("0", "-1", "x", "2147483648"):
@@ -277,7 +277,7 @@ def test_at_a_prompt_deleting_much_for_good_is_asked_about(alice: Person, hers: 
         prompt.expect_exact("Nothing was deleted.")
     assert paths(hers) == everything
     prompt.give("rm -r --permanent folder")
-    prompt.expect_exact("Permanently delete /folder/ and its contents (0 files in total, 0 B)? This cannot be undone.")
+    prompt.expect_exact("Permanently delete /folder/ and its contents (0 files in total, 0 B)? This can't be undone.")
     prompt.sendline("yes")
     for words, last in (("rm --permanent a", "/a"), ("rm --yes --permanent b c", "/c"), ("delete d --permanent", "/d")):
         prompt.give(words)

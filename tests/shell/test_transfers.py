@@ -121,7 +121,7 @@ def test_going_on_expects_the_version_that_is_named_now(alice: Person, user: Use
     line.up.count = 0
     options = ["upload", "--resume", str(plan), "/", "--if-version"]
     told = alice.shell("--gateway", line.address, *options, "2", exit_code=Exit.CONFLICT)
-    assert "is now at version 3, not 2. Nothing was changed." in told
+    assert "current version is 3, not 2. Your change wasn't applied." in told
     assert line.up.count < MIB, "it is known before the rest travels"
     assert user.download(file_id) == b"third, of somebody else"
     assert len(unfinished(alice)) == 1
@@ -150,7 +150,7 @@ def test_an_upload_can_be_told_to_go_where_nothing_is(alice: Person, user: User,
     alice.here("upload", str(new), "/", "--if-version", "0")
     new.write_bytes(b"again")
     told = alice.here("upload", str(new), "/", "--if-version", "0", exit_code=Exit.CONFLICT)
-    assert "is now at version 1, not 0. Nothing was changed." in told
+    assert "current version is 1, not 0. Your change wasn't applied." in told
     assert alice.output("cat", "/new.txt") == b"mine"
     for word in ("-1", "x", str(1 << 31)):
         alice.here("upload", str(new), "/", f"--if-version={word}", exit_code=Exit.USAGE)
@@ -277,7 +277,7 @@ def test_an_older_version_comes_down_and_a_newer_goes_up_only_over_what_was_seen
     assert (here / "plan.txt").read_bytes() == b"first"
     (here / "plan.txt").write_bytes(b"third")
     told = alice.here("upload", str(here / "plan.txt"), "/", "--if-version", "1", exit_code=Exit.CONFLICT)
-    assert "is now at version 2" in told
+    assert "current version is 2" in told
     alice.here("upload", str(here / "plan.txt"), "/", "--if-version", "2")
     assert alice.output("cat", "/plan.txt") == b"third"
     big = here / "plan.txt"

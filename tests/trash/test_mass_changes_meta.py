@@ -120,8 +120,8 @@ def test_a_filling_drive_refuses_mass_overwriting_and_keeps_the_good_versions(da
     assert report.overwritten_count == 25
     with pytest.raises(QuotaExceeded) as refusal:
         database.put(ada, "new", 500)
-    assert ("are protected" in str(refusal.value)) == is_on
-    with pytest.raises(QuotaExceeded, match="are protected because a device changed"):
+    assert ("are temporarily protected" in str(refusal.value)) == is_on
+    with pytest.raises(QuotaExceeded, match="are temporarily protected because a device changed"):
         database.put(ada, "100-29", 100)
     database.run(mass_changes.dismiss, ada, report.key_id)
     assert overwrite(database, device(ada), junk, 30) == 0

@@ -100,7 +100,7 @@ def test_a_person_is_asked_before_the_trash_is_emptied(alice: Person, hers: User
     prompt = alice.terminal()
     for answer in ("n", ""):
         prompt.give("trash empty")
-        prompt.expect_exact("Permanently delete 1 file in the trash (1000 B)? This cannot be undone. [y/N]")
+        prompt.expect(r"Permanently delete 1 file in the trash \(1000 B\)\? .*be undone\. \[y/N\]")
         prompt.sendline(answer)
         prompt.expect_exact("Nothing was deleted.")
     assert trashed(alice) == ["/a"]
@@ -116,7 +116,7 @@ def test_what_was_restored_while_a_person_was_asked_is_not_deleted(alice: Person
     for file_id in ids:
         hers.delete(file_id)
     terminal = alice.terminal("trash", "rm", "a", "b")
-    terminal.expect_exact("Permanently delete 2 files (2 B)? This cannot be undone. [y/N]")
+    terminal.expect_exact("Permanently delete 2 files (2 B)? This can't be undone. [y/N]")
     alice.here("restore", "a")
     terminal.sendline("y")
     terminal.expect_exact("Permanently deleted /b.")

@@ -125,7 +125,7 @@ class Notices:
         if excess := await self._db.read(notice_lists.unwarned):
             lines.append(
                 Phrase(
-                    "Over-quota accounts that haven't read a warning: {count} ({size} over in total)",
+                    "Over-quota accounts that haven't read any warnings: {count} (total excess: {size})",
                     count=Count(value=len(excess)),
                     size=Size(size_bytes=sum(excess)),
                 )

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 PROG = "cloudgrpc admin forwarder"
 CONNECT = f"{PROG} connect --sender MPESA"
-RISK = "An SMS can be faked. Add your statement every week to spot confirmed payments that aren't on it."
+RISK = "An SMS can be faked. Add your statement every week to check that each confirmed payment really arrived."
 OUTCOMES = {
     "receipt": "Last payment SMS",
     "unknown_layout": "Last payment SMS in an unknown format",

@@ -35,7 +35,10 @@ PROG = "cloudgrpc admin import"
 def parser_of(_subcommand: str) -> Parser:
     parser = Parser(
         PROG,
-        tr("Copy a folder on this server to a user's drive. Running it again only adds what's missing."),
+        tr(
+            "Copy a folder on this server to a user's drive. If you run the command again, only missing files are "
+            "copied."
+        ),
         f"{PROG} /mnt/old/Photos --to anna@example.org",
     )
     parser.set_defaults(handler=_run)

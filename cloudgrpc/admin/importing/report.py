@@ -36,14 +36,14 @@ def before(plan: Plan, space: Space, email: str, exported: ExportedAccount | Non
         yield tr("This folder is an export, so its albums, favourites and dates will be imported too.")
     yield from _examples(tr("Skipped system files:"), [_shown(plan, path) for path in plan.tree.excluded])
     yield from _examples(
-        tr("Skipped links pointing outside the folder, special files and incomplete downloads:"),
+        tr("Skipped special files, incomplete downloads and links that point outside the folder:"),
         [_shown(plan, path) for path in plan.tree.left_out],
     )
     yield from _examples(
-        tr("Will be saved under a different name:"),
+        tr("These items will be saved under a different name:"),
         [f"{_shown(plan, path)} → {name}" for path, name in plan.renamed.items()],
     )
-    yield from _examples(tr("Couldn't be read:"), list(map(say, plan.tree.failures)))
+    yield from _examples(tr("These items couldn't be read:"), list(map(say, plan.tree.failures)))
     yield from _examples(tr("Other people will be able to see anything added to these folders:"), plan.shared)
     quota = size_words(space.quota_free_bytes)
     nodes = size_words(space.nodes_free_bytes)
@@ -65,7 +65,7 @@ def after(plan: Plan, result: ImportResult) -> Iterator[str]:
         size=size,
     )
     yield from _examples(
-        tr("Groups of duplicates, which the owner can clean up on the Storage page:"),
+        tr("Duplicate files found (the owner can clean them up on the Storage page):"),
         [" = ".join(_shown(plan, path) for path in group[:MAX_SHOWN]) for group in result.equal],
     )
     if result.failures:
@@ -100,8 +100,8 @@ def _verdict(space: Space, email: str) -> str:
     if space.fits and space.needed_bytes > space.replicable_bytes:
         size = size_words(space.replicable_bytes)
         return tr(
-            "Warning: there's only enough space to store {size} with all copies. The rest will have fewer copies "
-            "until you add a disk.",
+            "Warning: only {size} can be stored with the full number of copies. The rest will have fewer copies until "
+            "you add a disk.",
             size=size,
         )
     if space.fits:

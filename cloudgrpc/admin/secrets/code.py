@@ -83,10 +83,10 @@ def _confirm(config: Config, invocation: Invocation, code: str) -> None:
     if is_replaced:
         print(
             tr(
-                "Each node will switch to the new code within seconds, or when it's next online. Until then, it still "
-                "needs the old code.\n"
-                "If someone had both the old code and a node's disk, replace the secrets too:  sudo cloudgrpc secrets "
-                "add master"
+                "Online nodes will switch to the new code within seconds. Offline nodes will need the old code until "
+                "they're back online.\n"
+                "If someone had access to both the old code and a node's disk, replace the secrets too:  sudo "
+                "cloudgrpc secrets add master"
             )
         )
 

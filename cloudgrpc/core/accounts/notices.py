@@ -89,7 +89,7 @@ class Shared(Notice):
     page = "/shared"
     rank = Rank.NEWS
     subject = "Shared with you"
-    closing = "This was shared by another user, not by the admin. Sign in with your email address to open it."
+    closing = "This item was shared by another user, not by the admin. To open it, sign in with your email address."
     owner: str
     name: str
 
@@ -102,8 +102,8 @@ class ShareEnded(Notice):
     rank = Rank.NEWS
     subject = "An item is no longer shared with you"
     closing = (
-        "Your computers will keep their copy until that date, but it will no longer sync. Copy anything you want to "
-        "keep to another folder."
+        "The copy on your computers will be kept until the date shown, but will no longer sync. Copy anything you want "
+        "to keep to another folder."
     )
     owner: str
     name: str
@@ -126,7 +126,7 @@ class LinksPaused(Notice):
     words = "{bytes:size} downloaded today. Paused until {until_at:minute}"
     page = "/shared?by=me"
     subject = "Your links have reached their daily limit"
-    closing = "Visitors will be asked to come back later. Adding storage raises the limit immediately."
+    closing = "Visitors will be asked to come back later. To raise the limit immediately, add more storage."
     bytes: int
     until_at: int
 
@@ -137,8 +137,8 @@ class TakenDown(Notice):
     page = "/shared?by=me"
     subject = "An admin took down one of your links"
     closing = (
-        "You still have all your files, but the blocked ones can't be shared through any link. If you think this is a "
-        "mistake, contact the admin."
+        "You still have all your files, but you can't share blocked files by link. If you think this is a mistake, "
+        "contact the admin."
     )
     name: str
     reason: str
@@ -182,8 +182,8 @@ class SharedAgain(Notice):
     page = "/shared?by=me"
     subject = "Removed files have reappeared in your shares"
     closing = (
-        "The server was restored from a backup, so files that were deleted or moved after that backup have reappeared "
-        "here. The people you share with can see them. Remove anything they shouldn't have access to."
+        "The server was restored from a backup, so files that were deleted or moved after that backup are back in your "
+        "shares. The people you share with can see these files. Remove anything they shouldn't have access to."
     )
     path: str
 
@@ -257,8 +257,8 @@ class DeviceAdded(Notice):
     follows_account = False
     subject = "A new device has access to your files"
     closing = (
-        "If this isn't your device, go to Account, sign it out and disable the links it created. Then check your other "
-        "links."
+        "If this isn't your device, go to Account, sign the device out and disable any links it created. Then check "
+        "your other links."
     )
     device: str
     added_at: int
@@ -314,7 +314,9 @@ class PasskeyAdded(Notice):
     page = "/account"
     follows_account = False
     subject = "A passkey (fingerprint or screen lock) was added to your account"
-    closing = "If you didn't add this passkey, go to Account, remove it and sign out any devices you don't recognise."
+    closing = (
+        "If you didn't add this passkey, go to Account and remove it. Then sign out any devices you don't recognise."
+    )
     added_at: int
 
 
@@ -409,7 +411,7 @@ class GiftReceipt(Notice):
         "days][{days:unless}forever] · {amount:number}\xa0{currency:currency}[ · {seller}]"
     )
     subject = "Your receipt: your gift is ready to send"
-    closing = "Thank you. To send your gift, go to Storage and open it."
+    closing = "Thank you. To send your gift, go to Storage and open the gift."
     number: int
     paid_at: int
     tier_name: str
@@ -442,8 +444,8 @@ class Ordered(Notice):
     )
     subject = "Your order"
     closing = (
-        "If you haven't paid yet, open your order, check the payment number and send this exact amount. Then enter the "
-        "transaction ID in your order. Don't pay twice."
+        "If you haven't paid yet, open your order, check the payment number and send the exact amount shown. Then "
+        "enter the transaction ID in your order. If you've already paid, don't pay again."
     )
     bytes: int
     amount: int
@@ -512,9 +514,9 @@ class OverQuota(Notice):
     words = "{bytes:size} will be deleted on or after {due_at:day}.[ You need {needed_bytes:size} more storage.]"
     subject = "Some of your files will be deleted"
     closing = (
-        "You're over your storage limit by this amount. Starting on that date, the excess will be permanently deleted: "
-        "first the trash, then your newest files. To avoid this, buy more storage, or download some files and then "
-        "delete them."
+        "You're over your storage limit. Starting on the date shown, files will be permanently deleted until you're "
+        "within the limit: first the trash, then your newest files. To avoid this, buy more storage, or download some "
+        "files and then delete them from your drive."
     )
     # Such a drive deletes nothing, so this warning dates from the time when it sold.
     closing_without_shop = (

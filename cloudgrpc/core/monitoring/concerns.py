@@ -106,7 +106,7 @@ class Restored(Concern):
 class DatabaseBehind(Concern):
     code = "database_behind"
     words = (
-        "The server is read-only because its database is missing changes that are on the nodes, up to "
+        "The server is read-only because its database is out of date. The nodes have newer changes, made up to "
         "{newer_at:minute}."
     )
     hint = "To restore the state saved on the nodes, or continue without those changes, run: cloudgrpc admin reconcile"
@@ -117,8 +117,8 @@ class DatabaseBehind(Concern):
 class TimelineAbandoned(Concern):
     code = "timeline_abandoned"
     words = (
-        "Changes up to {made_at:minute} are missing from the database, except for payments and revocations. The "
-        "missing changes will be deleted from the nodes on {expires_at:minute}."
+        "Some changes made up to {made_at:minute} are missing from the database and will be deleted from the nodes on "
+        "{expires_at:minute}. Payments and revocations aren't affected."
     )
     hint = "[Until then, you can restore them from the restore point {name}. ]See: cloudgrpc admin backups"
     made_at: int
@@ -129,8 +129,8 @@ class TimelineAbandoned(Concern):
 class TimelineUnreadable(Concern):
     code = "timeline_abandoned.unreadable"
     words = (
-        "Changes up to {made_at:minute} are missing from the database, and the payments and revocations among them "
-        "can't be read. These changes will be deleted from the nodes on {expires_at:minute}."
+        "Some changes made up to {made_at:minute} are missing from the database and will be deleted from the nodes on "
+        "{expires_at:minute}. The payments and revocations in these changes can't be read."
     )
     hint = "{error} Bring all nodes online and check that the server has the latest recovery kit."
     gravity = "critical"
@@ -177,7 +177,7 @@ class NodeDiskFailed(Diagnosis):
     code = "offline.disk"
     words = "The disk at {folder} ({node_id}) is missing or has failed."
     gravity = "critical"
-    hint = "Mount that disk or a replacement there, then run: sudo cloudgrpc setup"
+    hint = "Mount that disk or a replacement at the same path, then run: sudo cloudgrpc setup"
     folder: str
 
 
@@ -199,19 +199,22 @@ class NodeUnreachable(Concern):
 class NodeCutOff(Concern):
     code = "cut_off"
     words = "This gateway can't read from {node_id}."
-    hint = "Its copies still count as long as another gateway can read them."
+    hint = "The node's copies still count as available as long as another gateway can read them."
 
 
 class NodeDistrusted(Concern):
     code = "distrusted"
-    words = "{node_id} couldn't return chunks it should have stored, so its copies no longer count."
+    words = "{node_id} couldn't return chunks it should have stored, so its copies are no longer trusted."
     gravity = "critical"
-    extra_hint = "Check its disk and who looks after it. Then drain it, or run: cloudgrpc admin node trust {node_id}"
+    extra_hint = (
+        "Check the node's disk and who manages it. Then drain the node, or trust it again by running: cloudgrpc admin "
+        "node trust {node_id}"
+    )
 
 
 class NodeUnproven(Concern):
     code = "unproven"
-    words = "It's been days since a chunk was successfully read back from {node_id}."
+    words = "No chunks have been successfully read from {node_id} for several days."
     extra_hint = "Check its [node] upkeep_hours, repair_mib_s and scrub_mib_s settings."
 
 
@@ -252,7 +255,9 @@ class FewNodes(Concern):
 
 class FewZones(Concern):
     code = "few_zones"
-    words = "Not enough machines or zones: only {zones} for {copies} copies of each chunk."
+    words = (
+        "Each chunk has {copies} copies, but there aren't enough machines or zones to keep them apart (only {zones})."
+    )
     hint = "Add a node on another machine."
     zones: int
     copies: int
@@ -263,18 +268,21 @@ class CopiesTogether(Concern):
     words = "{count} chunks have multiple copies on the same machine or in the same zone."
     words_for_one = "{count} chunk has multiple copies on the same machine or in the same zone."
     counted_by = "count"
-    extra_hint = "The repair process will separate them once a node elsewhere is online and has free space."
+    extra_hint = (
+        "The repair process will separate the copies once a node on another machine or in another zone is online and "
+        "has free space."
+    )
     count: int
 
 
 class CopiesMissing(Concern):
     code = "missing"
-    words = "{count} chunks don't have enough copies: {copies} more ({size_bytes:size}) must be created."
-    words_for_one = "{count} chunk doesn't have enough copies: {copies} more ({size_bytes:size}) must be created."
+    words = "{count} chunks don't have enough copies. Copies to create: {copies} ({size_bytes:size})."
+    words_for_one = "{count} chunk doesn't have enough copies. Copies to create: {copies} ({size_bytes:size})."
     counted_by = "count"
     extra_hint = (
-        "The repair process will create them once enough nodes are online. To check its progress, run: cloudgrpc admin "
-        "--status"
+        "The repair process will create the copies once enough nodes are online. To check its progress, run: cloudgrpc "
+        "admin --status"
     )
     count: int
     copies: int
@@ -355,26 +363,34 @@ class MailBudgetNear(Concern):
 
 class MailBudgetLow(MailBudgetNear):
     code = "mail_budget.low"
-    hint = "See [limits] codes_per_day."
-    words = "{sent} of {per_day} emails were sent in the last 24 hours, so only existing accounts can receive more."
+    hint = "The daily email limit is set by [limits] codes_per_day."
+    words = (
+        "{sent} of {per_day} allowed emails were sent in the last 24 hours. Only existing accounts can receive emails "
+        "for now."
+    )
 
 
 class MailBudgetEstablished(MailBudgetLow):
     code = "mail_budget.established"
-    words = "{sent} of {per_day} emails were sent in the last 24 hours, so only established accounts can receive more."
+    words = (
+        "{sent} of {per_day} allowed emails were sent in the last 24 hours. Only established accounts can receive "
+        "emails for now."
+    )
 
 
 class MailBudgetReserve(MailBudgetLow):
     code = "mail_budget.reserve"
     words = (
-        "{sent} of {per_day} emails were sent in the last 24 hours, so only paying customers on known devices can "
-        "receive more."
+        "{sent} of {per_day} allowed emails were sent in the last 24 hours. Only paying customers on known devices can "
+        "receive emails for now."
     )
 
 
 class MailBudgetEmpty(MailBudgetLow):
     code = "mail_budget.empty"
-    words = "{sent} of {per_day} emails were sent in the last 24 hours, so no one can receive a sign-in code."
+    words = (
+        "{sent} of {per_day} allowed emails were sent in the last 24 hours. No one can receive a sign-in code for now."
+    )
 
 
 class MailWaiting(Concern):
@@ -406,7 +422,7 @@ class JobsFailing(Concern):
     """`details` is as in `JobsGivenUp`."""
 
     code = "jobs_failing"
-    words = "Some background jobs keep failing, and each one downloads its file again every day: {details}."
+    words = "Some background jobs keep failing: {details}. Each job downloads its file again every day."
     hint = "To look for a node with an unstable connection, run: cloudgrpc admin --nodes"
     count: int
     details: str
@@ -490,7 +506,7 @@ class ChangesUnsaved(BackupFailed):
 
 class BackupForged(Concern):
     code = "backup.forged"
-    words = "{node_id} has files that claim to be backups but can't be decrypted with any key."
+    words = "{node_id} has files that look like backups but can't be decrypted with any known key."
     hint = "These files are ignored. Check who has access to that machine, or replace the node."
     node_id: str
 
@@ -509,7 +525,7 @@ class BackupOld(BackupMissing):
 
 class KeyUnsaved(Concern):
     code = "key_unsaved"
-    words = "If you lose the master key, you'll lose every file. To save it, run:"
+    words = "If you lose the master key, you'll lose every file. To back up the key, run:"
     hint = SAVE_SECRETS
     extra_hint = (
         "(Run this on the server. The warning will clear once you've confirmed the recovery code and a node has stored "
@@ -599,14 +615,14 @@ class PoolFull(Concern):
 
 class SellsSharedQuotas(Concern):
     code = "shared_quotas"
-    words = "This server sells storage, but every new account can use all of its space for free."
+    words = "This server sells storage, but any new account can use all of the server's space for free."
     hint = "To fix this, run: sudo cloudgrpc setup --sells yes"
 
 
 class PoolPromised(Concern):
     code = "promised"
-    words = "Account quotas add up to {promised_bytes:size}, and the limit is {limit_bytes:size}."
-    hint = "Add a node, or no one will be able to sign up or get more storage."
+    words = "Account quotas add up to {promised_bytes:size}, and the server can allocate at most {limit_bytes:size}."
+    hint = "Add a node. Once the limit is reached, no one will be able to sign up or get more storage."
     promised_bytes: int
     limit_bytes: int
 
@@ -648,19 +664,22 @@ class ClaimsWaiting(News):
 class MoneyMissing(News):
     code = "money_missing"
     words = "Some confirmed payments were reversed or are missing from your statement ({count} in total)."
-    hint = "Refund or keep each one. Use the admin console, or start by running: cloudgrpc admin transactions"
+    hint = (
+        "Record a refund for each payment, or choose to keep it. Use the admin console, or start by running: cloudgrpc "
+        "admin transactions"
+    )
     count: int
 
 
 class ForwarderSilent(Concern):
     code = "forwarder_silent"
-    words = "Customers are reporting payments, but your phone isn't forwarding any SMS messages for them."
+    words = "Customers are reporting payments, but your phone isn't forwarding the matching SMS messages."
     extra_hint = "Check that the phone is switched on and online, and that its forwarding app is running."
 
 
 class PlacesChanged(News):
     code = "places_changed"
-    words = "The payment numbers were changed using the admin key {operator}. They're now: {places}."
+    words = "The payment numbers were changed using the admin key {operator}. The numbers are now: {places}."
     extra_hint = "If this wasn't you, replace the admin key, then change the numbers back with: cloudgrpc admin places"
     operator: str
     places: str
@@ -676,7 +695,7 @@ class LinksReported(Concern):
 class GatewayOverloaded(Concern):
     code = "overloaded"
     words = "The gateway is overloaded and is asking clients to retry later."
-    hint = "Move it to a faster machine, or run multiple gateways with PostgreSQL."
+    hint = "Move the gateway to a faster machine, or run multiple gateways with PostgreSQL."
 
 
 def decoded(code: str, facts: str) -> Concern | None:

@@ -38,7 +38,7 @@ class Unreachable(NodeProblem):
 
 class CutOff(NodeProblem):
     code = "cut_off"
-    words = "this gateway can't read from it"
+    words = "this gateway can't read from the node"
 
 
 class Draining(NodeProblem):
@@ -54,7 +54,7 @@ class Distrusted(NodeProblem):
 class Stalling(NodeProblem):
     code = "stalling"
     words = (
-        "distrusted: it didn't return chunks in time, so it will only receive new ones if there aren't enough other "
+        "distrusted: it didn't return chunks in time, so it will only receive new chunks if there aren't enough other "
         "nodes"
     )
 
@@ -74,7 +74,7 @@ class AlmostFull(NodeProblem):
 
 class FailingCalls(NodeProblem):
     code = "failing_calls"
-    words = "{percent}% of recent requests to it failed"
+    words = "{percent}% of recent requests to the node failed"
     percent: int
 
 
@@ -143,7 +143,7 @@ class StoreRefuses(NodeProblem):
 
 class ReadOnly(NodeProblem):
     code = "read_only"
-    words = "it reports that it's read-only"
+    words = "the node reports that it's read-only"
 
 
 class Reported(NodeProblem):

@@ -108,16 +108,16 @@ class AccountGone(Attention):
 class BuyerUnknown(Attention):
     code = "buyer_unknown"
     words = (
-        "the payment is newer than the restored backup, and its account or plan is unknown: check with Campay again, "
-        "or refund it"
+        "the payment is newer than the restored backup, and its account or plan is unknown; check with Campay again, "
+        "or refund the payment"
     )
 
 
 class UsedTwice(Attention):
     code = "used_twice"
     words = (
-        "the voucher or transaction was reused after the database was rolled back, and only counts towards payment "
-        "{other_id}"
+        "the voucher or transaction was used a second time after the database was rolled back; it only counts towards "
+        "payment {other_id}"
     )
     other_id: str
 
@@ -146,18 +146,18 @@ class ReferenceInUse(Attention):
 
 class Mismatch(Attention):
     code = "mismatch"
-    words = "Campay's record doesn't match: {difference}"
+    words = "Campay's record doesn't match this payment: {difference}"
     difference: Attention
 
 
 class OtherReference(Attention):
     code = "other_reference"
-    words = "the reference is different"
+    words = "the reference is different from the saved one"
 
 
 class OtherPayment(Attention):
     code = "other_payment"
-    words = "it's for a different payment"
+    words = "the record belongs to a different payment"
 
 
 class OtherCurrency(Attention):
@@ -168,7 +168,7 @@ class OtherCurrency(Attention):
 
 class OtherStatus(Attention):
     code = "other_status"
-    words = "the status is '{status}'"
+    words = "the status '{status}' isn't recognised"
     status: str
 
 

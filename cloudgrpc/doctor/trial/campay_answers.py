@@ -65,17 +65,19 @@ def _check_record(dialogue: Dialogue, campay: Campay, payment: pb.PaymentRecord)
     if difference:
         dialogue.record(is_same_amount=record.amount_xaf == payment.amount_xaf)
         dialogue.record(names_payment=record.external_reference == payment.payment_id)
-        dialogue.differs("record_mismatch", tr("Campay's record doesn't match: {difference}", difference=difference))
+        dialogue.differs(
+            "record_mismatch", tr("Campay's record doesn't match this payment: {difference}", difference=difference)
+        )
     if verdict is not Verdict.COMPLETE:
         return
     dialogue.works(tr("Campay's record matches the payment"))
     if record.fee_cents is None:
-        words = tr("the record has no app_amount, so the fees are unknown")
+        words = tr("Campay's payment record has no app_amount, so the fees are unknown")
         dialogue.differs("record_without_fee", words)
     if not record.operator_reference:
         words = tr(
-            "the record has no operator_reference, so you can't look up a payment by the transaction ID in a "
-            "customer's SMS"
+            "Campay's payment record has no operator_reference, so you can't look up a payment by the transaction ID "
+            "in a customer's SMS"
         )
         dialogue.differs("record_without_operator_reference", words)
 
@@ -87,7 +89,10 @@ def _check_unknown_record(dialogue: Dialogue, campay: Campay) -> None:
     except CampayDown as error:
         dialogue.differs(
             "unknown_reference_looks_like_outage",
-            tr("no usable response when looking up an unknown reference: {reason}", reason=error),
+            tr(
+                "Campay didn't return a usable response when asked about an unknown payment reference: {reason}",
+                reason=error,
+            ),
         )
 
 
@@ -110,7 +115,9 @@ def _check_history(dialogue: Dialogue, campay: Campay, payment: pb.PaymentRecord
     if entry and is_paid:
         _compare_entry(dialogue, entry, payment)
     elif is_paid:
-        words = tr("the payment isn't in Campay's history, so a restore wouldn't find it there")
+        words = tr(
+            "the payment isn't in Campay's history, so the server couldn't recover it from there after a restore"
+        )
         dialogue.differs("history_lacks_payment", words)
 
 
@@ -129,7 +136,7 @@ def _compare_entry(dialogue: Dialogue, entry: Listed, payment: pb.PaymentRecord)
     dialogue.record(history_matches=matches, history_status=entry.status, history_offset_minutes=offset_minutes)
     fields = ", ".join(name for name, is_match in matches.items() if not is_match)
     if fields:
-        words = tr("these fields don't match in Campay's history: {fields}", fields=fields)
+        words = tr("these fields in Campay's history don't match the payment: {fields}", fields=fields)
         dialogue.differs("history_mismatch", words)
     else:
         dialogue.works(tr("the payment is in Campay's history"))

@@ -33,7 +33,7 @@ def try_certificate(dialogue: Dialogue) -> None:
         dialogue.differs("certificate_ends_soon", tr("the certificate should have been renewed by now"))
     if not terminal.can_ask():
         return
-    if not dialogue.confirm(tr("Test it on your phone too?")):
+    if not dialogue.confirm(tr("Test the certificate on your phone too?")):
         return
     dialogue.tell(tr("Turn off Wi-Fi, then open {url}", url=url))
     is_open = dialogue.observe(tr("Did the page open without a warning?"))
@@ -42,5 +42,8 @@ def try_certificate(dialogue: Dialogue) -> None:
         dialogue.differs(
             "phone_cannot_open_page",
             tr("the web app didn't open on your phone"),
-            tr("Check port 443 and the date on your phone. Android versions before 7.1.1 don't trust Let's Encrypt."),
+            tr(
+                "Check that port 443 is open and that your phone's date is correct. Android versions before 7.1.1 "
+                "don't trust Let's Encrypt certificates."
+            ),
         )

@@ -163,7 +163,7 @@ class Dialogue:
             self.admin.account(address)
         except UserUnknown:
             return self.confirm(tr("There's no account for {address}. Create one?", address=address))
-        self.tell(tr("This test uses sign-in links to access the account, so you'll get notifications about them."))
+        self.tell(tr("This test creates sign-in links for your account, so you'll get notifications about them."))
         return True
 
     def sign_in_link(self) -> pb.MakeSignInLinkResponse:

@@ -39,7 +39,10 @@ def try_forwarder(dialogue: Dialogue) -> None:
                 "the payment SMS came from {sender}, which isn't in your list of senders",
                 sender=render.printable(delivery.sender),
             ),
-            tr("If that's your mobile network, add it to the forwarder's senders in the admin console."),
+            tr(
+                "If this sender is your mobile network, add it to the SMS forwarder's list of senders in the admin "
+                "console."
+            ),
         )
         return
     if delivery.outcome == Outcome.UNKNOWN_LAYOUT:
@@ -65,8 +68,8 @@ def _explain_silence(dialogue: Dialogue, before: pb.Forwarder) -> None:
         )
     else:
         advice = tr(
-            "Check the address in the app and the phone's connection, and make sure the app is allowed to run in the "
-            "background."
+            "Check the server address in the forwarding app, and make sure the phone is online and allows the app to "
+            "run in the background."
         )
         dialogue.differs("forwarder_silent", tr("the phone hasn't forwarded any messages"), advice)
 
@@ -89,4 +92,4 @@ def _check_reading(dialogue: Dialogue, known_ids: set[str]) -> None:
 
 
 def _advice_to_report() -> str:
-    return tr("Change the names and numbers in the SMS, then send the text to the maintainers.")
+    return tr("Send the SMS text to the CloudGrpc maintainers, with the names and numbers replaced by made-up ones.")

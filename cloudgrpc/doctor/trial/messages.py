@@ -33,7 +33,7 @@ def try_mail(dialogue: Dialogue) -> None:
     settings = dialogue.config.mail
     if not settings.is_on:
         raise Skipped("no_mail", tr("this server isn't set up to send email"))
-    subject = tr("Your email address at a provider other than the one this server uses")
+    subject = tr("Your email address for the test (use a different provider from the server's)")
     address = dialogue.ask_valid(subject, check_email)
     sender_domain = (settings.sender or settings.user).rpartition("@")[2].lower()
     dialogue.record(security=settings.security, is_other_domain=not address.endswith(f"@{sender_domain}"))
@@ -63,10 +63,10 @@ def _check_mail_arrival(dialogue: Dialogue, code: str) -> None:
         return
     dialogue.works(tr("the email arrived"))
     if waited_s * 1_000_000 > VALID_US:
-        words = tr("a sign-in code would have expired by now")
+        words = tr("the email took so long that a sign-in code would have expired")
         dialogue.differs("mail_slower_than_code", words)
-    if dialogue.observe(tr("Was it in the spam folder?")):
-        words = tr("sign-in codes are being marked as spam")
+    if dialogue.observe(tr("Was the email in your spam folder?")):
+        words = tr("emails with sign-in codes are being marked as spam")
         dialogue.differs("mail_in_spam", words, sender_advice)
 
 
@@ -112,17 +112,17 @@ def try_sms(dialogue: Dialogue) -> None:
 
 def _check_sms_arrival(dialogue: Dialogue, *, is_accepted: bool) -> None:
     """Compare what the phone shows with how the program has read the service's answer."""
-    has_arrived = dialogue.observe(tr("The SMS may take a minute. Has it arrived?"))
+    has_arrived = dialogue.observe(tr("The SMS may take a minute to arrive. Have you received it?"))
     dialogue.record(has_arrived=has_arrived)
-    advice = tr("Set [sms] accepted to text that only appears in the provider's response when it accepts a message.")
+    advice = tr("Set [sms] accepted to a piece of text that your provider only returns when it accepts a message.")
     if not has_arrived and not is_accepted:
         raise Failed("refused")
     if not has_arrived:
-        words = tr("the SMS was treated as sent, but it hasn't arrived")
+        words = tr("the provider appeared to accept the SMS, but it hasn't arrived")
         dialogue.differs("sms_lost", words, advice)
         return
     if not is_accepted:
-        words = tr("the SMS was treated as rejected, but it arrived")
+        words = tr("the provider appeared to reject the SMS, but it arrived")
         dialogue.differs("sms_acceptance_misread", words, advice)
-    if not dialogue.observe(tr("Does it show “réussi à” with both accents?")):
+    if not dialogue.observe(tr("Does the SMS show “réussi à” with both accents?")):
         dialogue.differs("sms_accents_changed", tr("the SMS provider changes accented characters"))

@@ -84,7 +84,7 @@ def _recent_payment(dialogue: Dialogue, mode: str) -> pb.PaymentRecord | None:
         dialogue.tell(tr("Your payment {name} is still pending.", name=name))
         return payment
     wants_another = dialogue.confirm(
-        tr("You can test with your earlier payment {name} at no cost. Make a new payment instead?", name=name)
+        tr("You can reuse your earlier payment {name} for this test at no cost. Make a new payment instead?", name=name)
     )
     return None if wants_another else payment
 

@@ -77,13 +77,13 @@ def try_app(dialogue: Dialogue) -> None:
 
 def _try_without_wifi(dialogue: Dialogue) -> None:
     """Check that photos from outside the home arrive later. It takes a second photo to make the app give one up."""
-    if not dialogue.confirm(tr("Also test two photos with Wi-Fi turned off?")):
+    if not dialogue.confirm(tr("Also test whether photos taken without Wi-Fi are uploaded later?")):
         return
     start = Start(dialogue.admin.status().last_event_id)
     dialogue.tell(
         tr(
-            "Turn off Wi-Fi and leave mobile data on. Take a photo, wait two minutes, take another and wait again. "
-            "Then turn Wi-Fi back on, plug in the charger and open the app."
+            "Turn off Wi-Fi and leave mobile data on. Take two photos, waiting two minutes after each one. Then turn "
+            "Wi-Fi back on, plug in the charger and open the Nextcloud app."
         )
     )
     dialogue.ask(tr("Press Enter when you're done: "))
@@ -124,7 +124,7 @@ def _receive_photo(dialogue: Dialogue, start: Start, *, is_from_app: bool) -> di
     upload = dialogue.wait_for(missing, partial(_newest_upload, dialogue, start, is_from_app=is_from_app))
     dialogue.record(has_arrived=upload is not None)
     if upload is None:
-        if not dialogue.observe(tr("Did you try to upload one?")):
+        if not dialogue.observe(tr("Did you try to upload a photo?")):
             raise Skipped("declined", tr("no photo was uploaded"))
         dialogue.differs(
             "photo_not_stored",

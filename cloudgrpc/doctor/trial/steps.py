@@ -35,7 +35,7 @@ STEPS: dict[str, Callable[[Dialogue], None]] = {
 def run(config: Config, show: Callable[[Iterable[Finding]], None]) -> int:
     """Lead the operator through the steps, and return the exit code. Raises: UsageWrong, LocalFile."""
     if has_only_nodes(config):
-        raise UsageWrong(reason=tr("run --trial on the main server"))
+        raise UsageWrong(reason=tr("--trial must be run on the gateway's machine"))
     report = Report(Path.cwd() / time.strftime("trial-%Y%m%d-%H%M%S.json"), list(STEPS))
     report.save()
     print(
@@ -105,7 +105,7 @@ def _sum_up(report: Report) -> None:
         tr(
             "\n"
             "To copy the report to your current folder, run: {copy_command}\n"
-            "It contains no secrets, addresses, phone numbers or names, and hasn't been sent to anyone.\n"
+            "The report contains no secrets, addresses, phone numbers or names, and hasn't been sent to anyone.\n"
             "Please review it and send it to the maintainers, even if everything worked.\n"
             "To do so, attach it to a new issue in the repository where you got CloudGrpc.",
             copy_command=copy_command,

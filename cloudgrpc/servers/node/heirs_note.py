@@ -32,10 +32,10 @@ Open a terminal in the folder that contains node_storage_... and type:
 Enter the recovery code when asked. Everyone's files will be copied to the
 "rescued" folder in your home folder. You don't need an internet connection, and
 nothing on this disk will be changed.
-- You need sudo, which asks for your computer's password, because only the
-  server's user account can read node_storage_... (a copy you own doesn't
-  need sudo).
-- To use the file instead of the code, add: --kit recovery.kit
+- sudo asks for your computer's password. It's needed because only the server's
+  user account can read node_storage_... If you're using your own copy of that
+  folder, you can leave out sudo.
+- To use recovery.kit instead of the code, add: --kit recovery.kit
 - For each additional disk from the same server, add: --from FOLDER
 - If the program is missing or won't start, get CloudGrpc for your computer.
 """)

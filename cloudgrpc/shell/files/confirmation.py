@@ -70,11 +70,11 @@ def delete_if_confirmed(preview: Callable[[], pb.Loss], delete: Callable[[str], 
         try:
             loss = preview()
         except NotOffered:
-            is_confirmed = terminal.confirm(f"Permanently delete {what} {where}? This cannot be undone.")
+            is_confirmed = terminal.confirm(f"Permanently delete {what} {where}? This can't be undone.")
             return delete("") if is_confirmed else None
         items = render.count(loss.versions, "previous version") if loss.versions else ""
         items = items or _files_and_folders(loss.files, loss.folders)
-        question = f"Permanently delete {items} {where} ({format_size(loss.bytes)})? This cannot be undone."
+        question = f"Permanently delete {items} {where} ({format_size(loss.bytes)})? This can't be undone."
         if items and not terminal.confirm(question):
             return None
         with suppress(PreconditionFailed):

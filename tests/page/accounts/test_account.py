@@ -59,7 +59,8 @@ def test_a_newcomer_learns_that_only_accounts_get_a_mail_now(visit, make_cluster
         tab.page.locator("input[type=email]").fill("new@example.org")
         tab.keys("Enter")
         tab.sees(
-            "If {mail} has an account, we've sent it a code. Codes for new accounts are paused for a few hours.",
+            "If there's an account for {mail}, we've sent a code to that address. We've paused sending codes for new "
+            "accounts for a few hours.",
             mail="new@example.org",
         )
         assert len(server.received) == FIRST_MAILS

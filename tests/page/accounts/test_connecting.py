@@ -52,7 +52,7 @@ def test_signing_a_device_out_offers_to_end_the_links_that_it_made(visit, user, 
     device.wait_for()
     app.ocs("POST", SHARES, path="/papers", shareType=3)
     device.get_by_role("button").click()
-    tab.page.get_by_label("Disable the links it created (1)").set_checked(ends_links)
+    tab.page.get_by_label("Disable links created by the device (1)").set_checked(ends_links)
     tab.press("Continue")
     expect(device).to_have_count(0)
     left = [link.link_id for link in user.links()]
@@ -70,7 +70,7 @@ def test_a_phone_signs_in_by_the_qr_code(visit, user):
     (app.key,) = re.findall(f"^nc://login/user:{app.user_id}&password:(.*)&server:{app.origin}$", link)
     app("PROPFIND", "/", 207, Depth="1")
     tab.sees("Your phone is connected.")
-    expect(tab.page.get_by_role("main")).to_contain_text("Set the app to keep your originals.")
+    expect(tab.page.get_by_role("main")).to_contain_text("Set the app to keep your original photos.")
     expect(tab.field("Free up space automatically")).not_to_be_checked()
     expect(tab.page.locator(".qr")).to_have_count(0)
 
@@ -81,7 +81,7 @@ def test_iphone_steps_warn_about_converted_photos_and_a_closed_app(visit, user):
     main = tab.page.get_by_role("main")
     tab.field("Platform").select_option("iOS")
     expect(main).to_contain_text("turn off “Most Compatible”")
-    expect(main).to_contain_text("Don't swipe the app closed")
+    expect(main).to_contain_text("Don't close the app by swiping it away")
     tab.field("Platform").select_option("Android")
     expect(main).not_to_contain_text("Most Compatible")
 
@@ -92,8 +92,8 @@ def test_allowing_a_phone_warns_of_its_app_and_a_computer_is_not_called_a_phone(
     agent = "Mozilla/5.0 (Android) Nextcloud-android/34.1.0"
     tab = visit(user, app.send("POST", "/index.php/login/v2", 200, User_Agent=agent).json()["login"])
     tab.press("Allow")
-    expect(tab.page.get_by_role("main")).to_contain_text("Set the app to keep your originals.")
-    expect(tab.page.get_by_role("main")).to_contain_text("The app only shows notifications when you open it.")
+    expect(tab.page.get_by_role("main")).to_contain_text("Set the app to keep your original photos.")
+    expect(tab.page.get_by_role("main")).to_contain_text("The app only shows notifications while it's open.")
     tab.page.goto("/")
     tab.press("Add")
     tab.press("Back up photos", "menuitem")

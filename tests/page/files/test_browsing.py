@@ -126,7 +126,7 @@ def test_files_can_be_browsed_and_previewed_by_keyboard_alone(visit, user):
     tab.lists("a.txt", "d.txt")
     expect(tab.row("d.txt")).to_be_focused()
     tab.keys("F2", "x", "Escape", "F2", "a", "Enter")
-    tab.sees("“a.txt” already exists here.")
+    tab.sees("“a.txt” already exists in this folder.")
     tab.keys("z", "Enter")
     expect(tab.row("az.txt")).to_be_focused()
     tab.keys("Shift+F10", "m", "Enter")
@@ -156,7 +156,7 @@ def test_a_finger_selects_by_a_long_press_then_moves_and_copies(visit, user):
     tab.press("Move")
     tab.press("z")
     tab.press("Move here")
-    tab.sees("1 of 2 names is already used here")
+    tab.sees("1 of 2 items has a name that already exists")
     tab.press("Move")
     tab.lists("z", "c.txt")
     assert user.names(folder) == ["a (2).txt", "a.txt", "b.txt"]

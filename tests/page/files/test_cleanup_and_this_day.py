@@ -38,7 +38,7 @@ def test_duplicates_and_large_files_are_deleted_and_a_stale_tab_cannot_take_the_
 
     phone = visit(user, "/storage", "phone", "fr")
     phone.press("Clean up storage", "link")
-    expect(row(phone, "notes.txt")).to_contain_text(re.compile(r"781\sko.*dans un album.*avec 1 ancienne version"))
+    expect(row(phone, "notes.txt")).to_contain_text(re.compile(r"781,3\sko.*dans un album.*avec 1 ancienne version"))
     phone.press("Duplicates", "link")
     expect(row(phone, "Linked/film.mp4").locator(".uses")).to_have_text("a un lien")
     expect(row(phone, "Shared/film.mp4").locator(".uses")).to_have_text("partagé")

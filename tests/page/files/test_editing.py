@@ -36,7 +36,7 @@ def test_a_new_text_is_written_and_saved_in_versions_and_never_replaces_a_file(v
     tab.press("Add")
     tab.press("New text file", "menuitem")
     tab.press("Create")
-    tab.sees("“{name}” already exists here.", name="Notes.txt")
+    tab.sees("“{name}” already exists in this folder.", name="Notes.txt")
     tab.field("Name").fill("Cours.md")
     tab.press("Create")
     write(tab, "# Leçon\n")
@@ -61,7 +61,7 @@ def test_a_text_keeps_its_encoding_and_line_endings_until_a_letter_needs_utf_8(v
     assert user.download(file_id) == "Dépôt;5 €\r\nŒufs;2 €\r\n".encode("cp1252")
     write(tab, "Ŋgɔ\n")
     tab.press("Save")
-    tab.sees("(windows-1252) doesn't support “Ŋ”")
+    tab.sees("“Ŋ” can't be saved in this file's encoding (windows-1252)")
     tab.press("Save as UTF-8")
     tab.sees("Saved as version 3")
     assert user.download(file_id) == "Ŋgɔ\r\n".encode("utf-8-sig")
@@ -143,9 +143,9 @@ def test_no_editor_opens_for_a_reader_or_a_text_that_it_would_damage(visit, user
     expect(tab.page.get_by_role("button", name="Edit", exact=True)).to_have_count(0)
     refused = {
         shared: "You can view this file, but you can't edit it.",
-        user.upload("long.txt", b"a\n" * 140_000).file_id: "only edit text files up to",
-        user.upload("faulty.txt", b"\xef\xbb\xbfcaf\xe9").file_id: "Saving this file here would damage it",
-        user.upload("program", bytes(range(256))).file_id: "This isn't a text file",
+        user.upload("long.txt", b"a\n" * 140_000).file_id: "only supports text files up to",
+        user.upload("faulty.txt", b"\xef\xbb\xbfcaf\xe9").file_id: "saving changes would damage the file",
+        user.upload("program", bytes(range(256))).file_id: "it isn't a text file",
     }
     for file_id, words in refused.items():
         tab.page.goto(f"/edit/{file_id}")

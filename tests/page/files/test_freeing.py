@@ -261,7 +261,7 @@ def test_one_button_brings_back_what_a_device_has_deleted(visit, make_cluster):
     tab.is_accessible()
     tab.press("Restore them")
     expect(tab.page.locator(".note")).to_have_count(0)
-    expect(tab.page.get_by_role("row").filter(has_text="Photos")).to_contain_text("12")  # its size, in kB
+    expect(tab.page.get_by_role("row").filter(has_text="Photos")).to_contain_text("11,7\u00a0ko")
     assert (len(user.names(folder)), trash(user)) == (12, ["/by hand.txt"])
 
 

@@ -122,7 +122,7 @@ def test_a_long_sheet_is_cut_and_a_large_file_is_fetched_only_on_request(visit, 
     tab = visit(user)
     show(tab, user, "a.xlsx", data.getvalue())
     tab.page.get_by_role("button", name="Preview (2").click()
-    tab.sees("This preview shows only the beginning. Download the file to see the rest.")
+    tab.sees("This preview shows only the beginning of the file. Download it to see the rest.")
     expect(tab.page.locator("article tbody tr")).to_have_count(2000)
 
 
@@ -132,8 +132,8 @@ def test_a_file_that_cannot_be_shown_says_why(visit, user):
     old = made("protected.docx").replace("EncryptedPackage".encode("utf-16-le"), bytes(32))
     files = [
         ("protected.docx", made("protected.docx"), "This file is password-protected."),
-        ("old.xls", old, "Office 2003 format"),
-        ("renamed.docx", old, "Office 2003 format"),
+        ("old.xls", old, "Office 2003 files"),
+        ("renamed.docx", old, "Office 2003 files"),
         ("bomb.docx", bomb, "too large to preview"),
         ("lying bomb.docx", bomb.replace(struct.pack("<I", size), struct.pack("<I", 100)), "may be damaged"),
         ("half.xlsx", made("accounts.xlsx")[:4000], "may be damaged"),

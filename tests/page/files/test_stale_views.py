@@ -45,15 +45,15 @@ def test_delete_permanently_spares_folder_restored_meanwhile(visit, user, is_dia
 def test_empty_trash_shows_new_items_instead_of_deleting_them(visit, user):
     user.delete(user.upload("seen", b"x" * 100).file_id)
     tab = visit(user, "/trash", *HOW)
-    tab.press("Empty the trash")
+    tab.press("Empty trash")
     user.delete(user.upload("unseen", b"x" * 200).file_id)
-    tab.press("Empty the trash")
+    tab.press("Empty trash")
     sees_rejection(tab)
     expect(tab.page.locator(".trash li")).to_have_count(2)
 
-    tab.press("Empty the trash")
+    tab.press("Empty trash")
     expect(tab.page.get_by_role("dialog")).to_contain_text("2 files (300")
-    tab.press("Empty the trash")
+    tab.press("Empty trash")
     expect(tab.page.locator(".trash")).to_have_count(0)
     assert user.storage().used_bytes == 0
 
@@ -77,7 +77,7 @@ def test_delete_previous_versions_spares_file_overwritten_meanwhile(visit, user)
     user.upload("plan", b"x" * 100)
     user.upload("plan", b"x" * 200)
     tab = visit(user, "/storage", *HOW)
-    tab.press("Delete older versions")
+    tab.press("Delete previous versions")
     expect(tab.page.get_by_role("dialog")).to_contain_text("1 previous version (100")
     user.upload("plan", b"?")
     tab.press("Delete permanently")

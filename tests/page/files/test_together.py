@@ -35,7 +35,7 @@ def test_a_class_is_invited_by_a_list_and_a_link_and_shares_a_folder(visit, user
     teacher.field("Access").select_option("write")
     teacher.press("Invite")
     teacher.sees("Shared with {n} people.", n=40)
-    teacher.sees("These entries weren't recognised and are still in the field: {text}", text="carl@gmail")
+    teacher.sees("These entries weren't recognised, so they've been left for you to correct: {text}", text="carl@gmail")
     expect(teacher.field("Email addresses")).to_have_value("carl@gmail")
     assert len(calm.rows(f"SELECT email FROM notice WHERE line = '{user.email}'")) == 5  # the account is young
     teacher.press("Create invitation link")
@@ -170,7 +170,10 @@ def test_in_an_office_nobody_replaces_a_colleagues_work_unnoticed(visit, user, c
     assert user.download(notes) == b"the boss's"
     if tab.screen == "phone":
         tab.press("Show or hide uploads")
-    tab.sees("Someone changed this file in the meantime, so it wasn't replaced. Try again to choose what to do.")
+    tab.sees(
+        "The existing file wasn't replaced because someone changed it during your upload. Try again to choose what to "
+        "do."
+    )
     tab.touch(tab.page.get_by_role("button", name=f"{tab.say('Try again')}: Notes.csv"))
     tab.sees("Modified by {who}: {time}", who=user.email, time="")
     tab.press("Upload")
@@ -188,5 +191,5 @@ def test_in_an_office_nobody_replaces_a_colleagues_work_unnoticed(visit, user, c
     if tab.screen == "phone":
         tab.press("Show or hide uploads")
     owner = re.escape(user.email)
-    whose = re.compile(rf"their owner \({owner}\), not to you|son propriétaire, {owner}, pas le vôtre")
+    whose = re.compile(rf"their owner's storage \({owner}\), not yours|son propriétaire, {owner}, pas le vôtre")
     expect(tab.page.get_by_text(whose).filter(visible=True).first).to_be_visible()

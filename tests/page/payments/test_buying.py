@@ -171,7 +171,7 @@ def test_a_full_queue_leads_to_a_purchase_and_a_receipt_and_then_goes_on(visit, 
     tab = visit(buyer, "/", "phone", "fr", color_scheme="dark")
     tab.give(tmp_path / "film")
     tab.press("Buy storage", "link")
-    tab.sees("You need {size} more storage for your files and upcoming photos.", size="3 Mo")
+    tab.sees("You need {size} more storage for your files and future photos.", size="3 Mo")
     tab.press("Continue")
     pay(tab, "620000001")
     tab.sees("That isn't an MTN or Orange number in Cameroon.")
@@ -179,7 +179,7 @@ def test_a_full_queue_leads_to_a_purchase_and_a_receipt_and_then_goes_on(visit, 
     tab.field("MTN MoMo or Orange Money").fill("+237 690 00 00 01")
     tab.sees("This is an {operator} number.", operator="Orange Money")
     tab.page.evaluate("for (const tap of [1, 2]) document.querySelector('[type=submit]').click()")
-    tab.sees("You now have {quota}", quota="251 Mo")
+    tab.sees("You now have {quota} of storage", quota="251 Mo")
     tab.is_accessible()
     tab.press("Back to my files", "link")
     tab.lists("film")
@@ -218,7 +218,7 @@ def test_a_second_account_of_a_mailbox_is_told_why_it_has_no_storage(visit, shop
     tab = visit(shop.enroll(buyer.email.replace("@", "+again@")), "/", "phone")
     tab.sees("doesn't have any storage yet. Free storage is limited to one account per email inbox")
     tab.press("Buy storage", "link")
-    tab.sees("How much more do you need?")
+    tab.sees("How much more storage do you need?")
 
 
 def test_a_payment_of_another_device_is_continued_and_can_be_cancelled(visit, campay, buyer):

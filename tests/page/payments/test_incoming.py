@@ -71,7 +71,10 @@ def test_a_seller_connects_her_phone_attaches_a_payment_and_learns_of_a_reversal
     tab.field("Choose file").set_input_files(locked)
     tab.field("Statement password").fill("482913")
     tab.press("Open statement")
-    tab.sees("This transaction, or another for the same amount from the same payer, was reversed.")
+    tab.sees(
+        "This transaction may have been reversed. A reversal matches either this transaction or another with the same "
+        "payer and amount."
+    )
     tab.press("Take back storage")
     tab.field("Reason (shown to the user)").fill("You had it reversed")
     tab.press("Take back storage")
@@ -84,7 +87,7 @@ def test_francs_are_read_as_they_are_written_and_no_waiver_is_preselected(make_c
     payment = claim(drive, "awa@example.org", "PP261228.0912.B40517")
     tab = console(drive, "/claims", "phone", "fr")
     tab.unfold("Add a statement or SMS messages")
-    tab.field("Paste SMS messages you received, or a statement with its column headings").fill(
+    tab.field("Paste your payment SMS messages, or a statement including its column headings").fill(
         "Id;Crédit\nTQ4KZB2MXW7RD5HJN;1900"
     )
     tab.press("Add text")

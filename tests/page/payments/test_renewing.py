@@ -58,7 +58,7 @@ def test_a_year_passes_with_a_reminder_a_renewal_a_lapse_and_a_late_payment(shop
 
     def pay(quota):
         tab.press("Pay {amount}", amount="10 FCFA")
-        tab.sees("You now have {quota}", quota=quota)
+        tab.sees("You now have {quota} of storage", quota=quota)
 
     aicha, start = shop.enroll(EMAIL), datetime.now(UTC)
     shop.change(f"UPDATE account SET quota_bytes = {MIB}")

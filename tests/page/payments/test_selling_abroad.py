@@ -100,7 +100,7 @@ def test_a_customer_in_kenya_buys_a_month_by_mpesa_and_the_operator_confirms_fro
 
     operator = console(drive, "/claims", "phone")
     operator.unfold("Add a statement or SMS messages")
-    statement = operator.field("Paste SMS messages you received, or a statement with its column headings")
+    statement = operator.field("Paste your payment SMS messages, or a statement including its column headings")
     statement.fill(MPESA_SMS)
     operator.press("Add text")
     operator.sees("This is an outgoing payment.")
@@ -175,7 +175,7 @@ def test_a_daughter_in_senegal_buys_a_gift_in_french_and_her_mother_accepts_it_b
     mother.enrol("maman@example.org", lands_on="You've received a gift of storage")
     mother.is_accessible()
     mother.press("Accept gift")
-    mother.sees("You now have {quota}", quota="11 Go")
+    mother.sees("You now have {quota} of storage", quota="11 Go")
     assert daughter.quota() == FREE_BYTES
 
     tab.press("Accept gift")

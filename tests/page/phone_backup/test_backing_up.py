@@ -102,7 +102,7 @@ def test_a_second_backup_sends_only_what_the_drive_never_had(phone, user, line, 
     phone.press("Back up")
     says(phone, "1 photo déjà dans vos fichiers. 4 photos ajoutées.")
     assert stored(user) == photos
-    says(phone, "1 fichier d\u2019un autre type n\u2019a pas été envoyé.notes.txt")
+    says(phone, "1 fichier qui n\u2019est ni une photo ni une vidéo a été ignoré.notes.txt")
     says(phone, "1 fichier caché n\u2019a pas été envoyé.1.jpg")
 
     moved, deleted = (user.resolve(f"/Photos/Camera/IMG_{number}.jpg").file.file_id for number in (0, 1))
@@ -167,8 +167,8 @@ def test_a_smaller_copy_keeps_its_date_stands_upright_and_is_sent_once(phone, us
         phone.press("Scan {folder}", folder="Camera")
     chooser.value.set_files(camera)
     phone.sees(
-        "All copies are stored in one location, so they could be lost to fire or theft. The admin can add a remote "
-        "node at another home."
+        "All copies of your files are stored in one location, so they could be lost to fire or theft. The admin can "
+        "add a remote node in another location."
     )
     phone.page.go_back()
     phone.page.get_by_label("Originaux").check()

@@ -26,7 +26,7 @@ def test_a_refused_phone_is_mailed_shows_what_is_missing_and_goes_on_after_one_t
     limit_quota(user, 1000)
     phone("PUT", "/IMG_1.jpg", 201, bytes(80))
     for _ in range(2):
-        assert "enough for everything" in phone("PUT", "/IMG_2.jpg", 507, bytes(90)).text
+        assert "enough for all your files" in phone("PUT", "/IMG_2.jpg", 507, bytes(90)).text
     Parts(phone).begin("/VID_3.mp4").put(1, bytes(300), 507)
     phone("PUT", "/a\x01.jpg", 400, b"x")
     # A mail that a crash interrupts is repeated only after a minute, so the crash comes after it.
@@ -43,7 +43,7 @@ def test_a_refused_phone_is_mailed_shows_what_is_missing_and_goes_on_after_one_t
 
     tab = visit(user, "/account", "phone", "fr")
     expect(tab.page.locator(".last-photo")).to_contain_text("IMG_1.jpg")
-    tab.page.get_by_text("3 fichiers refusés manquent toujours").click()
+    tab.page.get_by_text("3 fichiers refusés par le serveur").click()
     expect(tab.page.locator(".missing li")).to_contain_text(["a_.jpg à renommer", "VID_3.mp4", "IMG_2.jpg"])
     tab.is_accessible()
     tab.press("Free up space", "link")
@@ -55,6 +55,6 @@ def test_a_refused_phone_is_mailed_shows_what_is_missing_and_goes_on_after_one_t
     parts.put(1, b"y" * 900)
     parts.finish("/IMG_2.jpg", 204)
     tab.page.goto("/account")
-    tab.sees("{n} files were rejected and still aren't backed up", n=2)
+    tab.sees("{n} files were rejected by the server and still aren't backed up", n=2)
     tab.page.goto("/storage")
     expect(tab.page.locator(".note")).to_contain_text("vos prochaines photos")

@@ -159,7 +159,7 @@ def test_nothing_is_promised_from_an_old_list_or_over_the_quota(her):
     assert her.told_to_delete() == {third}
     limit_quota(her.user, 1)
     assert her.told_to_delete() == set()
-    her.tab.sees("You're over your storage limit, and the admin may delete the files that exceed it.")
+    her.tab.sees("You're over your storage limit. The admin may delete files that don't fit within the limit.")
 
 
 def test_an_old_photo_holds_back_the_day_in_its_tags_until_she_does_not_want_it(her):
@@ -174,7 +174,7 @@ def test_an_old_photo_holds_back_the_day_in_its_tags_until_she_does_not_want_it(
     assert her.told_to_delete() == {first, second}
     her.back_up()
     expect(her.page.get_by_role("main")).to_contain_text("Skipped 1 item that you marked as unwanted.")
-    expect(her.page.get_by_role("main")).not_to_contain_text(re.compile(r"(?<!older photos are )safe"))
+    expect(her.page.get_by_role("main")).not_to_contain_text(re.compile(r"(?<!older photos you can )safe"))
     assert len(her.drive()) == 2
     her.told_to_delete()
     her.page.get_by_role("button", name="Keep this one").tap()

@@ -87,7 +87,7 @@ def he_shares_and_she_sees_his_photos(him, her):
         open_photos(him)
         him.press("More options")
         him.press("Share my photos with…", "menuitem")
-        him.sees("they can still open them from the folder")
+        him.sees("but can still open them from the folder")
         him.field("Email addresses").tap()
         him.field("Email addresses").fill("ada@example.org")
         him.press("Invite")

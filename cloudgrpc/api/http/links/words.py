@@ -16,7 +16,7 @@ TOO_MANY_FILES = Message("This folder has too many files to download at once. Do
 REFUSED = Message("The server rejected this request. Check the file name and try again.")
 FAILED = Message("Something went wrong. Try again in a moment.")
 POSITION = Message("This file can't be downloaded because its location data can't be removed.")
-PAUSED = Message("This link has had too much traffic today. Try again in {hours} h.")
+PAUSED = Message("This link has reached its daily traffic limit. Try again in {hours} h.")
 TAKEN_DOWN = Message("This file was taken down by the site's admin.")
 LOCKED = Message("This link is password protected")
 # Visitors get only these sentences, because the message of an error may name the owner's files or quota.

@@ -19,7 +19,7 @@ const SIMPLER: Record<string, (facts: ErrorFacts) => string> = {
     t("{mail} doesn't have access to this site. Check the email address, or ask the admin for an invitation.", {
       mail: String(email),
     }),
-  name_taken: ({ name }) => t("“{name}” already exists here.", { name: String(name) }),
+  name_taken: ({ name }) => t("“{name}” already exists in this folder.", { name: String(name) }),
   not_found: () => t("This file or folder no longer exists."),
   folder_cycle: () => t("You can't move a folder into itself."),
   drive_moving: () => t("The server is currently read-only. You can still view and download files."),

@@ -81,7 +81,7 @@ export function Frame(): JSX.Element {
         {!!fault.value && (
           <div class="note warn" role="alert">
             <Icon name="offline" />
-            <p>{errorText(fault.value)} {t("Last response: {time}", { time: dated(cluster.value.askedAt) })}</p>
+            <p>{errorText(fault.value)} {t("Last server response: {time}", { time: dated(cluster.value.askedAt) })}</p>
           </div>
         )}
         {!cluster.value.askedAt ? <Waiting /> : id && Detail ? <Detail key={path} id={id} /> : <Page key={path} />}

@@ -28,7 +28,7 @@ function SignInPage(): JSX.Element {
           <button type="submit" class="button main" aria-disabled={work.isBusy}>{t("Sign in")}</button>
           <p class="hint">
             {t(
-              "The gateway prints the location of its own key when it starts. You'll stay signed in for up to 12 hours.",
+              "When the gateway starts, it prints where to find its own admin key. You'll stay signed in for up to 12 hours.",
             )}
           </p>
         </form>

@@ -10,7 +10,7 @@ import { sendCode, type Step } from "./code_step.ts";
 export const CAVEATS = {
   printed: msg("This server doesn't send email. You'll find the code for {mail} in the server's terminal or log."),
   forAccounts: msg(
-    "If {mail} has an account, we've sent it a code. Codes for new accounts are paused for a few hours.",
+    "If there's an account for {mail}, we've sent a code to that address. We've paused sending codes for new accounts for a few hours.",
   ),
   noMail: msg("Ask the admin for a sign-in link for {mail}, then paste the link or enter its code here."),
   pairing: msg("Enter the code from your other device, or paste the admin's sign-in link for {mail}."),

@@ -33,7 +33,7 @@ export function warning(): Warning | undefined {
   }
   if (!quotaBytes && !keptBytes) {
     const why = t(
-      "Free storage is limited to one account per email inbox, and is only offered while the server has enough space.",
+      "Free storage is limited to one account per email inbox. It's only available while the server has enough space.",
     );
     const isExplained = Number(start.newAccountBytes) && !hasNoShop.value;
     return { text: `${t("This account doesn't have any storage yet.")} ${isExplained ? why : ""}` };

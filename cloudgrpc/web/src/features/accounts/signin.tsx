@@ -322,7 +322,9 @@ function NameField({ error }: { error: unknown }): JSX.Element {
         aria-invalid={!!error}
         aria-describedby="name-hint name-error"
       />
-      <p class="hint" id="name-hint">{t("This email address is new here. We'll only ask for your name once.")}</p>
+      <p class="hint" id="name-hint">
+        {t("There's no account for this email address yet. We'll only ask for your name once.")}
+      </p>
       <FieldError id="name-error" error={error} />
     </div>
   );

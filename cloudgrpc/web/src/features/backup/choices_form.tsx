@@ -26,7 +26,7 @@ export function ChoicesForm(): JSX.Element {
           isSmaller
           name={t("Smaller copies")}
           hint={t(
-            "Photos are resized to 3 megapixels, enough for screens and small prints, and keep their dates. Videos aren't changed.",
+            "Photos are resized to 3 megapixels, which is enough for screens and small prints. Photo dates are kept, and videos aren't changed.",
           )}
         />
       </fieldset>

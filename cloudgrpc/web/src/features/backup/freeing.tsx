@@ -21,14 +21,14 @@ import { type Verdict, verdictOf } from "./verdict.ts";
 
 const OBSTACLES: Record<string, Message> = {
   no_remote_node: msg(
-    "All copies are stored in one location, so they could be lost to fire or theft. The admin can add a remote node at another home.",
+    "All copies of your files are stored in one location, so they could be lost to fire or theft. The admin can add a remote node in another location.",
   ),
   one_copy: msg("The server only keeps one copy of each file. The admin can set it to keep two."),
   nodes_offline: msg(
-    "A disk or remote node that stores the copies is turned off or has failed. The admin can start or replace it.",
+    "A disk or remote node that stores copies of your files is turned off or has failed. The admin can turn it on or replace it.",
   ),
-  nodes_full: msg("A disk or remote node that stores the copies is full. The admin can add a disk."),
-  no_backups: msg("The server isn't backing up its list of files. The admin can turn this backup on."),
+  nodes_full: msg("A disk or remote node that stores copies of your files is full. The admin can add a disk."),
+  no_backups: msg("The server isn't backing up its list of files. The admin can turn on these backups."),
   key_unsaved: msg(
     "The encryption key for your files is only stored on the server. The admin needs to write down a recovery code.",
   ),
@@ -171,7 +171,7 @@ function Statement({ files, readAt, obstacles }: Check): JSX.Element {
             icon="warning"
             action={<Link class="button" href="/storage">{t("View storage usage")}</Link>}
           >
-            {t("You're over your storage limit, and the admin may delete the files that exceed it.")}
+            {t("You're over your storage limit. The admin may delete files that don't fit within the limit.")}
           </Note>
         )}
       </div>
@@ -251,8 +251,8 @@ function ToKeep({ files, obstacles }: { files: CheckedFile[]; obstacles: string[
         <Note icon="clock" action={<Thumbnails files={waiting} />}>
           {t(
             plural(
-              "{n} item is in your drive, but it isn't yet protected against the loss of the server.",
-              "{n} items are in your drive, but they aren't yet protected against the loss of the server.",
+              "{n} item is in your drive, but it could still be lost if the server fails.",
+              "{n} items are in your drive, but they could still be lost if the server fails.",
             ),
             { n: waiting.length },
           )} {reasonsToWait(obstacles)}
@@ -283,7 +283,10 @@ function Deletable({ verdict, readAt }: { verdict: Verdict<CheckedFile>; readAt:
         )}
       </h2>
       <p class="hint">
-        {t("Only delete from inside {folder}, not from your gallery's main view.", { folder: listed(albums) })}
+        {t(
+          "Open {folder} in your gallery and delete the files there. Don't delete them from the gallery's main view.",
+          { folder: listed(albums) },
+        )}
       </p>
       {smaller.length > 0 && (
         <Note kind="warn" icon="warning" paths={smaller}>
@@ -292,7 +295,7 @@ function Deletable({ verdict, readAt }: { verdict: Verdict<CheckedFile>; readAt:
             {
               n: smaller.length,
             },
-          )} {t("The full-quality version is only on this phone.")}
+          )} {t("Full-quality originals are only on this phone.")}
         </Note>
       )}
       <Thumbnails files={files} />

@@ -10,7 +10,7 @@ const LEFT_OUT = [
   [
     "other",
     "k-other",
-    plural("{n} file of another type was skipped.", "{n} files of other types were skipped."),
+    plural("Skipped {n} file that isn't a photo or video.", "Skipped {n} files that aren't photos or videos."),
     msg("Upload these too"),
   ],
   [

@@ -66,7 +66,7 @@ function Backup(): JSX.Element {
           ? <Running tally={running} />
           : <Start />}
         <p class="hint">
-          {t("Backups only run while this page is open. Come back here to back up new photos.")}{" "}
+          {t("Backups only run while this page is open. Come back to this page to back up new photos.")}{" "}
           {!isSecureContext && `${t("Keep your screen on until the backup finishes.")} `}
           {start.appColor && <Link href="/connect">{t("Or get the app to back up automatically.")}</Link>}
         </p>
@@ -74,7 +74,7 @@ function Backup(): JSX.Element {
       {remembered.value.length > 0 && !running && !selection.value && (
         <section>
           <h2>{t("Is your phone full?")}</h2>
-          <p>{t("See which of your older photos are safe to delete from it.")}</p>
+          <p>{t("See which older photos you can safely delete from your phone.")}</p>
           <div class="buttons">
             <Link class="button" href="/backup/free">{t("Free up my phone")}</Link>
           </div>
@@ -197,8 +197,8 @@ function Chosen({ chosen }: { chosen: Selection }): JSX.Element {
           <p>
             {t(
               plural(
-                "{n} file will use up to {size} of data and storage.",
-                "{n} files will use up to {size} of data and storage.",
+                "{n} file will use up to {size} of data and take up the same amount of storage.",
+                "{n} files will use up to {size} of data and take up the same amount of storage.",
               ),
               { n: files.length, size: size(bytesOf(files)) },
             )}

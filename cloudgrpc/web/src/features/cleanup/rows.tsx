@@ -112,7 +112,7 @@ function Uses({ file }: { file: Deletable }): JSX.Element | null {
       text: t(file.isDeletableByOthers ? "others can delete it" : "shared"),
     },
     { applies: file.isHidden, icon: "hidden", text: t("hidden from Photos") },
-    { applies: !!file.motions?.length, icon: "play", text: t("includes its video") },
+    { applies: !!file.motions?.length, icon: "play", text: t("includes Live Photo video") },
     { applies: file.isInAlbum, icon: "album", text: t("in an album") },
     { applies: file.isFavourite, icon: "star", text: t("favourite") },
     {

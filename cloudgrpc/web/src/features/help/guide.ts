@@ -52,7 +52,7 @@ export const GUIDE: Topic[] = [
         "Select <b>Back up</b> and keep the page open until the backup finishes. Your photos will appear in <b>Photos</b>.",
       ),
       msg(
-        "Before you delete photos from your phone, select <b>Free up my phone</b>. It shows the date up to which your photos are safely backed up.",
+        "Before you delete photos from your phone, select <b>Free up my phone</b>. You'll see the date up to which your photos are safely backed up.",
       ),
     ],
   },
@@ -62,10 +62,10 @@ export const GUIDE: Topic[] = [
     picture: msg("The steps for connecting a device"),
     steps: [
       msg("On your computer, go to <b>Account</b> and select <b>Connect a device</b>."),
-      msg("Install the free app named on that page. Open the app and enter the server address shown on the page."),
+      msg("Install the free app listed on that page. Open the app and enter the server address from the same page."),
       msg("When your browser opens, select <b>Allow</b>."),
       msg(
-        "Choose a folder to keep in sync with your drive. Anything you delete from it on your computer will also be moved to the trash here.",
+        "Choose a folder to sync. If you delete something from that folder on your computer, it will also be moved to the trash in your drive.",
       ),
     ],
   },
@@ -76,13 +76,13 @@ export const GUIDE: Topic[] = [
     steps: [
       msg("Select ⋮ next to a file or folder, then <b>Share</b>."),
       msg(
-        "To share with anyone, even if they don't have an account, select <b>Send on WhatsApp</b>, or select <b>Create link</b> and copy the link.",
+        "To share with anyone, select <b>Send on WhatsApp</b>, or select <b>Create link</b> and copy the link. They don't need an account.",
       ),
       msg(
         "To work together, select <b>Invite people or request files</b>. Enter their email addresses, choose <b>can view</b> or <b>can edit</b>, and select <b>Invite</b>. They'll need to go to <b>Shared</b> and select <b>Accept</b>.",
       ),
       msg(
-        "To invite a whole class, paste the list of addresses, or select <b>Create invitation link</b> and send them the link. To see who changed what, select the clock icon above a shared folder.",
+        "To invite a whole class, paste everyone's email addresses, or select <b>Create invitation link</b> and send the link to the class. To see who changed what, select the clock icon above a shared folder.",
       ),
       msg(
         "Go to <b>Shared</b> to see what's been shared with you and what you've shared. You can also stop sharing there.",
@@ -127,13 +127,13 @@ export const GUIDE: Topic[] = [
     steps: [
       msg("Just deleted something? Select <b>Undo</b> at the bottom of the page."),
       msg(
-        "To restore it later, go to <b>Files</b>, then <b>Trash</b>, and select <b>Restore</b> (the circular arrow). The trash shows how long each file will be kept.",
+        "To restore a file later, go to <b>Files</b>, then <b>Trash</b>, and select <b>Restore</b> (the circular arrow). The trash shows how long each file will be kept.",
       ),
       msg(
         "Overwrote a file? Select ⋮ next to it, then <b>More options</b>, then <b>Details and versions</b>, and restore a previous version.",
       ),
       msg(
-        "Lost your phone? Your files are still here. Sign in on another device, go to <b>Account</b> and sign the phone out.",
+        "Lost your phone? Your files are still in your drive. Sign in on another device, go to <b>Account</b> and sign the phone out.",
       ),
     ],
   },

@@ -49,7 +49,7 @@ export function NoticesPage(): JSX.Element {
               {smsPhone && (
                 <Choice
                   label={t(
-                    "Send an SMS to {phone} if my storage expires or is full, or if my files are going to be deleted",
+                    "Send an SMS to {phone} when my storage is full or expires, or before my files are deleted",
                     {
                       phone: `+${smsPhone}`,
                     },

@@ -67,7 +67,7 @@ function openChoices(button: Element, days: EarlierDay[]): void {
   const switchingOff = {
     icon: "close",
     text: t("Turn off “On this day”"),
-    run: () => choose({ enabled: false }, t("You can turn it back on in Account."), { enabled: true }),
+    run: () => choose({ enabled: false }, t("You can turn “On this day” back on in Account."), { enabled: true }),
   };
   openMenu(button, t("On this day"), [hiding, [switchingOff]]);
 }

@@ -56,7 +56,7 @@ function Gift({ code }: { code: string }): JSX.Element {
               <VoucherEffect preview={found} />
             </div>
             <p>
-              {t("It's already paid for and will be added to your account ({mail}).", {
+              {t("This gift is already paid for. The storage will be added to your account ({mail}).", {
                 mail: account.value?.email ?? "…",
               })}
             </p>

@@ -146,7 +146,7 @@ function Renewal(props: StepProps): JSX.Element {
         return (
           <>
             <p class="note">
-              {t("Your previous plan is no longer available.")} {choice && t("This is the closest match.")}
+              {t("Your previous plan is no longer available.")} {choice && t("We've selected the most similar plan.")}
             </p>
             {choice ? <HowToPay isRenewal {...props} choice={choice} /> : <HowMuch offer={offer} />}
           </>

@@ -35,7 +35,7 @@ export function WaitingGifts(): JSX.Element {
           key={payment.paymentId}
           href={`/payment/${payment.paymentId}`}
           text={t(
-            "Your gift ({storage}) is waiting for the admin to confirm your payment. Only continue if you want to buy another.",
+            "The admin hasn't confirmed the payment for your gift ({storage}) yet. Only continue if you want to buy another gift.",
             {
               storage: more(payment),
             },
@@ -64,13 +64,13 @@ function sentencesOf({ refundedAt, isGiftUsed }: PaymentRecord): [title: Message
   if (refundedAt) {
     return [
       msg("This payment was refunded"),
-      isGiftUsed ? msg("The storage it added has been removed.") : msg("The gift link no longer works."),
+      isGiftUsed ? msg("The storage from this payment has been removed.") : msg("The gift link no longer works."),
     ];
   }
   if (isGiftUsed) {
     return [msg("Your gift has been used"), msg("The storage was added to the account that accepted it.")];
   }
-  return [msg("Your gift is ready to send"), msg("It's paid for and hasn't been used yet.")];
+  return [msg("Your gift is ready to send"), msg("The gift is paid for and hasn't been used yet.")];
 }
 
 /** This part is not printed, because a receipt goes to people who must not get the code. */
@@ -94,7 +94,7 @@ function SendGift({ payment }: OfPayment): JSX.Element {
           <p class="hint">
             {t("Anyone with the link or code can use this gift. It can only be used once.")}{" "}
             {(start.site?.join ?? "open") !== "open" &&
-              t("Not everyone can create an account on this site. Check with the admin first.")}
+              t("Sign-up is restricted on this site. Ask the admin whether the recipient can create an account.")}
           </p>
           <Link class="button wide" href={`/gift#${code}`}>{t("Use it myself")}</Link>
         </div>

@@ -27,17 +27,21 @@ export function HowMuch({ offer }: { offer: Offer }): JSX.Element {
     setPickedId((sameSize ?? proposal(neededBytes, { ...offer, tiers }).tier).tierId);
   };
   const room = quotaBytes > usedBytes
-    ? t("You have {size} of {quota} free.", { quota: size(quotaBytes), size: size(quotaBytes - usedBytes) })
+    ? t("You have {size} of {quota} available.", { quota: size(quotaBytes), size: size(quotaBytes - usedBytes) })
     : t("You have no storage left.");
   return (
     <>
       <Step n={1} />
       <form onSubmit={submitted(() => go(pathToBuy(picked.tier.tierId!, picked.quantity)))}>
         <div>
-          <Title>{t("How much more do you need?")}</Title>
-          <p class="quiet">{isBuyingGift() ? t("You'll get a link to send. Your own storage won't change.") : room}</p>
+          <Title>{t("How much more storage do you need?")}</Title>
+          <p class="quiet">
+            {isBuyingGift()
+              ? t("You'll get a gift link to send to the recipient. Your own storage won't change.")
+              : room}
+          </p>
           {neededBytes > 0 && (
-            <p>{t("You need {size} more storage for your files and upcoming photos.", { size: size(neededBytes) })}</p>
+            <p>{t("You need {size} more storage for your files and future photos.", { size: size(neededBytes) })}</p>
           )}
         </div>
         <OpenPayments offer={offer} />
@@ -53,7 +57,7 @@ export function HowMuch({ offer }: { offer: Offer }): JSX.Element {
           </fieldset>
         )}
         <fieldset class="choices">
-          <legend class="sr">{t("How much more do you need?")}</legend>
+          <legend class="sr">{t("How much more storage do you need?")}</legend>
           {all.filter(({ days }) => days === picked.days).sort((a, b) => a.storageBytes - b.storageBytes).map((
             choice,
           ) => (
@@ -85,9 +89,9 @@ export function TooLittle({ choice, offer }: { choice: Choice; offer: Offer }): 
   const neededBytes = Number(offer.neededBytes ?? 0);
   return suffices(choice, neededBytes, offer) ? null : (
     <p class="note warn">
-      {t("This won't be enough.")}{" "}
-      {t("You need {size} more storage for your files and upcoming photos.", { size: size(neededBytes) })}
-      <Link href="/buy">{t("How much more do you need?")}</Link>
+      {t("This plan is too small.")}{" "}
+      {t("You need {size} more storage for your files and future photos.", { size: size(neededBytes) })}
+      <Link href="/buy">{t("How much more storage do you need?")}</Link>
     </p>
   );
 }

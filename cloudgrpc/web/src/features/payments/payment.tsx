@@ -135,7 +135,7 @@ function Unsent({ payment }: OfPayment): JSX.Element {
       {/* Translators: {operator} is a mobile network, such as MTN. */}
       <Title>{t("Contacting {operator}…", { operator: operatorOf(payment) })}</Title>
       <WaitLine>
-        {t("The request hasn't been sent to your phone yet. If it's taking too long, cancel and start again.")}
+        {t("The payment request hasn't been sent to your phone yet. If it's taking too long, cancel and start again.")}
       </WaitLine>
     </>
   );
@@ -197,7 +197,7 @@ function Unclear({ payment, at }: OfPayment & { at: Date }): JSX.Element {
         ? (
           <p>
             {t(
-              "We haven't had a response from {operator} that matches your order, so no storage has been added yet. If you were charged, send the reference below to the admin.",
+              "No storage has been added yet because {operator} hasn't sent a response that matches your order. If you were charged, send the reference below to the admin.",
               { operator: operatorOf(payment) },
             )}
           </p>
@@ -249,8 +249,10 @@ function Cancel({ payment, look }: OfPayment & { look: () => Promise<void> }): J
   const work = useWork();
   const cancel = async () => {
     const text = isTransfer(payment)
-      ? t("If you've already sent the money, keep this purchase. Cancelling won't refund your payment.")
-      : t("If you've already confirmed on your phone, keep this purchase. If you start a new one, you'll pay twice.");
+      ? t("If you've already sent the money, don't cancel. Cancelling won't refund your payment.")
+      : t(
+        "If you've already confirmed the payment on your phone, don't cancel. If you start a new purchase, you'll pay twice.",
+      );
     if (
       !await ask({ title: t("Cancel this purchase?"), text, button: t("Cancel purchase"), back: t("Keep purchase") })
     ) {

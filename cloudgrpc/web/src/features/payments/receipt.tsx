@@ -25,11 +25,11 @@ export function Receipt({ payment, newQuota, isLate }: OfPayment & { newQuota: s
         </div>
         {payment.isGift ? <GiftState payment={payment} /> : (
           <div class="on-screen">
-            <Title>{newQuota ? t("You now have {quota}", { quota: newQuota }) : title}</Title>
+            <Title>{newQuota ? t("You now have {quota} of storage", { quota: newQuota }) : title}</Title>
             {newQuota && (
               <p class="quiet">{translate(isVoucher(payment) ? msg("Your voucher has been redeemed.") : thanks)}</p>
             )}
-            {payment.refundedAt && <p class="quiet">{t("The storage it added has been removed.")}</p>}
+            {payment.refundedAt && <p class="quiet">{t("The storage from this payment has been removed.")}</p>}
           </div>
         )}
         {newQuota && !payment.isGift && <PasskeyOffer isAfterPayment />}

@@ -13,7 +13,7 @@ export function Sources(): JSX.Element | null {
   const whenOf = (source: StorageSource) => {
     if (!source.validUntil) return lasting(0);
     if (plan?.isExtended && source === running) {
-      return t("kept while your renewal is being confirmed, until {until} at the latest", {
+      return t("extended while we confirm your renewal (until {until} at the latest)", {
         until: day(source.validUntil),
       });
     }

@@ -37,7 +37,7 @@ export function Summary({ choice, offer }: { choice: Choice; offer: Offer }): JS
       </dl>
       {isBuyingGift() && (
         <p class="small">
-          <b>{t("This is a gift.")}</b> {t("It starts when the recipient accepts it.")}
+          <b>{t("This is a gift.")}</b> {t("The plan starts when the recipient accepts the gift.")}
         </p>
       )}
       {choice.days > 0 && !isBuyingGift() && <Period choice={choice} offer={offer} />}
@@ -52,10 +52,12 @@ function Period({ choice, offer }: { choice: Choice; offer: Offer }): JSX.Elemen
   const facts = { from: day(from), until: day(until), size: size(offer.plan?.storageBytes), n: creditedDays };
   const sentences = {
     "now": isCredited
-      ? msg("This plan will replace your current {size} immediately and last until {until}.")
+      ? msg("This plan will replace your current {size} plan immediately and last until {until}.")
       : msg("This plan will start as soon as you pay and last until {until}."),
     "at the end": msg("This will extend your current plan until {until}."),
-    "after a larger one": msg("This plan will start on {from}, when your larger plan expires, and last until {until}."),
+    "after a larger one": msg(
+      "This plan will start on {from}, when your larger plan expires. It will last until {until}.",
+    ),
   } as const;
   return (
     <p class="small" role="status">

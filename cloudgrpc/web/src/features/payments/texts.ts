@@ -7,12 +7,12 @@ import type { PaymentFailures, PaymentRecord, StorageTier } from "../../lib/rpc_
 
 const REFUSALS: Record<string, Message> = {
   phone_wrong: msg("That isn't an MTN or Orange number in Cameroon."),
-  operator_wrong: msg("This number is on a different mobile network. Try again."),
-  price_changed: msg("The price has changed. Check the new price."),
-  currency_changed: msg("The price has changed. Check the new price."),
+  operator_wrong: msg("This number doesn't belong to the selected mobile network. Try again."),
+  price_changed: msg("The price has changed. Check the new price before you pay."),
+  currency_changed: msg("The price has changed. Check the new price before you pay."),
   tier_unknown: msg("This plan is no longer available."),
   payments_off: msg("This plan is no longer available."),
-  place_unknown: msg("The payment methods have changed. Choose one again."),
+  place_unknown: msg("The available payment methods have changed. Choose how to pay again."),
   sold_out: msg("That much storage isn't available right now. Choose a smaller amount or try again later."),
 };
 const UNREACHED = msg("We couldn't reach the mobile money service. You weren't charged. Try again in a few minutes.");

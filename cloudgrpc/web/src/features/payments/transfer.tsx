@@ -56,7 +56,7 @@ function Send({ payment, look }: Props): JSX.Element {
             <div class="stack near">
               <CopyField label={t("Send to this number")} text={place.number!} />
               <CopyField label={t("Send this exact amount")} text={String(payment.amountXaf)} />
-              <p>{t("Make sure your phone shows the name {holder}.", { holder: place.holder! })}</p>
+              <p>{t("Make sure your phone shows {holder} as the recipient.", { holder: place.holder! })}</p>
               {place.instruction && <p dir="auto">{place.instruction}</p>}
             </div>
           );
@@ -116,7 +116,7 @@ function Ended({ payment, look }: Props): JSX.Element {
         <>
           <p>
             {t(
-              "If you've already sent the money, check the transaction ID in your SMS and enter it here. Don't pay again.",
+              "If you've already sent the money, don't pay again. Check the transaction ID in your confirmation SMS and enter it below.",
             )}
           </p>
           <ClaimForm payment={payment} look={look} button={t("Submit ID")} />

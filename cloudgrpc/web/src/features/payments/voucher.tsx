@@ -66,7 +66,7 @@ export function VoucherEffect({ preview }: { preview: PreviewVoucherResponse }):
       {formerUntil && (
         <p class="note">
           {t(
-            "Your current plan lasts until {until}. The remaining time will be converted into days on the larger plan.",
+            "Your current plan lasts until {until}. The time left on it will be credited as extra days on the larger plan.",
             {
               until: day(formerUntil),
             },

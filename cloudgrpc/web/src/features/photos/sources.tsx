@@ -86,7 +86,7 @@ async function accept(ownerEmail: string): Promise<boolean> {
   const isAccepted = await ask({
     title: t("Accept shares from {who}?", { who: ownerEmail.replace(NO_MAIL_ENDING, "") }),
     text: t(
-      "Only accept shares from people you know. Anything they share with you later will be accepted automatically.",
+      "Only accept shares from people you know. Once you accept, future shares from the same person will be accepted automatically.",
     ),
     button: t("Accept"),
   });

@@ -9,9 +9,11 @@ export class FileChanged extends Error {}
 export function failureText(error: unknown): string {
   if (error instanceof FileChanged) return t("The file changed while it was uploading.");
   if (!(error instanceof ApiError)) return t("Couldn't upload this file.");
-  if (error.code === "not_found") return t("This folder was deleted on another device.");
+  if (error.code === "not_found") return t("The destination folder was deleted on another device.");
   if (error.code === "version_moved") {
-    return t("Someone changed this file in the meantime, so it wasn't replaced. Try again to choose what to do.");
+    return t(
+      "The existing file wasn't replaced because someone changed it during your upload. Try again to choose what to do.",
+    );
   }
   return errorText(error);
 }

@@ -41,7 +41,7 @@ function askWhomToInvite(lines: string[], unclear: string, isNotifying: boolean)
       const { invited = [], enrolled = [], notUnderstood = [] } = reply;
       const done = t("Invited: {n}. Already had an account: {known}.", { n: invited.length, known: enrolled.length });
       if (!notUnderstood.length) return done;
-      const advice = t("Couldn't identify an email address on these lines. Correct them or cancel.");
+      const advice = t("The lines below don't contain a recognisable email address. Correct them or cancel.");
       return () => askWhomToInvite([done, advice], notUnderstood.join("\n"), !!notify);
     },
   });
@@ -92,7 +92,7 @@ export function renameUser(user: UserInfo): Promise<unknown> {
   return question({
     title: t("Rename"),
     lines: [
-      t("Changing the email address will sign the account out everywhere and give its files to the owner of the new address."),
+      t("If you change the email address, the account will be signed out on all devices. The owner of the new address will get all the account's files."),
     ],
     fields: <NameFields user={user} />,
     button: t("Rename"),
@@ -223,7 +223,7 @@ export function announce(): Promise<unknown> {
         <OwnTextFields maxLength={1000} />
         <Check
           name="essential"
-          label={t("Also email people who unsubscribed from announcements (for new terms or a service closure)")}
+          label={t("Also email people who unsubscribed from announcements (use for new terms or a service closure)")}
         />
       </>
     ),

@@ -20,7 +20,7 @@ export function KeysPage(): JSX.Element {
     <Titled title={t("Keys")} actions={<ActionButton class="main" needs="own" name={t("Create key")} run={add} />}>
       <p class="small quiet">
         {t(
-          "Give each admin a separate key so that events show who did what. Managing keys requires the gateway's own key.",
+          "Give each admin a separate key so that events show who did what. To manage keys, sign in with the gateway's own key.",
         )}
       </p>
       <Live of={list}>

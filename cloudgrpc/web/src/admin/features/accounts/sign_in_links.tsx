@@ -15,7 +15,7 @@ export function makeSignInLink(user?: UserInfo): Promise<unknown> {
     title: t("Sign-in link"),
     lines: [
       user?.email ?? t("If the account doesn't exist, it will be created."),
-      t("The link can be used to sign in once, and replaces any previous link. The account owner will see that you created it."),
+      t("This link works once and replaces any previous sign-in link. The account owner will see that you created it."),
     ],
     fields: !user && (
       <>

@@ -69,7 +69,7 @@ export function decisions(link: string | undefined, lines: (string | undefined)[
 function BlockedFiles({ isChange }: { isChange: boolean }): JSX.Element {
   const label = isChange ? t("Block only these files") : t("Block only these files (optional)");
   const help = isChange ? t("Enter one path per line, or / for all files.") : t(
-    "Enter one path per line. Leave this empty to block the reported files, or all files if the report doesn't name any.",
+    "Enter one path per line, or leave blank to block the reported files. If the report doesn't name any files, leaving this blank blocks them all.",
   );
   return (
     <>

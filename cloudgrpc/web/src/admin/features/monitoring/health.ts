@@ -27,7 +27,7 @@ export function healthText(status: SystemStatusResponse): string {
   if (concerns.some(({ coded }) => coded?.code === "disk_low.full")) {
     return t("New data can't be saved because the server's disk is full.");
   }
-  if (!status.canWrite) return t("New data can't be saved because too few nodes are accepting it.");
+  if (!status.canWrite) return t("New data can't be saved because not enough nodes can store it.");
   if (offline) {
     return t(
       plural(

@@ -70,7 +70,7 @@ function Traffic(
   return (
     <Chart
       title={title}
-      note={t("{all} in 24 h, {speed}/s now", { all, speed: size(speed) })}
+      note={t("{all} in the last 24 hours, currently {speed}/s", { all, speed: size(speed) })}
       points={spans.map((span) => [dated(span.beganAt), num(span[part])])}
       written={size}
     />

@@ -12,7 +12,7 @@ const PARTS: [keyof DiskSpace, Message, colour: string][] = [
   ["historyBytes", msg("Previous versions and trash"), "video"],
   ["replicaBytes", msg("Extra copies"), "sheet"],
   ["deletedBytes", msg("Deleted, not yet freed"), "archive"],
-  ["otherBytes", msg("Incomplete and other"), "other"],
+  ["otherBytes", msg("Incomplete uploads and overhead"), "other"],
   ["freeBytes", msg("Free"), "free"],
 ];
 
@@ -45,7 +45,9 @@ export function Pool(): JSX.Element {
           </li>
         ))}
       </ul>
-      <p class="quiet">{t("Capacity with each copy in a different zone: {size}", { size: size(zoneSafeBytes) })}</p>
+      <p class="quiet">
+        {t("Capacity if each copy is stored in a different zone: {size}", { size: size(zoneSafeBytes) })}
+      </p>
       {num(disk.savedBytes) > 0 && (
         <p class="quiet">{t("Compression is saving {size} on the nodes.", { size: size(disk.savedBytes) })}</p>
       )}

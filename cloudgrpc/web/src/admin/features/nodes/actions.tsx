@@ -21,7 +21,10 @@ export function drain({ nodeId: node }: NodeInfo, before = ""): Promise<unknown>
       t("This node's copies will be moved to other nodes. Files will stay available."),
       t("Other nodes currently accepting data: {n}", { n: others.filter((each) => !each.reason).length }),
       others.length > 0 && others.length < copiesWanted &&
-      t("Not enough nodes: files will have only {n} of {all} copies", { n: others.length, all: copiesPromised }),
+      t("There won't be enough nodes left, so each file will have only {n} of its {all} copies.", {
+        n: others.length,
+        all: copiesPromised,
+      }),
     ],
     button: t("Drain {node}", { node }),
     submit: () => call("DrainNode", { nodeId: node }),
@@ -45,7 +48,9 @@ export function limit({ nodeId: node, limitBytes, offeredBytes }: NodeInfo): Pro
   const now = num(limitBytes) ? String(+(num(limitBytes) / 2 ** 30).toFixed(2)) : "";
   return question({
     title: t("Limit capacity for {node}", { node }),
-    lines: [t("This node provides {size}. Leave the field empty for no limit.", { size: size(num(offeredBytes)) })],
+    lines: [
+      t("This node offers {size} of storage. Leave the field empty for no limit.", { size: size(num(offeredBytes)) }),
+    ],
     fields: (
       <Field
         label={t("Capacity (GB)")}
@@ -65,7 +70,9 @@ export function limit({ nodeId: node, limitBytes, offeredBytes }: NodeInfo): Pro
 export function trustAgain({ nodeId: node }: NodeInfo): Promise<unknown> {
   return question({
     title: t("Trust {node} again?", { node }),
-    lines: [t("The node's copies will count again. It will have to earn its share of data, just like a new node.")],
+    lines: [
+      t("The copies on this node will count as valid again. Like a new node, it will receive more data as it proves reliable."),
+    ],
     button: t("Trust again"),
     submit: () => call("ChangeNode", { nodeId: node, trust: true }),
   });
@@ -105,7 +112,7 @@ export async function removeNode(info: NodeInfo): Promise<unknown> {
       if (num((await preview()).chunksLost) > num(loss.chunksLost)) {
         throw new ApiError(
           "loss_grew",
-          t("Removing this node would now lose more data than shown. Cancel and start again."),
+          t("The cluster's status has changed, and removing this node would lose more data than shown. Cancel and try again."),
         );
       }
       await call("RemoveNode", request);
@@ -117,7 +124,7 @@ export async function removeNode(info: NodeInfo): Promise<unknown> {
 
 export function revokeNode(node?: string): Promise<unknown> {
   return question({
-    title: t("Revoke certificates and codes for {node}?", { node }),
+    title: t("Revoke certificates and join codes for {node}?", { node }),
     lines: [t("The gateway will reject this node and rebuild its copies from the other nodes.")],
     button: t("Revoke"),
     isLoss: true,
@@ -128,7 +135,7 @@ export function revokeNode(node?: string): Promise<unknown> {
 export function repair(): Promise<unknown> {
   return question({
     title: t("Start repair?"),
-    lines: [t("Rebuilds missing copies now. The cluster also does this automatically.")],
+    lines: [t("A repair rebuilds missing copies immediately. The cluster also rebuilds them automatically.")],
     fields: <Check name="now" label={t("Don't wait for nodes that just went offline")} />,
     button: t("Repair"),
     submit: async ({ now }) => {
@@ -144,7 +151,7 @@ export function repair(): Promise<unknown> {
 export function scrub(node = ""): Promise<unknown> {
   return question({
     title: t(node ? "Scrub {node}?" : "Scrub all nodes?", { node }),
-    lines: [t("Reads every chunk and replaces damaged copies.")],
+    lines: [t("A scrub reads every chunk and replaces any damaged copies.")],
     button: t("Scrub"),
     submit: async () => {
       await call("StartScrub", { nodeId: node });

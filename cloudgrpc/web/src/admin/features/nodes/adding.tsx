@@ -115,7 +115,9 @@ function Arrival(
       {setup && (
         <>
           <p>
-            {t("The command above installs a service on Debian or Ubuntu. On other systems, run this one instead.")}
+            {t(
+              "The command above installs a service on Debian or Ubuntu. On other systems, run the command below instead.",
+            )}
           </p>
           <Copyable text={command} button={t("Copy command")} />
         </>

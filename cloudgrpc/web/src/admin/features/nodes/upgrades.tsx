@@ -12,8 +12,10 @@ const STATES: Record<string, Message> = {
   refused: msg("This node's owner doesn't allow upgrades from the server."),
   allowed: msg("Ready to upgrade."),
   fetching: msg("Downloading the upgrade…"),
-  waiting: msg("Waiting for its turn, and for all its files to be available on other nodes."),
-  switching: msg("Attempting the upgrade…"),
+  waiting: msg(
+    "Waiting to upgrade. The upgrade will start when it's this node's turn and all its files are available on other nodes.",
+  ),
+  switching: msg("Installing the upgrade…"),
   failed: msg("Upgrade failed: {reason}"),
 };
 
@@ -38,7 +40,7 @@ export function Upgrades(): JSX.Element | null {
   if (!version || !behind.length) return null;
   return (
     <section>
-      <h2>{t("Not yet on {version}", { version })}</h2>
+      <h2>{t("Nodes not yet upgraded to {version}", { version })}</h2>
       <ul class="items">
         {behind.map(({ nodeId, upgrade: state, upgradeReason: reason }) => (
           <Item

@@ -72,7 +72,7 @@ function Claim({ claim, findings }: { claim: PaymentClaim; findings?: StatementF
         {payment.payer && (
           <>
             <br />
-            {t("Says they paid from:")} <bdi>{payment.payer}</bdi>
+            {t("Customer says they paid from:")} <bdi>{payment.payer}</bdi>
           </>
         )}
       </p>
@@ -87,7 +87,9 @@ function Claim({ claim, findings }: { claim: PaymentClaim; findings?: StatementF
       )}
       {resembledId && (
         <p class="note bad">
-          {t("This ID is similar to {id}, which has already been used. Compare every character.", { id: resembledId })}
+          {t("This transaction ID is similar to {id}, which has already been used. Compare the two IDs carefully.", {
+            id: resembledId,
+          })}
         </p>
       )}
       <Match claim={claim} findings={findings} />

@@ -76,7 +76,11 @@ function IdField({ payment }: { payment: PaymentRecord }): JSX.Element {
   return (
     <div>
       <Field label={label} name="typedId" defaultValue={payment.operatorReference} maxLength={40} required />
-      <p class="hint">{t("If your ID is different from the customer's, enter yours. Both will be marked as used.")}</p>
+      <p class="hint">
+        {t(
+          "If your statement shows a different ID from the one the customer gave, enter the ID from your statement. Both IDs will be marked as used.",
+        )}
+      </p>
     </div>
   );
 }
@@ -107,7 +111,7 @@ function Difference({ payment, received }: { payment: PaymentRecord; received: n
   return (
     <>
       <p class="note warn" role="status">
-        {t("The order total is {amount}. To refund the whole payment, cancel and reject the payment instead.", {
+        {t("The order total is {amount}. To refund the whole payment instead, select Cancel, then Reject.", {
           amount: money(ordered, currency),
         })}
       </p>

@@ -50,7 +50,7 @@ function Connected(forwarder: Forwarder): JSX.Element {
     <>
       {isSilent && (
         <p class="note warn">
-          {t("Customers are reporting payments, but your phone isn't forwarding any SMS messages for them.")}
+          {t("Customers are reporting payments, but your phone isn't forwarding the matching SMS messages.")}
         </p>
       )}
       <p>
@@ -98,7 +98,9 @@ function Rules({ senders = [], confirms, maxPayment, maxDay, currency }: Forward
       <div>
         <Field label={t("Payment SMS senders")} name="senders" defaultValue={senders.join(", ")} required />
         <p class="hint">
-          {t("Enter the names exactly as they appear on your phone, separated by commas: MPESA, MobileMoney")}
+          {t(
+            "Enter the sender names exactly as they appear on your phone, separated by commas. For example: MPESA, MobileMoney",
+          )}
         </p>
       </div>
       <div onInput={(event) => setAutomatic((event.target as HTMLInputElement).checked)}>
@@ -107,7 +109,9 @@ function Rules({ senders = [], confirms, maxPayment, maxDay, currency }: Forward
       {isAutomatic && (
         <>
           <p class="note warn">
-            {t("An SMS can be faked. Add your statement every week to spot confirmed payments that aren't on it.")}
+            {t(
+              "An SMS can be faked. Add your statement every week to check that each confirmed payment really arrived.",
+            )}
           </p>
           <AmountField
             label={t("Limit per payment")}
@@ -127,11 +131,11 @@ function showAddress(url: string): void {
     title: t("Set up the app"),
     lines: [
       t(
-        "Install “{app}” from F-Droid. Add a rule for each sender, using this URL as the webhook URL, then tap Test.",
+        "Install “{app}” from F-Droid. In the app, add a rule for each sender and enter the URL below as the webhook URL. Then tap Test.",
         { app: APP },
       ),
       t("Keep this URL secret. It won't be shown again."),
-      t("Confirm the first payment manually so the server can learn your balance from it."),
+      t("Confirm the first payment manually so the server can record your balance from its SMS."),
     ],
     fields: <Copyable text={url} button={t("Copy URL")} />,
     button: t("Done"),

@@ -13,9 +13,9 @@ import { Transaction } from "./transaction.tsx";
 /** Why a claim does not match, by the gateway's verdict. A transaction itself shows the other reasons. */
 const DOUBTS: Record<string, Message> = {
   contested: msg("The money has arrived, but more than one person has claimed it. Check who the payer is."),
-  other_amount: msg("A different amount was received."),
-  other_currency: msg("The statement shows a different currency."),
-  ambiguous_amount: msg("The amount is ambiguous."),
+  other_amount: msg("The amount received doesn't match the order total."),
+  other_currency: msg("The currency on the statement doesn't match the order."),
+  ambiguous_amount: msg("This transaction's amount or currency is unclear."),
   too_old: msg("This money arrived more than a week before the order was placed."),
   maybe_counted: msg("You may have already confirmed this payment under a different ID."),
 };
@@ -25,7 +25,7 @@ const EXPLANATIONS: Record<string, Message> = {
   paid_out: msg("This is an outgoing payment."),
   failed: msg("This transaction failed or hasn't completed."),
   reversed: msg("This transaction was reversed."),
-  unclear: msg("The ID was found, but it isn't clearly an incoming payment."),
+  unclear: msg("This ID is on the statement, but the transaction may not be an incoming payment."),
 };
 
 const CAPS: Record<string, Message> = {

@@ -94,10 +94,10 @@ export function PaymentActions({ payment }: { payment: PaymentRecord }): JSX.Ele
       msg("Record refund"),
       payment.isGift
         ? msg(
-          "This will cancel the gift and remove it from the recipient's account. No money will be transferred, so refund the customer through the mobile network.",
+          "This will cancel the gift and remove it from the recipient's account. No money will be transferred, so you'll need to refund the customer through the mobile network.",
         )
         : msg(
-          "This will take back the storage. No money will be transferred, so refund the customer through the mobile network.",
+          "This will remove the storage from the customer's account. No money will be transferred, so you'll need to refund them through the mobile network.",
         ),
       ({ reason }) => call("RefundPayment", { paymentId, reason }),
       <ReasonField required />,
@@ -119,7 +119,7 @@ export function PaymentActions({ payment }: { payment: PaymentRecord }): JSX.Ele
       {(status === "processing" || payment.attention) &&
         offer(
           msg("Close payment"),
-          msg("No storage will be added now. If the money arrives later, the payment will still count."),
+          msg("No storage will be added now. If the payment arrives later, the storage will still be added."),
           ({ reason }) =>
             call("ClosePayment", { paymentId, reason }),
           <ReasonField required />,

@@ -20,14 +20,16 @@ export function Places(): JSX.Element {
           <>
             {!places && <p>{t("Add your phone or till number so customers can send money to it.")}</p>}
             {places && !hasAlerts && (
-              <p class="note warn">{t("You won't be notified when a customer pays. Set up alerts on the server.")}</p>
+              <p class="note warn">
+                {t("You won't be notified when a customer pays. To get notifications, set up alerts on the server.")}
+              </p>
             )}
             <ul class="items">{places?.map((place) => <Place key={place.placeId} place={place} />)}</ul>
           </>
         )}
       </Live>
       {operator.value?.role !== "own" && (
-        <p class="small">{t("Changing payment numbers requires the gateway's own key.")}</p>
+        <p class="small">{t("To change payment numbers, sign in with the gateway's own admin key.")}</p>
       )}
     </Titled>
   );
@@ -84,7 +86,9 @@ function edit(old?: PaymentPlace): void {
 function remove(place: PaymentPlace): void {
   question({
     title: t("Remove {name}?", { name: place.name }),
-    lines: [t("Customers will no longer see this number. Its pending claims will be kept.")],
+    lines: [
+      t("Customers will no longer see this number. Payments to it that are waiting for confirmation will be kept."),
+    ],
     button: t("Remove"),
     isLoss: true,
     submit: () => save((places) => places.filter(({ placeId }) => placeId !== place.placeId)),

@@ -76,7 +76,7 @@ function Renewals({ report }: { report: ShopReportResponse }): JSX.Element {
         <Pairs
           class="sums"
           of={[
-            [t("Expired periods"), count(ended)],
+            [t("Expired plan periods"), count(ended)],
             [t("Renewed within 30 days"), ended > 0 && `${count(renewed)} (${percent(renewed / ended)})`],
           ]}
         />

@@ -50,7 +50,7 @@ export function Statement({ imported, setImported }: StatementProps): JSX.Elemen
       <summary>{t("Add a statement or SMS messages")}</summary>
       <form class="stack near" onSubmit={submitted(({ statement }) => add(new Blob([statement])))}>
         <Lines
-          label={t("Paste SMS messages you received, or a statement with its column headings")}
+          label={t("Paste your payment SMS messages, or a statement including its column headings")}
           name="statement"
           spellcheck={false}
           required
@@ -79,7 +79,7 @@ export function Statement({ imported, setImported }: StatementProps): JSX.Elemen
 function askForPassword(send: (password: string) => Promise<void>): void {
   question({
     title: t("This statement is password protected"),
-    lines: [t("Your mobile network usually sends the password by SMS. It won't be stored on the server.")],
+    lines: [t("Your mobile network usually sends the password by SMS. The password won't be stored on the server.")],
     fields: <Field label={t("Statement password")} name="password" required />,
     button: t("Open statement"),
     submit: ({ password }) => send(password),

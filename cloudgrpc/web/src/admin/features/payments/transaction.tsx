@@ -16,7 +16,11 @@ const SUSPICIONS: Record<string, Message> = {
 
 /** Return why the operator should not rely on a transaction, or "". */
 export function suspicionOf({ isReversed, source, hold = "", paymentId }: IncomingTransaction): string {
-  if (isReversed) return t("This transaction, or another for the same amount from the same payer, was reversed.");
+  if (isReversed) {
+    return t(
+      "This transaction may have been reversed. A reversal matches either this transaction or another with the same payer and amount.",
+    );
+  }
   return source !== "statement" && !paymentId && SUSPICIONS[hold] ? translate(SUSPICIONS[hold]) : "";
 }
 

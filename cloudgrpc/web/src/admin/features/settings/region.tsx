@@ -55,7 +55,9 @@ export function RegionFields({ first }: { first: SiteSettings }): JSX.Element {
       />
       {first.sells && currency !== first.currency && (
         <p class="note" role="status">
-          {t("Prices won't be converted. Nothing will be for sale until you set new prices.")}
+          {t(
+            "Your prices won't be converted to the new currency. Customers can't buy storage until you set new prices.",
+          )}
         </p>
       )}
       {first.sells && <p class="hint">{t("Existing receipts won't change.")}</p>}

@@ -128,7 +128,9 @@ function Settings({ site }: { site: SiteResponse }): JSX.Element {
         read={signInTextsOf}
       >
         <OwnTextFields first={{ english: text, translations: textTranslations }} maxLength={1000} />
-        <p class="hint">{t("If you leave a language empty, the first text will be shown instead.")}</p>
+        <p class="hint">
+          {t("If you leave the text for a language empty, the first text you've filled in will be shown instead.")}
+        </p>
       </Setting>
       <Setting
         site={site}
@@ -153,7 +155,9 @@ function Settings({ site }: { site: SiteResponse }): JSX.Element {
       >
         <Field label={t("Countries")} name="serverCountries" defaultValue={countries} />
         <p class="hint">
-          {t("Saving this will publish terms based on a template. You must have a lawyer review them.")}
+          {t(
+            "Saving these countries will publish terms of service based on a template. You must have a lawyer review the terms.",
+          )}
         </p>
         {!version && <p class="welcome small">{template}</p>}
       </Setting>
@@ -167,7 +171,9 @@ function Settings({ site }: { site: SiteResponse }): JSX.Element {
       >
         <OwnTextFields first={site.terms} rows={9} maxLength={20000} />
         <p class="hint">
-          {t("Your text replaces the template. Everyone will be asked to accept the terms each time you change them.")}
+          {t(
+            "Your text replaces the template. Each time you change the terms, everyone will be asked to accept them again.",
+          )}
         </p>
       </Setting>
       <Setting site={site} icon="link" title={msg("Terms link")} text={termsUrl} names={["terms_url"]}>
@@ -317,7 +323,9 @@ function TierFields({ first, currency }: { first: TierSetting[]; currency: strin
           />
         </fieldset>
       ))}
-      <p class="hint">{t("30 days is shown as a month, and 365 days as a year. Existing purchases won't change.")}</p>
+      <p class="hint">
+        {t("Customers see 30 days as a month and 365 days as a year. Existing purchases won't change.")}
+      </p>
       <ActionButton name={t("Add")} run={() => setTiers([...tiers, {}])} />
     </>
   );

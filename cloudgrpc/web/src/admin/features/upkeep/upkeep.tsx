@@ -24,11 +24,15 @@ export function UpkeepPage(): JSX.Element {
         <Item
           icon="copy"
           title={t("Missing copies")}
-          text={t("Rebuilds missing copies now. The cluster also does this automatically.")}
+          text={t("A repair rebuilds missing copies immediately. The cluster also rebuilds them automatically.")}
         >
           <ActionButton name={t("Repair")} run={repair} />
         </Item>
-        <Item icon="retry" title={t("Damaged copies")} text={t("Reads every chunk and replaces damaged copies.")}>
+        <Item
+          icon="retry"
+          title={t("Damaged copies")}
+          text={t("A scrub reads every chunk and replaces any damaged copies.")}
+        >
           <ActionButton name={t("Scrub")} run={scrub} />
         </Item>
         <Item
@@ -59,10 +63,10 @@ export function UpkeepPage(): JSX.Element {
           [t("Version"), status.version],
           [t("Started"), dated(status.startedAt)],
           [t("Database"), status.database],
-          [t("Backed up to nodes as of"), dated(status.backupMadeAt)],
+          [t("Latest backup on nodes"), dated(status.backupMadeAt)],
           [t("Chunks"), count(status.totalChunks)],
-          [t("Oldest chunk count"), dated(status.chunks?.countedAt)],
-          [t("Not encrypted"), size(status.chunks?.bytesUnsealed)],
+          [t("Chunk counts as of"), dated(status.chunks?.countedAt)],
+          [t("Unencrypted data"), size(status.chunks?.bytesUnsealed)],
           [t("Sessions"), count(status.sessions)],
           [t("Unfinished uploads"), count(status.uploads)],
         ]}
@@ -98,7 +102,7 @@ function confirmClock(): Promise<unknown> {
       t("Cluster time: {time}", { time: fullTime(theirs) }),
       t("Time on this device: {time}", { time: fullTime(new Date()) }),
       clockFinding,
-      t("Trash items, closed accounts and unused chunks that have expired by the cluster time will be permanently deleted."),
+      t("Trash items, closed accounts and unused chunks will be permanently deleted if they've expired according to the cluster time."),
     ],
     typed: Math.abs(+theirs - Date.now()) > CLOCK_TOLERANCE_MS ? fullTime(theirs) : "",
     button: t("Confirm"),
@@ -115,7 +119,7 @@ export async function reclaim(): Promise<unknown> {
     lines: [
       t("You'll no longer be able to recover permanently deleted files from earlier backups. Other files won't be affected."),
       ...backups.map((each) =>
-        t("The backup from {time} will lose {size}.", {
+        t("{size} of data in the backup from {time} will no longer be recoverable.", {
           time: fullTime(new Date(each.madeAt!)),
           size: size(each.lostBytes),
         })
@@ -125,7 +129,7 @@ export async function reclaim(): Promise<unknown> {
     isLoss: true,
     submit: async () => {
       const done = await call("ReclaimSpace", { untilUs });
-      return t("Freed up: {size}. Waiting for nodes: {rest}.", {
+      return t("Freed up {size}. Still to be deleted by the nodes: {rest}.", {
         size: size(Math.max(0, num(done.diskBytes) - num(done.waitingBytes))),
         rest: size(done.waitingBytes),
       });
@@ -137,7 +141,7 @@ function restore(): Promise<unknown> {
   return question({
     title: t("Restore a backup?"),
     lines: [
-      t("The gateway needs the original secrets and nodes. It will be read-only after the restore, everyone will be signed out, and all named keys will be revoked."),
+      t("To restore a backup, the gateway needs the original secrets and nodes. Afterwards, the server will be read-only and everyone will be signed out. All named admin keys in the backup will be revoked."),
     ],
     fields: <Field label={t("Metadata backup")} name="file" type="file" required />,
     button: t("Restore"),
@@ -177,7 +181,7 @@ export async function reconcile(): Promise<unknown> {
     lines: found.newerStateAt
       ? [
         t(
-          "Newer files will be deleted from the nodes after {period}. Newer payments and revocations will be kept.",
+          "Files that are newer than the database will be deleted from the nodes after {period}. Newer payments and revocations will be kept.",
           {
             period: duration(num(found.graceS)),
           },
@@ -200,7 +204,7 @@ export async function reconcile(): Promise<unknown> {
             [t("State on the nodes"), found.newerStateAt ? dated(found.newerStateAt) : undefined],
             [t("Nodes to check"), found.nodesWaiting?.join(", ") ?? "0"],
             [t("Payments to check"), cluster.value.hasNoSales ? undefined : count(found.paymentsWaiting)],
-            [t("Known only to Campay"), found.paymentsUnknown?.join(", ")],
+            [t("Campay payments missing from the database"), found.paymentsUnknown?.join(", ")],
             [t("Lost files"), count(found.filesLost)],
           ]}
         />

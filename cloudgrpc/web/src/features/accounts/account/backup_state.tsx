@@ -23,8 +23,8 @@ export function MissingFiles({ missing = [], missingFiles = 0 }: DeviceBackup): 
         <summary>
           {t(
             plural(
-              "{n} file was rejected and still isn't backed up",
-              "{n} files were rejected and still aren't backed up",
+              "{n} file was rejected by the server and still isn't backed up",
+              "{n} files were rejected by the server and still aren't backed up",
             ),
             {
               n: missingFiles,
@@ -35,7 +35,7 @@ export function MissingFiles({ missing = [], missingFiles = 0 }: DeviceBackup): 
           {missing.map(({ name = "", lacksStorage }) => (
             <li key={name}>
               <bdi>{withoutMarks(name)}</bdi>{" "}
-              <small>{t(lacksStorage ? "not enough storage" : "rename or move it on the device")}</small>
+              <small>{t(lacksStorage ? "not enough storage" : "rename or move this file on the device")}</small>
             </li>
           ))}
           {missingFiles > missing.length && <li>…</li>}

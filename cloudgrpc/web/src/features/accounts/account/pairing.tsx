@@ -33,7 +33,7 @@ function PairingDialog(
         <p>{t("Scan this QR code with your other device's camera.")}</p>
         <QrCode squares={squares} label={t("QR code")} />
         <p>
-          {t("Or go to {address} on that device and enter “{name}”, followed by this code:", {
+          {t("Or go to {address} on that device. Enter “{name}”, then enter this code:", {
             address: location.origin,
             name,
           })}

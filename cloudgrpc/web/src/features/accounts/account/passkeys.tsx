@@ -35,7 +35,7 @@ export function Passkeys(): JSX.Element | null {
       <p class="hint">
         {t(
           isSecureContext
-            ? "Sign in with your fingerprint or screen lock instead of waiting for an email. If you sign a device out from here, its passkey will stop working."
+            ? "Sign in with your fingerprint or screen lock instead of waiting for an email. If you sign another device out from this page, its passkey will stop working."
             : "Browsers only allow passkeys on sites that use HTTPS. You also need HTTPS to install the web app or use it offline.",
         )}
       </p>

@@ -64,7 +64,7 @@ export function Allow({ token }: { token: string }): JSX.Element {
             </li>
           </ul>
           <p class="address">
-            {t("It will be able to view, edit, delete and share all files in the account {mail}.", {
+            {t("The device will be able to view, edit, delete and share all files in your account ({mail}).", {
               mail: account.value?.email ?? "",
             })}
           </p>

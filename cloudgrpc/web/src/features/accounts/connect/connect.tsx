@@ -94,7 +94,7 @@ function Steps(): JSX.Element {
         <li>
           {t(
             start.hasNoCodes
-              ? "When your browser opens, allow the device. If you aren't signed in on that browser, get a sign-in code here under Account."
+              ? "When your browser opens, allow the device. If you aren't signed in on that browser, go to Account on this device to get a sign-in code."
               : "When your browser opens, sign in with your email address and allow the device.",
           )}
         </li>
@@ -106,7 +106,7 @@ function Steps(): JSX.Element {
                 : "To back up your photos, turn on Auto upload in the app's settings. You can set it to upload only on Wi-Fi.",
             )
             : t(
-              "Choose a folder to sync. Anything you delete from it will also be deleted here and moved to the trash.",
+              "Choose a folder to sync. If you delete something from that folder, it will also be moved to the trash in your drive.",
             )}
         </li>
       </ol>

@@ -18,7 +18,7 @@ export function PhoneCautions({ name }: { name: string }): JSX.Element {
           <p>
             {t(
               "In the app's settings, go to Advanced and turn off “Most Compatible”. Otherwise, your HEIC and RAW photos will be uploaded as JPEG copies.",
-            )} {t("Don't swipe the app closed, or uploads will stop until you open it again.")}
+            )} {t("Don't close the app by swiping it away, or uploads will stop until you reopen it.")}
           </p>
         </div>
       )}
@@ -27,7 +27,7 @@ export function PhoneCautions({ name }: { name: string }): JSX.Element {
           <Icon name="warning" />
           <p>
             {t(
-              "The app may permanently skip photos taken while you're away from home. Set it to upload only while charging, and charge your phone at home. Once a month, upload any missing photos here:",
+              "The app may permanently skip photos that you take away from home. Set the app to upload only while charging, and charge your phone at home. Once a month, use this link to upload any photos it missed:",
             )} <Link href="/backup">{t("Back up this phone")}</Link>
           </p>
         </div>
@@ -36,7 +36,7 @@ export function PhoneCautions({ name }: { name: string }): JSX.Element {
         <Icon name="warning" />
         <p>
           {t(
-            "Set the app to keep your originals. It can delete them after uploading, but it doesn't run the safety checks that “Free up my phone” does.",
+            "Set the app to keep your original photos. The app can delete them after uploading, but unlike “Free up my phone”, it doesn't check that they're safely backed up.",
           )}
         </p>
       </div>
@@ -45,8 +45,8 @@ export function PhoneCautions({ name }: { name: string }): JSX.Element {
         <p>
           {t(
             start.hasNoCodes
-              ? "The app only shows notifications when you open it. Open it from time to time to check that your backup is running."
-              : "The app only shows notifications when you open it. We'll email you if your backup stops.",
+              ? "The app only shows notifications while it's open. Open it regularly to check that your backup is running."
+              : "The app only shows notifications while it's open. We'll email you if your backup stops.",
           )}
         </p>
       </div>

@@ -21,13 +21,13 @@ function askAboutLinks(n: number): Promise<boolean | undefined> {
   return openDialog<boolean>((close) => (
     <form onSubmit={submitted(({ links }) => close(!!links))}>
       <header>
-        <h2>{t("Disable its links too?")}</h2>
+        <h2>{t("Also disable public links?")}</h2>
       </header>
       <div class="body">
         <p>{t("If the device is lost or isn't yours, the links it created could expose your files.")}</p>
         <label class="check">
           <input type="checkbox" name="links" defaultChecked />
-          {t("Disable the links it created ({n})", { n })}
+          {t("Disable links created by the device ({n})", { n })}
         </label>
       </div>
       <footer>

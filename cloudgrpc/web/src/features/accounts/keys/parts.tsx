@@ -104,7 +104,7 @@ export function KeyFields({ folders = [] }: { folders?: string[] }): JSX.Element
           </label>
           <p class="hint" id="key-backups-hint">
             {t(
-              "Files that this key deletes or replaces are permanently removed straight away, so they don't use your storage. Only use this for apps that keep their own history, such as restic.",
+              "Files deleted or replaced with this key are removed immediately and permanently, so they don't use your storage. Only choose this option for apps that keep their own history, such as restic.",
             )}
           </p>
         </div>

@@ -46,7 +46,7 @@ export function AutoFreeOffer(): JSX.Element {
   return (
     <section>
       <p>
-        {t("Deleted files and previous versions also count towards your storage, which can cause a backup to stop.")}
+        {t("Deleted files and previous versions count towards your storage. If it fills up, your backup will stop.")}
       </p>
       <AutoFree />
     </section>
@@ -71,7 +71,7 @@ export function AutoFree(): JSX.Element {
       </label>
       <p class="hint" id="auto-free-hint">
         {t(
-          "When there isn't enough space for one of your files, the oldest items in the trash and the oldest previous versions will be permanently deleted until it fits.",
+          "If there isn't enough space for one of your files, we'll permanently delete your oldest trash items and previous versions until the file fits.",
         )}
       </p>
     </div>

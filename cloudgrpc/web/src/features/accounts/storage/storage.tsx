@@ -112,10 +112,10 @@ function WayOut(): JSX.Element | null {
     found?.text,
     isFreeingEnough
       ? t(
-        "You can free up enough space by permanently deleting the oldest items in the trash and the oldest previous versions as needed.",
+        "You can make enough room by letting us permanently delete your oldest trash items and previous versions as needed.",
       )
       : neededBytes &&
-        t("You need {size} more storage for your files and upcoming photos.", { size: size(neededBytes) }),
+        t("You need {size} more storage for your files and future photos.", { size: size(neededBytes) }),
     !buy && !isFreeingEnough && neededBytes && t("Empty the trash or delete files to free up space."),
     hasNoShop.value && !isFreeingEnough && t("The admin can give you more storage."),
   ];

@@ -76,9 +76,12 @@ function Start(): JSX.Element {
     <>
       <p>{t("Export your photos at takeout.google.com, then extract all the archives into one folder.")}</p>
       <p>
-        {t("Each photo will be uploaded once to the “{folder}” folder, and your albums will be recreated here.", {
-          folder: FOLDER,
-        })}
+        {t(
+          "Your photos will be uploaded to the “{folder}” folder without duplicates, and your albums will be recreated.",
+          {
+            folder: FOLDER,
+          },
+        )}
       </p>
       {canChooseFolder()
         ? (
@@ -164,8 +167,9 @@ function Done({ plan, albumCount, failures }: Extract<Import, { step: "done" }>)
         )}
         {failures.map(({ title, error }, at) => (
           <Note key={at} kind="warn" icon="warning">
-            {t("The album “{name}” is incomplete.", { name: title })}{" "}
-            {error ? errorText(error) : t("It's shared with a link, so you'll need to add the new photos yourself.")}
+            {t("The album “{name}” is incomplete.", { name: title })} {error
+              ? errorText(error)
+              : t("New photos weren't added because the album is shared by link. You can add them yourself.")}
           </Note>
         ))}
         <Exceptions plan={plan} />
@@ -191,8 +195,8 @@ function Exceptions({ plan, sendOriginals }: { plan: Plan; sendOriginals?: () =>
         <Note kind="warn" icon="hidden" paths={pathsOf(locked)}>
           {t(
             plural(
-              "{n} locked photo is hidden and stored in “{folder}”. That folder isn't locked here.",
-              "{n} locked photos are hidden and stored in “{folder}”. That folder isn't locked here.",
+              "{n} locked photo is stored in “{folder}” and hidden from Photos. Unlike in Google Photos, this folder isn't locked.",
+              "{n} locked photos are stored in “{folder}” and hidden from Photos. Unlike in Google Photos, this folder isn't locked.",
             ),
             { n: locked.length, folder: LOCKED_FOLDER },
           )}
@@ -222,8 +226,8 @@ function Exceptions({ plan, sendOriginals }: { plan: Plan; sendOriginals?: () =>
         <Note kind="warn" icon="warning" paths={pathsOf(unreadable)}>
           {t(
             plural(
-              "{n} of Google's files couldn't be read, so some dates or albums may be missing.",
-              "{n} of Google's files couldn't be read, so some dates or albums may be missing.",
+              "Couldn't read {n} of the files in your Google export, so some dates or albums may be missing.",
+              "Couldn't read {n} of the files in your Google export, so some dates or albums may be missing.",
             ),
             { n: unreadable.length },
           )}

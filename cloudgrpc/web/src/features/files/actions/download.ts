@@ -19,7 +19,7 @@ export async function download(chosen: Entry[]): Promise<void> {
     return toast(errorText(error));
   }
   if (!isSecureContext) {
-    toast(t("This site doesn't use HTTPS, so your browser may block the download until you choose Keep."));
+    toast(t("Your browser may block the download because this site doesn't use HTTPS. If it does, choose “Keep”."));
   }
   if (entries.length === 1 && !first.isFolder) return follow(`${contentUrl(first)}&download=1`);
   const { id, entries: listed } = listing.value;

@@ -23,7 +23,7 @@ function hintOf(count: number, isShifting: boolean): string {
   if (count === 1) return t("The file itself won't be changed.");
   if (!isShifting) return t("Each photo will keep its time of day. The files themselves won't be changed.");
   return t(
-    "Enter when the earliest photo was taken. The others will shift by the same amount. The files themselves won't be changed.",
+    "Enter the date and time of the earliest photo. The other photos' dates will shift by the same amount. The files themselves won't be changed.",
   );
 }
 

@@ -68,11 +68,17 @@ function Names(
       <header>
         <h2>
           {all > 1
-            ? t(plural("{n} of {all} names is already used here", "{n} of {all} names are already used here"), {
-              n: taken.size,
-              all,
-            })
-            : t("“{name}” already exists here.", { name: names[0] })}
+            ? t(
+              plural(
+                "{n} of {all} items has a name that already exists in this folder",
+                "{n} of {all} items have names that already exist in this folder",
+              ),
+              {
+                n: taken.size,
+                all,
+              },
+            )
+            : t("“{name}” already exists in this folder.", { name: names[0] })}
         </h2>
         <button type="button" class="button plain" aria-label={t("Close")} onClick={() => close()}>
           <Icon name="close" />

@@ -21,10 +21,10 @@ import { save } from "./saving.tsx";
 
 const REFUSALS = {
   "read-only": msg("You can view this file, but you can't edit it."),
-  "large": msg("You can only edit text files up to {size} here. Download this file to edit it."),
-  "no text": msg("This isn't a text file, so you can't edit it here."),
+  "large": msg("The editor only supports text files up to {size}. Download this file to edit it."),
+  "no text": msg("This file can't be edited because it isn't a text file."),
   "encoding": msg(
-    "Saving this file here would damage it because its encoding is invalid or isn't supported for saving. Download it instead.",
+    "This file's encoding is invalid or unsupported, so saving changes would damage the file. Download it to edit it.",
   ),
 } as const satisfies Record<Refusal, Message>;
 
@@ -120,7 +120,9 @@ function Editor({ opened, list }: { opened: Draft; list: string }): JSX.Element 
         {!!work.error && <p class="note bad">{t("Your changes weren't saved.")} {errorText(work.error)}</p>}
         {draft.form.isMixed && (
           <p class="note warn">
-            {t("This file has mixed line endings. Saving will convert them all to the type it uses most.")}
+            {t(
+              "This file has mixed line endings. When you save, they'll all be converted to the most common type in the file.",
+            )}
           </p>
         )}
       </div>

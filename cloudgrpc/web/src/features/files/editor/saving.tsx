@@ -45,7 +45,7 @@ async function formFor({ text, form }: Draft): Promise<Draft["form"] | undefined
   const isAgreed = await ask({
     title: t("Save as UTF-8?"),
     text: t(
-      "This file's encoding ({encoding}) doesn't support “{letter}”. Older apps may not display accented characters correctly in UTF-8.",
+      "“{letter}” can't be saved in this file's encoding ({encoding}). If you save as UTF-8, older apps may not display accented characters correctly.",
       {
         encoding: form.encoding,
         letter,
@@ -70,7 +70,7 @@ async function askAboutConflict({ id, version }: Entry): Promise<"copy" | "versi
         <p>{t(who ? "{who} saved version {n} ({when})." : "Version {n} was saved ({when}).", facts)}</p>
         <p>
           {t(
-            "Choose “Keep both” to save your text as a new file. If you replace that version, you can still find it under “Details and versions”.",
+            "Choose “Keep both” to save your text as a new file. If you choose “Replace”, you can still find the other version under “Details and versions”.",
           )}
         </p>
       </div>

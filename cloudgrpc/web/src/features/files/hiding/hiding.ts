@@ -20,5 +20,9 @@ export async function setHidden(entries: Entry[], isHidden: boolean): Promise<vo
   // An undone slip is no choice to show the photo, which a later import would respect.
   const undo = (fileIds: string[]) => call("FileService/SetHidden", { fileIds, isHidden: true, removesMark: isHidden });
   if (isHidden) return report(outcome, t("Hidden from Photos, but not locked. Still visible in Files."), undo);
-  await report(outcome, t(isAnyInHiddenFolder ? "A parent folder is still hidden." : "Now visible in Photos."), undo);
+  await report(
+    outcome,
+    t(isAnyInHiddenFolder ? "Still hidden from Photos because a parent folder is hidden." : "Now visible in Photos."),
+    undo,
+  );
 }

@@ -17,8 +17,8 @@ const ACTIONS: Record<FolderChange, [icon: string, Message]> = {
   changed: ["upload", msg("Modified: {path}")],
   renamed: ["rename", msg("Renamed: {before} → {path}")],
   moved: ["move", msg("Moved: {before} → {path}")],
-  moved_in: ["move", msg("Moved in: {path}")],
-  moved_out: ["move", msg("Moved out: {path}")],
+  moved_in: ["move", msg("Moved into this folder: {path}")],
+  moved_out: ["move", msg("Moved out of this folder: {path}")],
   deleted: ["trash", msg("Deleted: {path}")],
   restored: ["restore", msg("Restored: {path}")],
 };

@@ -17,7 +17,7 @@ const MAX_BYTES = 50 << 20;
 const REFUSALS = {
   protected: msg("This file is password-protected. Download it and open it in an office app."),
   old: msg(
-    "This file is in Office 2003 format. Download it, or save it as .docx, .xlsx or .pptx to preview it here.",
+    "Office 2003 files can't be previewed. Download this file, or save it as .docx, .xlsx or .pptx to see a preview.",
   ),
   large: msg("This file is too large to preview. Download it instead."),
   damaged: msg("This file can't be previewed. It may be damaged or have the wrong file extension."),
@@ -78,7 +78,9 @@ function Pages({ entry, reader, pages }: Props & { pages: Page[] }): JSX.Element
           ))}
         </div>
       )}
-      {isCut && <p class="note">{t("This preview shows only the beginning. Download the file to see the rest.")}</p>}
+      {isCut && (
+        <p class="note">{t("This preview shows only the beginning of the file. Download it to see the rest.")}</p>
+      )}
       <article key={at} tabIndex={0} dir="auto" aria-label={entry.name}>
         {trees.length ? content : <p>{t("No text to show.")}</p>}
         <p class="quiet small">

@@ -116,7 +116,7 @@ function Versions({ entry, viewed, back, changed }: Props): JSX.Element {
                 <small>
                   {t("Version {n}", { n })} · {size(fileSize)}
                   {isNewest && ` · ${t("current")}`}
-                  {isExtra && ` · ${t("kept while there's space")}`}
+                  {isExtra && ` · ${t("kept while storage is available")}`}
                 </small>
               </div>
               <span class="buttons">

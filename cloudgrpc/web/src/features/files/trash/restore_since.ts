@@ -8,8 +8,8 @@ export async function restoreSince(since = new Date(0).toISOString(), keyId = ""
   const { restored = 0, displaced, failed } = await call("HistoryService/RestoreSince", { since, keyId });
   const sentences = [
     restored || failed ? t("Items restored: {n}.", { n: restored }) : t("Nothing has been deleted since then."),
-    displaced && t("Restored with a different name or to a different folder: {n}.", { n: displaced }),
-    failed && t("Still in the trash because the path is too long: {n}.", { n: failed }),
+    displaced && t("Items restored with a different name or to a different folder: {n}.", { n: displaced }),
+    failed && t("Items left in the trash because their paths are too long: {n}.", { n: failed }),
   ];
   toast(sentences.filter(Boolean).join(" "));
 }

@@ -32,7 +32,7 @@ const HEADINGS = {
   moved: msg("Will be renamed or moved back: {what}"),
   lost: msg("Can't be restored: {what}"),
   kept: msg("New photos and videos will be kept: {what}"),
-  withheld: msg("Will be skipped to keep them private: {what}"),
+  withheld: msg("Will be skipped for privacy: {what}"),
 } as const;
 
 /** The actions that change something. The others leave a file as it is. */
@@ -115,7 +115,7 @@ function Rewind({ folderId, name, suggestedMs, close }: Props): JSX.Element {
           <Consent
             text={t("Also move new photos and videos to the trash")}
             danger={t(
-              "These may be your only copies. The trash is emptied automatically, and your phone won't upload them again.",
+              "You may not have other copies of these photos and videos. Your phone won't upload them again, and the trash is emptied automatically.",
             )}
             isChecked={trashPhotos}
             isDisabled={work.isBusy}

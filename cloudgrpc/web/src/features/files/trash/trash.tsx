@@ -114,7 +114,7 @@ export function TrashPage(): JSX.Element {
                   )}
                   {!entries.every(isOwn) &&
                     ` ${
-                      t("Items you deleted from a shared folder count towards the owner's storage, and only the owner can delete them permanently.")
+                      t("Items you deleted from a shared folder count towards the owner's storage. Only the owner can delete them permanently.")
                     }`}
                 </p>
                 <Rows entries={entries} change={change} isWhole={!next} readAll={readAll} />
@@ -281,13 +281,16 @@ async function restore(entries: Trashed[]): Promise<void> {
   const n = outcome.done.length;
   if (n !== 1) {
     const elsewhere = displaced
-      ? ` ${t("Restored with a different name or to a different folder: {n}.", { n: displaced })}`
+      ? ` ${t("Items restored with a different name or to a different folder: {n}.", { n: displaced })}`
       : "";
     await report(outcome, t("Items restored: {n}.", { n }) + elsewhere);
   } else if (displaced) {
     await report(
       outcome,
-      t("Restored to “{folder}” because the original folder no longer exists or has since been shared.", { folder }),
+      t(
+        "Restored to “{folder}” because the original folder no longer exists or was shared after this item was deleted.",
+        { folder },
+      ),
     );
   } else {
     await report(outcome, t("Restored to “{folder}”.", { folder }));

@@ -35,7 +35,7 @@ export async function block(who: string): Promise<void> {
   const isSure = await ask({
     title: t("Block {who}?", { who }),
     text: t(
-      "Everything they've shared with you will be removed from your list and your devices, and you won't receive anything new from them.",
+      "Everything they've shared with you will be removed from your list and your devices. You won't receive anything new from them.",
     ),
     button: t("Block"),
   });
@@ -70,7 +70,7 @@ export function Waiting({ waiting, reload }: Consent & { reload: () => void }): 
     <Section
       title={t("Waiting for your response")}
       hint={t(
-        "Only accept shares from people you know. Anything they share with you later will be accepted automatically.",
+        "Only accept shares from people you know. Once you accept, future shares from the same person will be accepted automatically.",
       )}
     >
       {owners.map((who) => {
@@ -97,7 +97,7 @@ export function EndedAndBlocked({ ended, blocked, reload }: Consent & { reload: 
       <Section
         title={t("No longer shared")}
         hint={t(
-          "Computers that synced these items still have a copy for now. Copy anything you want to keep to another folder.",
+          "These items will stay on your synced computers for a limited time. Copy anything you want to keep to another folder.",
         )}
       >
         {ended.map((share) => {

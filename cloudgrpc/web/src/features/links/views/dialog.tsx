@@ -189,7 +189,7 @@ function HomeOnlyNote(): JSX.Element {
       <Icon name="warning" />
       <p>
         {t(
-          "Links only work on this server's local network, even if you send them on WhatsApp. To share with someone outside it, download the file and send it to them.",
+          "Links only work on this server's local network, even if you send them on WhatsApp. To share with someone outside the network, download the file and send it to them.",
         )}
       </p>
     </div>

@@ -122,7 +122,7 @@ export function HidePosition(
       </label>
       {isChecked && (
         <p class="hint">
-          {t("If the location can't be removed from a file, visitors won't be able to download that file.")}
+          {t("Visitors can't download a file if its location data can't be removed.")}
         </p>
       )}
     </div>

@@ -119,7 +119,7 @@ export function People({ fileId, shares, children }: Props): JSX.Element {
             <p class="hint">
               {t(
                 start.hasNoCodes
-                  ? "No email will be sent. People will find this in Shared. New users need a sign-in link from the admin."
+                  ? "No email will be sent. People you invite will find this item in Shared. New users need a sign-in link from the admin."
                   : "Each person will get an email and can sign in with that address.",
               )}
             </p>
@@ -174,11 +174,11 @@ function submitByEnter(event: TargetedKeyboardEvent<HTMLTextAreaElement>): void 
 function Outcome({ sharedWith, notUnderstood, notMailed }: Report): JSX.Element {
   const lines = [
     notUnderstood &&
-    t("These entries weren't recognised and are still in the field: {text}", {
+    t("These entries weren't recognised, so they've been left for you to correct: {text}", {
       text: notUnderstood.slice(0, MAX_LINES).join(" · ") + (notUnderstood.length > MAX_LINES ? " …" : ""),
     }),
     notMailed &&
-    t("You've reached today's email limit, so these people won't get an email. Let them know yourself: {who}", {
+    t("You've reached today's email limit. These people won't get an email, so let them know yourself: {who}", {
       who: listed(notMailed),
     }),
   ];

@@ -52,7 +52,9 @@ function PhotoSharing({ close }: { close: () => void }): JSX.Element {
                     )}
                   </p>
                   <p class="hint">
-                    {t("Hidden photos won't appear in their timeline, but they can still open them from the folder.")}
+                    {t(
+                      "People you share with won't see hidden photos in their timeline, but can still open them from the folder.",
+                    )}
                   </p>
                 </div>
               )}

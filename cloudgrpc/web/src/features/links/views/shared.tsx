@@ -101,7 +101,7 @@ async function readAccepted(): Promise<Received[]> {
 async function leave({ shareToken, filename: name = "", sharedByEmail: who = "" }: Received): Promise<void> {
   const isSure = await ask({
     title: t("Remove “{name}” from your list?", { name }),
-    text: t("You won't be able to open it unless {who} shares it with you again.", { who }),
+    text: t("You won't be able to open this item unless {who} shares it with you again.", { who }),
     button: t("Remove"),
   });
   if (isSure) await call("SharingService/UnshareFile", { shareToken });
@@ -251,7 +251,7 @@ function GivenRow(
               {share.sharedWithEmail}{" "}
               <small>
                 {listed(
-                  share.isSuspended ? t("suspended after a restore") : "",
+                  share.isSuspended ? t("suspended after a server restore") : "",
                   may(share),
                   share.until && t("until {day}", { day: when(share.until) }),
                 )}

@@ -8,7 +8,7 @@ const STATES: Record<string, Message> = {
   expired: msg("expired"),
   used_up: msg("limit reached"),
   trashed: msg("in the trash"),
-  suspended: msg("suspended after a restore"),
+  suspended: msg("suspended after a server restore"),
   taken_down: msg("disabled by an admin"),
   all_suspended: msg("disabled by an admin"),
 };
@@ -37,7 +37,7 @@ export function summaryOf(link: LinkInfo): string {
     (maxDownloads
       ? t(plural("{done} of {n} download", "{done} of {n} downloads"), { done, n: maxDownloads })
       : t(plural("{n} download", "{n} downloads"), { n: done })),
-    link.sentBytes && t("{size} sent", { size: size(link.sentBytes) }),
+    link.sentBytes && t("{size} transferred", { size: size(link.sentBytes) }),
     access !== "read" &&
     t("{size} of {limit} received", { size: size(link.uploadedBytes), limit: size(link.maxUploadBytes) }),
   ].filter(Boolean).join(" · ");

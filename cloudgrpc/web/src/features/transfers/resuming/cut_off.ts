@@ -78,7 +78,9 @@ export async function continueCutOff(): Promise<void> {
   if (!items.length) return;
   const found = match(items, cutOff.value);
   if (!found.size) {
-    return toast(t("These aren't the files you were uploading, or they've changed since the upload started."));
+    return toast(
+      t("The files you chose don't match the interrupted uploads, or have changed since the upload started."),
+    );
   }
   const batches = new Map<string, Batch>();
   const uploads = [...found].map(([earlier, item]) => {
