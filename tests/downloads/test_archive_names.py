@@ -53,6 +53,11 @@ def test_names_that_some_system_refuses_are_changed(name: str, stored: str) -> N
     assert portable(name) == stored
 
 
+@pytest.mark.parametrize("name", ["icon.png", "Bordeaux.jpg", "main.aux", "falcon", "telecom1.txt"])
+def test_name_that_only_ends_in_a_device_name_is_unchanged(name: str) -> None:
+    assert portable(name) == name
+
+
 @given(st.lists(NAMES, max_size=12))
 def test_no_name_is_there_twice(names: list[str]) -> None:
     folder = FolderNames()

@@ -11,7 +11,7 @@ import re
 from cloudgrpc.core.files.paths import free_name, name_key
 
 REFUSED = re.compile(r'[\\:*?"<>|\x00-\x1f]|[. ]\Z')
-DEVICE = re.compile(r"(CON|PRN|AUX|NUL|COM[0-9]|LPT[0-9])(?=\.|\Z)", re.IGNORECASE)
+DEVICE = re.compile(r"\A(CON|PRN|AUX|NUL|COM[0-9]|LPT[0-9])(?=\.|\Z)", re.IGNORECASE)
 
 
 def portable(name: str) -> str:
