@@ -124,6 +124,34 @@ def test_a_replay_revokes_every_kind_again_whatever_the_order_of_the_files(datab
         assert not faults_of(restored)
 
 
+def test_applying_a_later_backup_only_tightens_links_and_shares(database, restored_from):
+    alice, bob = database.enroll(), database.enroll()
+    tomorrow = database.run(now) + DAY_US
+    strict = {"access": "read", "password_hash": "secret", "max_downloads": 3, "until_at": tomorrow}
+    loose = {"access": "upload", "password_hash": "", "max_downloads": 0, "until_at": None}
+    loosened = link_folder(database, alice, "loosened", **strict)
+    tightened = link_folder(database, alice, "tightened", **loose)
+    repurposed = link_folder(database, alice, "repurposed", access="drop")
+    view, edit = sharing.Terms("read", tomorrow), sharing.Terms("write", None)
+    widened, narrowed = (database.mkdir(alice, name) for name in ("widened", "narrowed"))
+    database.run(sharing.share, alice, widened, bob.email, view)
+    database.run(sharing.share, alice, narrowed, bob.email, edit)
+    data = back_up(database)
+
+    for link_id, terms in ((loosened, loose), (tightened, strict), (repurposed, {"access": "read"})):
+        database.run(links.change, alice, link_id, terms, POLICY)
+    database.run(sharing.share, alice, widened, bob.email, edit)
+    database.run(sharing.share, alice, narrowed, bob.email, view)
+    database.sql("UPDATE link SET downloads = 2")
+    later = restored_access.read_later(io.BytesIO(back_up(database)))
+
+    with restored_from(data) as restored:
+        revoked = restored.run(restored_access.apply_later, later, "boss")
+        assert restored.rows(f"SELECT {', '.join(strict)}, downloads FROM link") == [(*strict.values(), 2)] * 2
+        assert restored.rows("SELECT permission, until_at FROM share") == [("read", tomorrow)] * 2
+        assert revoked == restored_access.Counts(links=1)
+
+
 def test_a_link_is_suspended_if_the_restore_brings_back_what_was_taken_out_of_it(database, restored_from):
     def move(entry_id, folder_id):
         database.run(changes.move, alice, entry_id, changes.Move(folder_id), LIMITS)

@@ -144,8 +144,8 @@ def _apply_later(client: AdminClient, args: argparse.Namespace) -> None:
     made_at = render.local_time(content.made_at)
     lines = [
         (
-            f"Links and shares will be set to their state on {made_at}. Any that were no longer active will be "
-            "permanently revoked."
+            f"Links and shares will get any restrictions they had on {made_at}, and keep their current ones. Any that "
+            "were no longer active, or have no permissions left, will be permanently revoked."
         ),
         (
             "Accounts that were disabled, closed or removed, or whose email address changed, will be disabled. No "

@@ -3,12 +3,16 @@
 from __future__ import annotations
 
 import unicodedata
-from dataclasses import dataclass
+from dataclasses import dataclass, fields
+from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.core import faults
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.files import paths
 from cloudgrpc.errors import InvalidField, LinkTooLong
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
 
 # This maps the access of an invitation link to the permission of the share that it gives.
 JOINS = {"join_read": "read", "join_write": "write"}
@@ -36,6 +40,10 @@ class LinkTerms:
     notify: bool
     until_at: int | None
     hide_position: bool = False
+
+    @classmethod
+    def from_row(cls, row: Mapping[str, Any]) -> LinkTerms:
+        return cls(**{field.name: row[field.name] for field in fields(cls)})
 
     @property
     def may_read(self) -> bool:

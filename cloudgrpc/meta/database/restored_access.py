@@ -7,13 +7,15 @@ resume what they still want.
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import asdict, dataclass
 from typing import TYPE_CHECKING, Any
 
 from peewee import Value
 
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.database.backup_format import Header
+from cloudgrpc.core.database.revocations import earlier_end, stricter_permission, stricter_terms
+from cloudgrpc.core.files.link_terms import LinkTerms
 from cloudgrpc.errors import BackupUnreadable, NotRestored
 from cloudgrpc.meta.accounts import users
 from cloudgrpc.meta.accounts.models import Account
@@ -154,7 +156,7 @@ def read_later(file: BinaryIO) -> Later:
 
 
 def apply_later(later: Later, operator: str) -> Counts:
-    """Give links, shares and accounts the state that they have in a later backup, and count those that it ends.
+    """Apply a later backup's restrictions to links, shares and accounts, and count those that it ends.
 
     Raises: NotRestored once the drive accepts writes, BackupUnreadable.
     """
@@ -167,7 +169,7 @@ def apply_later(later: Later, operator: str) -> Counts:
         raise BackupUnreadable(reason="it isn't newer than the restored backup")
     try:
         ended = Counts(_disable(later), _correct(Link, "link", later), _correct(Share, "share", later))
-    except (*restoring.UNFIT, KeyError) as error:
+    except (*restoring.UNFIT, KeyError, TypeError) as error:
         raise BackupUnreadable(reason="its rows are inconsistent") from error
     _remove_members(later)
     # The later backup may have taken links down or restored them, and their reports must agree with that.
@@ -183,15 +185,19 @@ def _path(kind: str, row_id: str, entry_id: str) -> str:
 
 
 def _correct(table: Any, name: str, later: Later) -> int:
-    """Give each link or share the terms that it has in the later backup, and delete it if that backup lacks it.
+    """Give each link or share the stricter of its restored and later terms (see `core.database.revocations`).
 
+    Delete it if the later backup lacks it, or if the two sets of terms have no right in common.
     Return how many were deleted. `name` is the table's key in TERMS. What is suspended now stays suspended.
     """
-    key, *columns = (getattr(table, column) for column in TERMS[name])
+    key = getattr(table, TERMS[name][0])
+    tighten = _tighten_link if table is Link else _tighten_share
     ended = 0
-    for row in list(table.select(key, *columns).dicts()):
+    for row in list(table.select().dicts()):
         is_it = key == row[key.name]
-        terms = later.rows[name].get(row[key.name])
+        later_row = later.rows[name].get(row[key.name])
+        # A backup from an older release lacks some columns, which keep their restored values.
+        terms = None if later_row is None else tighten(row, {**row, **later_row})
         if terms is None:
             ended += table.delete().where(is_it).execute()
             continue
@@ -199,6 +205,23 @@ def _correct(table: Any, name: str, later: Later) -> int:
         if any(row[column] != value for column, value in terms.items()):
             table.update(**terms).where(is_it).execute()
     return ended
+
+
+def _tighten_link(restored: Row, later: Row) -> Row | None:
+    """Return the link's new column values, or None if it no longer allows anything."""
+    terms = stricter_terms(LinkTerms.from_row(restored), LinkTerms.from_row(later))
+    if terms is None:
+        return None
+    state_columns = ("downloads", "uploads", "uploaded_bytes", "is_suspended", "is_taken_down")
+    return asdict(terms) | {column: later[column] for column in state_columns}
+
+
+def _tighten_share(restored: Row, later: Row) -> Row:
+    return {
+        "permission": stricter_permission(restored["permission"], later["permission"]),
+        "until_at": earlier_end(restored["until_at"], later["until_at"]),
+        "is_suspended": later["is_suspended"],
+    }
 
 
 def _remove_members(later: Later) -> None:

@@ -13,7 +13,7 @@ from __future__ import annotations
 import json
 from collections import Counter
 from contextlib import suppress
-from dataclasses import asdict, fields
+from dataclasses import asdict
 from functools import partial
 from typing import TYPE_CHECKING
 
@@ -211,7 +211,7 @@ def _apply_to_link(link_id: str, records: Records) -> bool:
     if link is None:
         return False
     later = records.rows[Link].get(link_id)
-    terms = stricter_terms(links.terms_of(link), _terms_in(later)) if later else None
+    terms = stricter_terms(links.terms_of(link), LinkTerms.from_row(later)) if later else None
     if later is None or terms is None:
         link.delete_instance()
         albums.drop_unlinked(link.account_id)
@@ -221,10 +221,6 @@ def _apply_to_link(link_id: str, records: Records) -> bool:
     downloads = max(link.downloads, later["downloads"]) if terms.max_downloads else link.downloads
     Link.update(**asdict(terms), downloads=downloads).where(Link.link_id == link_id).execute()
     return bool(terms != links.terms_of(link) or downloads != link.downloads)
-
-
-def _terms_in(link: Row) -> LinkTerms:
-    return LinkTerms(**{field.name: link[field.name] for field in fields(LinkTerms)})
 
 
 def _suspend_link(subject: str, _records: Records) -> bool:
