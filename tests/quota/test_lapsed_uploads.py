@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import asyncio
 from dataclasses import asdict
 from typing import TYPE_CHECKING
 
 import pytest
 
+from cloudgrpc.actions.sharing.sharing import Sharing
 from cloudgrpc.core.clock import ClockState
 from cloudgrpc.core.files.link_terms import LinkPolicy
 from cloudgrpc.core.webdav.locks import LockTerms
@@ -81,3 +83,15 @@ def test_nothing_ends_while_the_time_is_in_doubt(database: Meta) -> None:
     database.run(Clock.create, name="database", **asdict(ClockState(database.run(now), is_confirmed=False)))
     database.run(lapsed.end, owner.account_id)
     assert database.used(owner.account_id) == (0, 5)
+
+
+@pytest.mark.parametrize("action", ["leave", "block"])
+def test_recipient_ending_a_share_frees_owners_quota_and_locks_immediately(database: Meta, action: str) -> None:
+    owner, guest, share_id, _ = visit(database)
+    shares = Sharing(database.database)
+    if action == "leave":
+        asyncio.run(shares.unshare(guest, share_id, entry_id="", email=""))
+    else:
+        asyncio.run(shares.answer(guest, owner.email, "block"))
+    assert database.used(owner.account_id) == (0, 0)
+    assert not database.rows("SELECT 1 FROM dav_lock")

@@ -126,12 +126,13 @@ class Sharing:
                 field="share_token", reason="must be empty when file_id and shared_with_email are specified"
             )
         if share_id:
-            await self._db.run(sharing.unshare, person, share_id)
+            owner_id = await self._db.run(sharing.unshare, person, share_id)
         else:
             address = await self._address_of(email, "shared_with_email")
             await self._db.run(sharing.unshare_with, person, entry_id, address)
+            owner_id = person.account_id
         # The recipient may no longer write here. Ending their open uploads and WebDAV locks frees the owner's quota.
-        await self._db.run(lapsed.end, person.account_id)
+        await self._db.run(lapsed.end, owner_id)
 
     async def open(self, person: Person, share_id: str) -> WithMe:
         """Return a share that the person received. Raises: Missing."""
@@ -144,7 +145,9 @@ class Sharing:
             raise InvalidField(field="owner_email", reason=faults.OwnAddress())
         if verb not in ANSWERS:
             raise InvalidField(field="answer", reason=f"must be one of: {', '.join(ANSWERS)}")
-        await self._db.run(sharing.answer, person, address, verb)
+        owner_id = await self._db.run(sharing.answer, person, address, verb)
+        if owner_id:
+            await self._db.run(lapsed.end, owner_id)
 
     async def blocked(self, person: Person) -> list[str]:
         return await self._db.read(contacts.blocked, person.email)

@@ -23,7 +23,7 @@ from cloudgrpc.meta.accounts import mail_budget, notices, quota, rate_limits
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.clock.confirmed import confirmed_now
 from cloudgrpc.meta.database import revocations
-from cloudgrpc.meta.db import now, rows
+from cloudgrpc.meta.db import now
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files import stamps, tree
 from cloudgrpc.meta.files.ancestry import Ancestry
@@ -185,8 +185,8 @@ def give(person: Person, entry: Reached, email: str, terms: Terms, *, link_id: s
     return share_id, existing is None
 
 
-def unshare(person: Person, share_id: str) -> None:
-    """End a share that the person gave or received. Raises: ShareUnknown.
+def unshare(person: Person, share_id: str) -> str:
+    """End a share that the person gave or received, and return its owner's ID. Raises: ShareUnknown.
 
     A receiver who leaves a share gets no tombstone for it, so their sync apps delete their copies.
     """
@@ -197,8 +197,9 @@ def unshare(person: Person, share_id: str) -> None:
         if found.account_id != person.account_id:
             left = find_with_me(person, share_id)
             ended_shares.remove(person.email, left.owner_email, left.share_name)
-    if not _end(person, Share.share_id == share_id):
+    if found is None or not _end(person, Share.share_id == share_id):
         raise ShareUnknown(what=f"Share {share_id}")
+    return str(found.account_id)
 
 
 def unshare_with(person: Person, entry_id: str, email: str) -> None:
@@ -209,12 +210,14 @@ def unshare_with(person: Person, entry_id: str, email: str) -> None:
         raise ShareUnknown(what=f"A share of {entry_id} with {email}")
 
 
-def answer(person: Person, owner_email: str, verb: str) -> None:
+def answer(person: Person, owner_email: str, verb: str) -> str | None:
     """Accept, decline, block or unblock what an owner shares. Raises: ShareUnknown, InvalidField.
 
     Declining ends the waiting shares, and blocking ends all. The owner is not told about a block.
+    Return the owner's ID if any share was removed.
     """
-    tree.lock(one for (one,) in rows(Account.select(Account.account_id).where(Account.email == owner_email)))
+    owner_id: str | None = Account.select(Account.account_id).where(Account.email == owner_email).scalar()
+    tree.lock([owner_id] if owner_id else [])
     theirs = contacts.shares_from(person.email, owner_email)
     before = contacts.consent(person.email, owner_email)
     waiting = theirs & (Share.consent == WAITING)
@@ -227,8 +230,9 @@ def answer(person: Person, owner_email: str, verb: str) -> None:
             field="owner_email",
             reason=f"can't be blocked because you've reached the limit of {MAX_BLOCKED} blocked people",
         )
+    has_removed_shares = False
     if verb in {"decline", "block"}:
-        _end(person, waiting if verb == "decline" else theirs & (Share.consent != BLOCKED))
+        has_removed_shares = _end(person, waiting if verb == "decline" else theirs & (Share.consent != BLOCKED))
     if verb == "block":
         ended_shares.remove(person.email, owner_email)
         contacts.set_consent(person.email, owner_email, BLOCKED)
@@ -237,6 +241,7 @@ def answer(person: Person, owner_email: str, verb: str) -> None:
     # The record keeps a restored backup from undoing a block, or the end of one.
     if (contacts.consent(person.email, owner_email) == BLOCKED) != (before == BLOCKED):
         revocations.note(Kind.BLOCK_LIST, person.account_id)
+    return owner_id if has_removed_shares else None
 
 
 def ended(person: Person) -> list[Ended]:
