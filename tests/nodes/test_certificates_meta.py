@@ -347,6 +347,11 @@ def test_a_code_leads_where_the_operator_says(office: Office) -> None:
             office.invite(address=address)
 
 
+def test_invite_rejects_zero_padded_port_out_of_range(office: Office) -> None:
+    with pytest.raises(InvalidField, match="address"):
+        office.invite(address="x:00000000199999")
+
+
 @pytest.mark.parametrize("node_id", [*NOT_IDS[2:], "", "-a", "Node4", "node4.node"])
 def test_ids_that_are_none_are_refused(office: Office, node_id: str) -> None:
     for doing in (

@@ -352,7 +352,7 @@ async def _key_digest(request: bytes) -> str:
 
 def _host_and_port(address: str) -> tuple[str, int]:
     host, _, port = address.rpartition(":")
-    if not HOST.match(host) or not (port.isascii() and port.isdigit() and 1 <= int(port[:9]) <= 65535):
+    if not HOST.match(host) or not (port.isascii() and port.isdigit() and len(port) <= 9 and 1 <= int(port) <= 65535):
         raise InvalidField(field="address", reason="must be in the format HOST:PORT")
     return host, int(port)
 
