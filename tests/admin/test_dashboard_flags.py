@@ -41,6 +41,7 @@ def test_flags_name_a_view(words: str, view: str) -> None:
         ("--users --since 7d", "--since"),
         ("--payments --type node.offline", "--type"),
         ("--monitor -n 3", "--lines"),
+        ("--nodes -n 0", "--lines"),
         ("--json", "--status"),
         ("--since 7d", "--monitor"),
     ],

@@ -41,7 +41,8 @@ VIEWS = {
 
 def given(args: argparse.Namespace) -> set[str]:
     """Return the names of the options that the user gave."""
-    return {flag for flag in FLAGS if vars(args)[flag] not in (None, False)}
+    # Compare by identity, because the 0 in `-n 0` equals False.
+    return {flag for flag in FLAGS if vars(args)[flag] is not None and vars(args)[flag] is not False}
 
 
 def chosen(args: argparse.Namespace) -> str:
