@@ -54,7 +54,9 @@ class GatewayChannels:
             except OF_ONE_GATEWAY as error:
                 errors.append(error)
                 # The gateway that failed moves to the end, so that the next call begins with another one.
-                self._channels.rotate(-1)
+                # A concurrent call may already have moved it.
+                if self._channels[0] is channel:
+                    self._channels.rotate(-1)
                 await self._note(channel, is_silent=isinstance(error, CallTooSlow))
             else:
                 await self._note(channel, is_silent=False)
