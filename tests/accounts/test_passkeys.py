@@ -7,6 +7,8 @@ import random
 
 import pytest
 
+from cloudgrpc.core.accounts.operator_links import expand_user_name
+from cloudgrpc.core.accounts.sessions import LASTING_SESSION_WITHOUT_MAIL_US
 from cloudgrpc.integrations.webauthn import host_of
 from cloudgrpc.meta.accounts.passkeys import MAX_PASSKEYS
 from cloudgrpc.pb import cloud_storage_pb2 as pb
@@ -85,6 +87,14 @@ def test_a_response_with_one_fault_opens_nothing(drive, phone, change):
     vars(phone).update(change)
     with is_refused():
         phone.log_in(drive)
+
+
+def test_passkey_sign_in_without_email_gets_the_accounts_session_lifetime(drive, her, phone):
+    is_account = f"account_id = '{her.user_id}'"
+    drive.change(f"UPDATE account SET email = '{expand_user_name('lea')}' WHERE {is_account}")
+    drive.auth.Login(pb.LoginRequest(passkey=phone.signed(drive), stay_signed_in=True), timeout=CALL_S)
+    lifetimes = drive.rows(f"SELECT renewal_us FROM session WHERE {is_account} AND passkey_id != ''")
+    assert lifetimes == [(LASTING_SESSION_WITHOUT_MAIL_US,)]
 
 
 def test_malformed_responses_are_refused(drive, her, phone):

@@ -80,7 +80,8 @@ class Passkeys:
         challenge = await self._verified_challenge(response, ANY_ACCOUNT)
         passkey = await self._db.look(passkeys.find, response.credential_id, address)
         self._party.verify(response, passkey.credential)
-        token, session = self._sessions.new_session(email, stays=stays)
+        account_email = await self._db.look(passkeys.find_owner_email, passkey)
+        token, session = self._sessions.new_session(account_email, stays=stays)
         caller = await self._db.run(passkeys.log_in, passkey, challenge.nonce, session)
         return token, caller
 

@@ -60,6 +60,14 @@ def find(credential_id: str, email: str) -> ListedPasskey:
     return found[0]
 
 
+def find_owner_email(passkey: ListedPasskey) -> str:
+    """Return the email address of the passkey's account. Raises: PasskeyRefused if the account no longer exists."""
+    email: str | None = Account.select(Account.email).where(Account.account_id == passkey.account_id).scalar()
+    if email is None:
+        raise PasskeyRefused
+    return email
+
+
 def add(caller: Caller, credential_id: str, credential: str, host: str, visitor: Visitor) -> None:
     """Store a passkey, and tell its owner.
 
