@@ -68,12 +68,13 @@ def saves(folder: Path, postgres: DeployedPostgres | None, count: int) -> Iterat
         cpu_before_s = {name: _cpu_s(user.cluster) for name, user in users.items()}
         seconds = dict.fromkeys(users, 0.0)
         turns = min(TURNS, count)
+        saves_per_turn = count // turns
         for _ in range(turns):
             for name, user in users.items():
-                seconds[name] += _save(user, count // turns)
+                seconds[name] += _save(user, saves_per_turn)
         _await_log(users["on"].cluster)
         cpu_s = {name: _cpu_s(user.cluster) - cpu_before_s[name] for name, user in users.items()}
-    yield Figure(f"{folder.name}: a save of 4 kB without the log, ms", 1000 * seconds["off"] / count)
+    yield Figure(f"{folder.name}: a save of 4 kB without the log, ms", 1000 * seconds["off"] / (turns * saves_per_turn))
     yield Figure("  with the log, times that", seconds["on"] / seconds["off"], maximum=1.1)
     yield Figure("  CPU of gateway, database and nodes, likewise", cpu_s["on"] / cpu_s["off"], maximum=1.1)
 
