@@ -77,13 +77,15 @@ def many_files(bench: Bench, count: int) -> Iterator[Figure]:
     files = [small_file(f"note-{number}", os.urandom(100), folder=folder) for number in range(min(count, FOLDER_FILES))]
     for start in range(0, len(files), BATCH_FILES):
         user.upload_small(*files[start : start + BATCH_FILES])
-    for number in range(1, count // len(files)):
+    folder_count = count // len(files)
+    exported_count = folder_count * len(files)
+    for number in range(1, folder_count):
         cluster.files.CopyFile(pb.CopyFileRequest(session_token=user.token, file_id=folder, new_name=str(number)))
 
     first = _own(cluster, "export", cluster.folder / "out", "--yes")
     unchanged = _own(cluster, "export", cluster.folder / "out", "--yes")
-    yield Figure(f"first export of {count:,} small files: s", first.seconds)
-    yield Figure("the same unchanged: s", unchanged.seconds, maximum=60 * max(1, count / 100_000))
+    yield Figure(f"first export of {exported_count:,} small files: s", first.seconds)
+    yield Figure("the same unchanged: s", unchanged.seconds, maximum=60 * max(1, exported_count / 100_000))
     yield Figure("highest memory of both: MB", max(first.peak_bytes, unchanged.peak_bytes) / MB, maximum=300)
 
 
