@@ -3,6 +3,7 @@
     table       page in docs/              source
     settings    running/configuration.md   cloudgrpc/config/settings.py, and the comment above each key in config.toml
     metrics     running/monitoring.md      cloudgrpc/api/http/metrics.py, cloudgrpc/system/meters.py
+    mail ranks  running/mail.md            cloudgrpc/core/accounts/mail_order.py
     limits      limits.md                  cloudgrpc/core/accounts/items.py
     exit codes  programming/reference.md   cloudgrpc/cli.py
     commands    programming/commands.md    the parsers of the command line
@@ -312,11 +313,7 @@ def messages(table: str) -> str:
 
     Raises: KeyError for an unknown code.
     """
-    from cloudgrpc.errors import CATALOGUE, CloudError, Limit
-
-    def hint_of(kind: type[CloudError]) -> str:
-        # The advice about a quota depends on the drive. The table has that of a drive which sells.
-        return kind().advice if issubclass(kind, Limit) and kind.is_of_quota else kind.hint
+    from cloudgrpc.errors import CATALOGUE
 
     def filled(row: re.Match[str]) -> str:
         message = re.sub(r"\{[^}]*\}", "…", CATALOGUE[row[1]].words)
