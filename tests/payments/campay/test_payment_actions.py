@@ -262,7 +262,7 @@ def test_what_cannot_be_paid_is_told_and_nothing_stays_open(
 ) -> None:
     with pytest.raises(error):
         buying.shop.run(buying.shop.payments.buy(buying.alice, TIER, provider, phone, ""))
-    assert buying.buy(AT_ONCE).state in State.PROCESSING
+    assert buying.buy(AT_ONCE).state == State.PROCESSING
     assert len(buying.campay.sandbox.transactions) == 1
 
 
@@ -317,11 +317,12 @@ def test_two_at_once_for_one_tier_are_one_payment(buying: Buying) -> None:
     assert len(buying.campay.sandbox.transactions) == 1
 
 
-@pytest.mark.parametrize("effect", range(8))
+@pytest.mark.parametrize("effect", range(9))
 def test_a_crash_at_any_effect_of_buying_takes_no_money_without_storage(buying: Buying, effect: int) -> None:
     buying.shop.fuse.left = effect
     ended = buying.shop.run(buying.shop.payments.buy(buying.alice, TIER, "mtn_momo", AT_ONCE, ""))
     assert (ended is Crash) == (effect < 8)
+    buying.shop.fuse.left = None
     buying.pass_by(200_000_000)
     buying.database.sql("UPDATE payment SET look_at = 0 WHERE look_at IS NOT NULL")
     buying.shop.run(buying.shop.settling.look_due())
@@ -371,12 +372,11 @@ def test_tiers_may_change_without_touching_what_was_bought(buying: Buying) -> No
     settings = buying.shop._config
     tiers = tuple(tier for tier in settings.payments.tiers if tier.tier_id != TIER)
     buying.shop._config = type(settings)(campay=settings.campay, payments=type(settings.payments)(tiers=tiers))
-    buying.shop.close()
-    buying.shop = Shop(buying.database.database, settings.campay)
+    buying.shop.restart()
     buying.settle(payment, "SUCCESSFUL")
     assert buying.look(payment).state == "completed"
-    with pytest.raises(TierUnknown, match="starter"):
-        buying.buy(WAITING, "gold")
+    with pytest.raises(TierUnknown):
+        buying.buy(WAITING, TIER)
 
 
 # Operators

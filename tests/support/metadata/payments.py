@@ -116,10 +116,13 @@ class Shop:
             return self._runner.run(self._to_the_end(work, visitor))
         except Crash:
             self.fuse.left = None
-            self.close()
-            self._runner = asyncio.Runner()
-            self.open()
+            self.restart()
             return Crash
+
+    def restart(self) -> None:
+        self.close()
+        self._runner = asyncio.Runner()
+        self.open()
 
     async def _to_the_end(self, work: Coroutine[Any, Any, Any], visitor: Visitor) -> Any:
         """Await the work, and then all background tasks that it started."""
