@@ -246,7 +246,8 @@ def damaged_copies(cluster: Cluster, lost: Iterable[str] = ()) -> list[str]:
 
     Look twice, because a copy may have just been moved to another node.
     """
-    seen_twice = _damaged(cluster, lost) and _damaged(cluster, lost)
+    seen_once = _damaged(cluster, lost)
+    seen_twice = seen_once & _damaged(cluster, lost) if seen_once else set()
     return sorted(f"{chunk_id} on {node}" for chunk_id, node in seen_twice)
 
 
