@@ -188,7 +188,6 @@ def test_evening_out_ends_never_goes_below_the_wanted_copies_and_moves_no_byte_t
 ) -> None:
     members, held, lengths, wanted = case
     capacity = sum(one.capacity_bytes for one in members.values())
-    moved: Counter[str] = Counter()
     for _ in range(len(held) * 2 + 1):
         survey = survey_of(members, held, lengths, wanted)
         fullness = {one: used_on(one, held, lengths) / members[one].capacity_bytes for one in members}
@@ -207,7 +206,6 @@ def test_evening_out_ends_never_goes_below_the_wanted_copies_and_moves_no_byte_t
                 assert len(nodes) == len(set(nodes)) == wanted
                 assert len({members[one].zone for one in nodes}) >= zones
                 left, step = left - lengths[chunk_id], step + lengths[chunk_id]
-                moved[chunk_id] += 1
         if not step:
             break  # every chunk is longer than the remaining difference
         assert used_on(move.source, held, lengths) >= int(mean * members[move.source].capacity_bytes)
