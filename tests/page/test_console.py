@@ -445,7 +445,7 @@ def test_the_owner_changes_settings_and_a_viewer_sees_them_without_buttons(shop,
     tab.sees("invited people · example.")
     expect(tab.page.locator("main button")).to_have_count(0)
     tab.press("Maintenance", "link")
-    tab.sees("Chunk counts as of")
+    tab.sees("Chunks last counted")
     tab.press("Check")
     tab.sees("No problems found")
 

@@ -54,7 +54,7 @@ class UsersPage(Page):
         self._client = client
         self._search = Input(placeholder="search by email address or name", compact=True)
         self._table = Table()
-        self._title = Title("Users", [("/", "search"), ("Enter", "details"), ("a", "act")])
+        self._title = Title("Users", [("/", "search"), ("Enter", "details"), ("a", "actions")])
 
     def compose(self) -> ComposeResult:
         self._search.display = False
@@ -113,7 +113,7 @@ class UserPage(Page):
         super().__init__(id="user")
         self._client = client
         self.who = ""
-        self._title = Title("User", [("Esc", "back"), ("a", "act")])
+        self._title = Title("User", [("Esc", "back"), ("a", "actions")])
         self._drawn = Drawn(is_long=True)
         self._scroll = VerticalScroll(self._drawn)
 

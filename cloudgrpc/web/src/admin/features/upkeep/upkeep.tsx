@@ -65,7 +65,7 @@ export function UpkeepPage(): JSX.Element {
           [t("Database"), status.database],
           [t("Latest backup on nodes"), dated(status.backupMadeAt)],
           [t("Chunks"), count(status.totalChunks)],
-          [t("Chunk counts as of"), dated(status.chunks?.countedAt)],
+          [t("Chunks last counted"), dated(status.chunks?.countedAt)],
           [t("Unencrypted data"), size(status.chunks?.bytesUnsealed)],
           [t("Sessions"), count(status.sessions)],
           [t("Unfinished uploads"), count(status.uploads)],

@@ -258,7 +258,7 @@ function Row({ entry, change, isPicked, pick }: RowProps): JSX.Element {
         <IconButton
           icon="trash"
           class="only-wide"
-          name={t("Permanently delete “{name}”?", { name })}
+          name={t("Permanently delete {name}", { name })}
           title={t("Delete permanently")}
           onClick={() => change(() => remove([entry]))}
         />
