@@ -166,7 +166,7 @@ def test_a_user_name_is_enough_for_sharing_if_it_has_an_account(drive, email, tm
 
     # A name in a list of addresses belongs to somebody whose address is missing, and may be a namesake's.
     parent.here("share", "Ida\nbob@example.org", "homework", exit_code=Exit.BAD_INPUT)
-    assert "idda isn't an email address" in parent.here("share", "idda", "homework", exit_code=Exit.BAD_INPUT)
+    assert "idda isn't a valid email address" in parent.here("share", "idda", "homework", exit_code=Exit.BAD_INPUT)
     assert recipients() == []
     parent.here("share", "Ida", "homework")
     assert recipients() == ["ida"]

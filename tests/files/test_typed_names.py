@@ -55,7 +55,7 @@ def test_the_exact_name_comes_first_and_two_lookalikes_are_refused(user: User, p
     for name in ("a b", "a\u00a0b", "a\u202fb"):
         user.upload(name, b"")
     person.here("rm", "a b")
-    assert "2 names look like a b" in person.here("rm", "a b", exit_code=InvalidField.exit_code)
+    assert "2 items have a name that looks like a b" in person.here("rm", "a b", exit_code=InvalidField.exit_code)
     assert user.names() == ["a\u00a0b", "a\u202fb"]
 
 
