@@ -311,6 +311,15 @@ def require_temp_files() -> None:
         raise _NeedsTempFiles
 
 
+def refresh_stamps() -> None:
+    """Update the stamps of folders for the earlier calls of this commit. Call this before a write compares a stamp.
+
+    Only SQLite commits several calls together. On PostgreSQL, the drive's lock is held until the stamps are updated.
+    """
+    if not is_postgres():
+        _apply_entry_changes(DATABASE.connection())
+
+
 def lift_timeouts() -> None:
     """Let the current transaction take any time, and scan. Keepalives still end it if this machine vanishes."""
     if transaction := _postgres_transaction():

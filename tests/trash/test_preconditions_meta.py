@@ -226,3 +226,22 @@ def test_account_removal_rejects_account_changed_since_view(database: Meta, alic
     remove(database.read(users.user_of, alice.account_id).change_token)
     with pytest.raises(UserUnknown):
         database.read(users.find, alice.email)
+
+
+@pytest.mark.parametrize("target", ["folder", "account"])
+def test_deletion_notices_change_earlier_in_same_commit(database: Meta, alice: Caller, target: str) -> None:
+    if database.is_postgres:
+        pytest.skip("only SQLite commits several requests together")
+    folder_id = database.mkdir(alice, "work")
+    if target == "folder":
+        delete = partial(changes.purge, alice, folder_id, Removal(if_match=previewed_token(database, alice, folder_id)))
+    else:
+        token = database.read(users.user_of, alice.account_id).change_token
+        delete = partial(account_admin.remove, alice.email, alice.email, "boss", visitor(), token)
+
+    def change_and_delete() -> None:
+        changes.make_folder(alice, folder_id, "unseen", LIMITS)
+        delete()
+
+    with pytest.raises(PreconditionFailed):
+        database.run(change_and_delete)

@@ -274,6 +274,6 @@ def check_removal(entry: Entry, conditions: Removal) -> None:
     if conditions.is_of_folder and entry.kind != "folder":
         raise Missing(what=f"{conditions.what} {entry.entry_id}")
     check_version(entry.version_id, entry.name, conditions.expected_version)
-    preconditions.check(conditions.if_match, lambda: preconditions.entry_token(entry), entry.name)
+    preconditions.check(conditions.if_match, lambda: preconditions.entry_token(entry.entry_id), entry.name)
     if conditions.only_empty and Entry.get_or_none(Entry.parent == entry.entry_id) is not None:
         raise FolderNotEmpty(name=entry.name)

@@ -23,11 +23,11 @@ from cloudgrpc.errors import CopyInterrupted, CopyTooLarge
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts import quota
 from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.db import now, prefer_indexes
+from cloudgrpc.meta.db import now, prefer_indexes, refresh_stamps
 from cloudgrpc.meta.encryption.sealing import Rewrapper
 from cloudgrpc.meta.files import entry_updates, former_states, purging, tree
 from cloudgrpc.meta.files.entry_updates import AttachCopy, DetachFolders, DropEntries
-from cloudgrpc.meta.files.models import Entry, EntryChange, Version
+from cloudgrpc.meta.files.models import Entry, Version
 from cloudgrpc.meta.files.names import name_columns
 from cloudgrpc.meta.files.new_versions import Twin, add_copies
 from cloudgrpc.meta.jobs import queue
@@ -225,8 +225,8 @@ def attach(draft: Draft, source: Reached, target: Reached, name: str) -> None:
 def check_source_unchanged(request: FolderCopy) -> None:
     """Check that a move doesn't delete anything that its copy lacks. Raises: CopyInterrupted."""
     source_id = request.source.entry_id
-    # Stamps are updated by the commit, which earlier calls of the same batch are still waiting for.
-    may_have_changed = Entry.get_by_id(source_id).stamp != request.source_stamp or EntryChange.select().exists()
+    refresh_stamps()
+    may_have_changed = Entry.get_by_id(source_id).stamp != request.source_stamp
     if may_have_changed and _has_changed_contents(source_id, request.requested_at):
         raise CopyInterrupted(name=request.source.name)
 

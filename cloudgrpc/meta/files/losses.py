@@ -9,7 +9,6 @@ from typing import TYPE_CHECKING
 from cloudgrpc.errors import Missing, OwnerOnly
 from cloudgrpc.meta.db import prefer_indexes
 from cloudgrpc.meta.files import preconditions, totals, trash, tree, versions
-from cloudgrpc.meta.files.models import Entry
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -39,7 +38,7 @@ def preview_entries(person: Person, entry_ids: Sequence[str]) -> list[Loss]:
         with suppress(Missing, OwnerOnly):
             if tree.trashed_top(person, entry_id) is None:
                 tree.reach(person, entry_id).check_own()
-            token = preconditions.entry_token(Entry.get_by_id(entry_id))
+            token = preconditions.entry_token(entry_id)
             losses.append(_from_totals(entry_id, token, totals.within([entry_id])))
     return losses
 

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.errors import PreconditionFailed
 from cloudgrpc.meta import prepared
+from cloudgrpc.meta.db import refresh_stamps
 from cloudgrpc.meta.files import stamps, tree
 from cloudgrpc.meta.files.models import Entry
 
@@ -21,15 +22,19 @@ if TYPE_CHECKING:
 
 def check(if_match: str, current_token: Callable[[], str], name: str) -> None:
     """Compare a client's token with the current one. An empty `if_match` always passes. Raises: PreconditionFailed."""
-    if if_match and if_match != current_token():
+    if not if_match:
+        return
+    # In a read this finds nothing to do, because a snapshot has only whole commits.
+    refresh_stamps()
+    if if_match != current_token():
         raise PreconditionFailed(name=name)
 
 
-def entry_token(entry: Entry) -> str:
+def entry_token(entry_id: str) -> str:
     """Return the token for deleting a file or folder, which may be in the trash."""
-    top_id, _ = tree.way_from_top(entry.entry_id)[0]
+    top_id, _ = tree.way_from_top(entry_id)[0]
     trashed_at = Entry.get_by_id(top_id).trashed_at
-    return listed_entry_token(entry.entry_id, entry.stamp, trashed_at, stamps.fingerprint())
+    return listed_entry_token(entry_id, Entry.get_by_id(entry_id).stamp, trashed_at, stamps.fingerprint())
 
 
 def listed_entry_token(entry_id: str, stamp: int, trashed_at: int | None, fingerprint: str) -> str:
