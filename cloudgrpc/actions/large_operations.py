@@ -78,7 +78,7 @@ class LargeOperations:
 
     async def _copy_in_steps(self, folder_copy: FolderCopy, request: Callable[[Draft | None], T]) -> T:
         listing = await self._db.read(folder_copies.list_originals, folder_copy.source)
-        draft = await self._db.run(copying.begin_draft, folder_copy, listing.entry_count)
+        draft = await self._db.run(copying.begin_draft, folder_copy, listing)
         try:
             for batch in listing.batches():
                 draft.add(await self._db.run(folder_copies.take_step, draft, batch))

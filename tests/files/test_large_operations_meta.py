@@ -14,7 +14,7 @@ from cloudgrpc.actions.jobs import Jobs
 from cloudgrpc.actions.large_operations import LargeOperations
 from cloudgrpc.actions.photos.hiding import Hiding
 from cloudgrpc.errors import CopyInterrupted, Missing, NameTaken, QuotaExceeded
-from cloudgrpc.meta.accounts import account_admin, addresses, closed_accounts
+from cloudgrpc.meta.accounts import account_admin, addresses, closed_accounts, exports
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.files import (
@@ -31,6 +31,7 @@ from cloudgrpc.meta.files import (
     tree,
 )
 from cloudgrpc.meta.files.changes import Move
+from cloudgrpc.meta.files.contents import Holders
 from cloudgrpc.meta.files.copying import Copied, CopyTo
 from cloudgrpc.meta.files.folder_copies import ENTRIES_PER_STEP
 from cloudgrpc.meta.jobs.continuations import ITEMS_PER_STEP
@@ -128,6 +129,9 @@ def test_large_copy_is_invisible_until_complete(database: Meta, alice: Caller, b
         assert database.read(searching.recent, bob, None, 9)[0] == []
         assert database.read(trash.page, bob, None, 9)[0] == []
         assert database.read(storage_use.usage, bob).total_files == 0
+        assert [entry["id"] for entry in database.read(exports.entries, bob, None, MANY)[0]] == [bob.root_id]
+        assert database.read(exports.versions, bob, None, MANY)[0] == []
+        assert database.read(Holders(bob).of_size, 1) == []
         assert database.used(bob.account_id)[0] > 0
         assert not database.run(consistency.accounts, "").faults
         database.check_totals()
@@ -178,6 +182,40 @@ def test_failed_large_copy_is_refunded(database: Meta, alice: Caller, bob: Calle
     check_ledger(database, bob, 0)
     database.sweep()
     assert count(database, f"version WHERE owner_id = '{bob.account_id}'") == 0
+
+
+def test_queued_copy_cannot_overdraw_quota_that_filled_up(database: Meta, alice: Caller) -> None:
+    owner = database.enroll(quota=TWO_STEPS)
+    shared_id = database.mkdir(owner, "team")
+    database.run(sharing.share, owner, shared_id, alice.email, sharing.Terms("write", None))
+    folder_id = make_folder(database, alice, TWO_STEPS)
+
+    def check_within_quota() -> None:
+        assert database.used(owner.account_id)[0] <= TWO_STEPS
+
+    steps = Interrupted(database, check_within_quota)
+
+    async def fill_quota_and_read(function: Callable[..., Any], *args: Any) -> Any:
+        if function is folder_copies.list_originals:
+            await asyncio.to_thread(database.put, owner, "meanwhile", TWO_STEPS)
+        return await database.database.read(function, *args)
+
+    steps.read = fill_quota_and_read
+    copying_to_owner = LargeOperations(steps, LIMITS, Jobs(database.database)).run_copying(
+        lambda draft: copying.copy(alice, folder_id, CopyTo(shared_id, draft=draft), LIMITS, KEEP)
+    )
+    with pytest.raises(QuotaExceeded):
+        asyncio.run(copying_to_owner)
+    check_ledger(database, owner, TWO_STEPS)
+
+
+def test_large_copy_makes_room_with_auto_free(database: Meta) -> None:
+    owner = database.enroll(quota=2 * TWO_STEPS)
+    database.run(auto_free.choose, owner, is_on=True)
+    database.run(changes.trash, owner, database.put(owner, "old", TWO_STEPS))
+    copy(database, owner, make_folder(database, owner, TWO_STEPS))
+    assert database.read(trash.page, owner, None, 9)[0] == []
+    check_ledger(database, owner, 2 * TWO_STEPS)
 
 
 def test_stalled_copy_is_discarded_and_cannot_continue(database: Meta, alice: Caller) -> None:

@@ -47,7 +47,10 @@ class Ancestry:
         return ids
 
     def is_purged(self, entry_id: str) -> bool:
-        """Return whether the entry was permanently deleted, alone or with a folder above it."""
+        """Return whether the entry was permanently deleted, alone or with a folder above it.
+
+        The entries of an unfinished copy count as deleted too, because they don't exist for the user yet.
+        """
         while (parent_id := self._known[entry_id][1]) is not None:
             entry_id = parent_id
         return self._known[entry_id][2]
@@ -55,5 +58,7 @@ class Ancestry:
 
 @prepared.rows(tuple[str, str, str | None, int])
 def _links(ids: Sequence[str]) -> Any:
-    query = Entry.select(Entry.entry_id, Entry.name, Entry.parent, Entry.purged_at.is_null(False))
+    # The only other entry without a parent that is neither trashed nor purged is a root folder, which has no name.
+    is_unfinished_copy = Entry.parent.is_null() & Entry.trashed_at.is_null() & (Entry.name != "")
+    query = Entry.select(Entry.entry_id, Entry.name, Entry.parent, Entry.purged_at.is_null(False) | is_unfinished_copy)
     return query.where(Entry.entry_id.in_(ids))

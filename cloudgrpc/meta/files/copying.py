@@ -22,6 +22,7 @@ from cloudgrpc.meta.models import new_id
 from cloudgrpc.meta.photos import captions
 
 if TYPE_CHECKING:
+    from cloudgrpc.meta.files.folder_copies import Listing
     from cloudgrpc.meta.files.tree import Child, Limits, Person, Reached
 
 
@@ -199,17 +200,20 @@ def _copy_folder(person: Person, source: Reached, target: Reached, name: str) ->
     return _result_of(draft)
 
 
-def begin_draft(request: FolderCopy, entry_count: int) -> Draft:
-    """Create the detached folder for a large copy with this many entries. Raises: Missing, TooManyEntries."""
+def begin_draft(request: FolderCopy, listing: Listing) -> Draft:
+    """Create the detached folder for a large copy. Raises: Missing, QuotaExceeded, TooManyEntries."""
     owner_id = request.target.owner_id
     tree.lock([request.source.owner_id, owner_id])
     tree.reach(request.person, request.source.entry_id)
     # The steps count the contents. They're only admitted here, so that a copy that can't fit fails right away.
-    quota.add(owner_id, items.Items(entries=entry_count + 1), actor_id=request.person.account_id)
-    quota.count(owner_id, items.Items(entries=-entry_count))
+    quota.add(owner_id, items.Items(entries=listing.entry_count + 1), actor_id=request.person.account_id)
+    quota.count(owner_id, items.Items(entries=-listing.entry_count))
+    # The drive may have filled up, or the source grown, while the request was waiting for its turn.
+    may_overdraw = quota.charge(request.person, owner_id, request.name, listing.size_bytes)
+    quota.release(owner_id, listing.size_bytes)
     top_id = _make_top(request.source, request.target, request.name, parent_id=None)
     folder_copies.postpone_discarding(top_id)
-    return Draft(request, top_id, may_overdraw=not quota.balance_of(owner_id).fits(request.source_bytes))
+    return Draft(request, top_id, may_overdraw=may_overdraw)
 
 
 def _attach(draft: Draft, source: Reached, target: Reached, name: str, limits: Limits) -> Copied:

@@ -91,9 +91,11 @@ class Listing:
 
     def __init__(self, originals: Iterable[Original]) -> None:
         self.entry_count = 0
+        self.size_bytes = 0
         self._packed_batches = []
         for batch in _split_into_steps(originals):
             self.entry_count += len(batch)
+            self.size_bytes += sum(original.size_bytes for original in batch)
             self._packed_batches.append(msgspec.msgpack.encode(batch))
 
     def batches(self) -> Iterator[list[Original]]:
