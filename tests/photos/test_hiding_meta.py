@@ -85,6 +85,21 @@ def test_thumbnails_nomedia_and_screenshots_are_hidden_unless_the_owner_shows_th
     assert shown(database, alice) == ["/@eaDir/a.jpg", "/Screenshot_1.png", "/Sent/a.jpg"]
 
 
+def test_member_cannot_hide_owners_photos_in_thumbnail_folder(database, alice, bob):
+    shared_id = database.mkdir(alice, "team")
+    database.run(sharing.share, alice, shared_id, bob.email, sharing.Terms("write", None))
+    trip_id, cache_id = (database.mkdir(alice, name, shared_id) for name in ("trip", "@eaDir"))
+    for folder_id in (trip_id, cache_id):
+        database.put(alice, "a.jpg", 1, parent_id=folder_id)
+    photo_id = database.put(alice, "b.jpg", 1, parent_id=shared_id)
+
+    database.run(changes.move, bob, trip_id, changes.Move(None, ".thumbnails"), LIMITS)
+    database.run(changes.move, bob, photo_id, changes.Move(database.mkdir(bob, ".thumbs", shared_id), ""), LIMITS)
+    # The owner's own thumbnails stay hidden when a member only moves them.
+    database.run(changes.move, bob, cache_id, changes.Move(trip_id, ""), LIMITS)
+    assert shown(database, alice) == ["/team/.thumbnails/a.jpg", "/team/.thumbs/b.jpg"]
+
+
 def test_a_mark_holds_for_members_and_copies_and_only_the_owner_changes_it(database, alice, bob):
     folder_id = database.mkdir(alice, "Photos")
     photo_id = database.put(alice, "a.jpg", 1, parent_id=folder_id)

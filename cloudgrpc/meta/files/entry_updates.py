@@ -375,10 +375,13 @@ class _Placement(TypedDict, total=False):
 
 
 def _placement(update: MoveEntry | RestoreEntry, former_folder_id: str | None) -> _Placement:
-    """Return the column that says who chose a file's name and folder, or nothing if neither changes."""
+    """Return the column that says who chose an entry's name and folder, or nothing if it stays as it is."""
     has_new_place = (update.folder.entry_id, update.name) != (former_folder_id, update.entry.name)
     if update.entry.kind == "file" and has_new_place:
         return _Placement(is_foreign=not update.folder.is_own)
+    # For a folder, the column also says who chose its mode. So it's only set for a name that would hide photos.
+    if update.name != update.entry.name and update.name in hidden.THUMBNAIL_FOLDER_NAMES and not update.folder.is_own:
+        return _Placement(is_foreign=True)
     return _Placement()
 
 

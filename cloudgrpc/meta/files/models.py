@@ -78,8 +78,9 @@ class Entry(Table):
     modified_ns = BigIntegerField(null=True)
     mode = IntegerField(null=True)
 
-    # For a folder, this means the same as in Version. For a file, it means that someone other than the owner last
-    # renamed or moved it, or that it's a copy of someone else's file. See `files.provenance`.
+    # For a folder, this means the same as in Version, or that a member gave it the name of a thumbnail folder. For a
+    # file, it means that someone other than the owner last renamed or moved it, or that it's a copy of someone else's
+    # file. See `files.provenance`.
     is_foreign = BooleanField(default=False)
 
     # When the entry was last moved into a shared folder. `sharing.shared_versions` hides older versions by this.

@@ -1,8 +1,8 @@
 """Define which photos are hidden from timelines and searches, as conditions on `Entry`.
 
 An entry is hidden by its owner's mark, or by a default that the owner has not overruled. The defaults cover folders
-in which the owner has put a file `.nomedia`, folders of thumbnails, and on request screenshots. A hidden folder hides
-all that is below it.
+in which the owner has put a file `.nomedia`, the owner's folders of thumbnails, and on request screenshots. A hidden
+folder hides all that is below it.
 
 Only the marks are stored. Each query derives the rest from small partial indexes, so a move, a copy or a rewind has
 nothing to keep in step. Hiding does not change who may read a file.
@@ -22,7 +22,8 @@ from cloudgrpc.meta.files.provenance import is_placed_by_owner
 # These constants are written as in the partial indexes, which SQLite does not match with parameters.
 _NO_MEDIA = SQL("'.nomedia'")
 # Android, Synology, QNAP and desktop programs keep their thumbnails in folders of these names.
-_THUMBNAIL_FOLDERS = SQL("('.thumbnails', '.thumbs', '@eaDir', '.@__thumb', '@__thumb')")
+THUMBNAIL_FOLDER_NAMES = (".thumbnails", ".thumbs", "@eaDir", ".@__thumb", "@__thumb")
+_THUMBNAIL_FOLDERS = SQL(repr(THUMBNAIL_FOLDER_NAMES))
 # These begin the sort keys of "Screenshot", "Screen Shot", "Capture d'écran" and "Captures d'écran".
 _SCREENSHOT_KEYS = SQL("('screenshot', 'screen!sho', 'capture!d*', 'captures!d')")
 
@@ -82,7 +83,7 @@ def _top_ids(owner_id: str, kind: str) -> Any:
     with_marker = top.select(top.entry_id).where(
         is_in(top.entry_id, parent_ids), top.is_hidden.is_null(), top.name != ""
     )
-    return found + unmarked.where(top.name_key.in_(_THUMBNAIL_FOLDERS)) + with_marker
+    return found + unmarked.where(top.name_key.in_(_THUMBNAIL_FOLDERS), ~top.is_foreign) + with_marker
 
 
 def is_in(column: Any, query: Any) -> Any:
