@@ -18,7 +18,7 @@ from cloudgrpc import cli
 from cloudgrpc.admin.client import AdminClient
 from cloudgrpc.admin.commands import backup_file
 from cloudgrpc.client.session import Gateway
-from cloudgrpc.errors import BackupUnreadable, Exit, QuotaMoved
+from cloudgrpc.errors import BackupUnreadable, Exit, PreconditionFailed, QuotaMoved
 from support.clients.admin_cli import admin, admin_json, admin_key, admin_words
 from support.clients.grpc_user import refused
 from support.clients.shell_user import Terminal
@@ -447,3 +447,14 @@ def test_a_key_is_shown_once_alone_and_may_what_its_role_says_until_it_is_revoke
     assert "already" in admin(site, "key", "revoke", "bob", "--yes")
     assert "revoked" in admin(site, "key", "list")
     admin(site, "key", "revoke", "eve", "--yes", exit_code=Exit.NOT_FOUND)
+
+
+def test_user_remove_keeps_account_that_changed_during_confirmation(site: Cluster, tmp_path: Path) -> None:
+    user = site.enroll("returning@example.org")
+    asked = terminal(site, tmp_path, "user", "remove", user.email)
+    asked.expect_exact("to remove it:")
+    user.upload("unseen", b"x")
+    asked.sendline(user.email)
+    asked.expect_exact(str(PreconditionFailed(name=user.email)))
+    assert asked.left() == PreconditionFailed.exit_code
+    assert user.names() == ["unseen"]

@@ -12,6 +12,7 @@ from cloudgrpc.meta.files.folder_copies import ENTRIES_PER_STEP
 from cloudgrpc.meta.jobs.continuations import ITEMS_PER_STEP
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support import large_folder
+from support.clients.admin_cli import admin_key
 from support.clients.dav_client import Dav
 from support.clients.file_transfers import someone
 from support.clients.grpc_user import CALL_S
@@ -86,3 +87,13 @@ def test_album_with_many_links_is_deleted_with_all_of_them(user: User) -> None:
     assert (user.albums(), user.links()) == ([], [])
     ended = f"SELECT COUNT(*) FROM event WHERE kind = 'link.ended' AND account_id = '{user.user_id}'"
     assert user.cluster.rows(ended) == [(ITEMS_PER_STEP + 1,)]
+
+
+def test_admin_disables_more_links_than_fit_in_one_step(user: User, zoe: User) -> None:
+    album_id = user.album("Trip", user.upload("a.txt", CONTENT).file_id).album_id
+    for _ in range(ITEMS_PER_STEP + 1):
+        user.link_several(album_id=album_id)
+    zoe.link_several(album_id=zoe.album("Other", zoe.upload("b.txt", CONTENT).file_id).album_id)
+    request = pb.EndLinksRequest(admin_key=admin_key(user.cluster), user=user.email)
+    assert user.cluster.admin.EndLinks(request, timeout=CALL_S).ended == ITEMS_PER_STEP + 1
+    assert (len(user.links()), len(zoe.links())) == (0, 1)
