@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import re
+
 import pytest
 from playwright.sync_api import expect
 
@@ -71,6 +73,32 @@ def test_trash_refreshes_on_focus_and_on_reconnection(visit, user):
     user.delete(user.upload("c", b"x").file_id)
     tab.context.set_offline(False)
     expect(rows).to_have_count(3)
+
+
+def test_histories_and_share_dialog_refresh_on_focus(visit, user, calm):
+    folder_id = user.mkdir("Team")
+    user.share(folder_id, someone(calm).email)
+    link = user.link(folder_id)
+    tab = visit(user, "/", "desktop", "en")
+    tab.menu("Team", "Share")
+    tab.sees("Add another link")
+    user.end_link(link.link_id)
+    tab.page.evaluate("dispatchEvent(new Event('focus'))")
+    tab.sees("Create link")
+
+    tab.page.goto("/files/Team")
+    tab.press("History")
+    expect(tab.page.get_by_role("dialog")).to_contain_text(re.compile("Added|No recent changes"))
+    user.mkdir("March", folder_id)
+    tab.page.evaluate("dispatchEvent(new Event('focus'))")
+    tab.sees("Added: {path}", path="March")
+
+    tab.page.goto("/account")
+    tab.unfold("History")
+    expect(tab.page.locator(".history")).to_contain_text("March")
+    user.mkdir("April", folder_id)
+    tab.page.evaluate("dispatchEvent(new Event('focus'))")
+    expect(tab.page.locator(".history")).to_contain_text("April")
 
 
 def test_delete_previous_versions_spares_file_overwritten_meanwhile(visit, user):

@@ -1,10 +1,11 @@
 /** What happened in the account and its drive, the newest first. */
 import type { JSX } from "preact";
+import { useRef } from "preact/hooks";
 import { accountEventText } from "../../../lib/account_events.ts";
 import { type Answers, call } from "../../../lib/api.ts";
 import { moment } from "../../../lib/format.ts";
 import { t } from "../../../lib/language.ts";
-import { useLoaded } from "../../../lib/loading.ts";
+import { useFresh } from "../../../lib/loading.ts";
 import { withoutMarks } from "../../../lib/marks.ts";
 import { account } from "../../../lib/session.ts";
 import { Shown } from "../../../ui/answers.tsx";
@@ -12,20 +13,32 @@ import { useWork } from "../../../ui/forms.ts";
 import { FieldError } from "../../../ui/parts.tsx";
 import { deviceName } from "./devices.ts";
 
-type Happened = NonNullable<Answers["HistoryService/ListHistory"]["entries"]>[number];
+type Page = Answers["HistoryService/ListHistory"];
+type Happened = NonNullable<Page["entries"]>[number];
 
 const FIRST_ROWS = 8;
 const MORE_ROWS = 100;
 
+/** Return the entries that are known, followed by the next page. */
+async function readMore(known: Page): Promise<Page> {
+  const page = await call("HistoryService/ListHistory", { pageSize: MORE_ROWS, pageToken: known.nextPageToken });
+  return { ...page, entries: [...known.entries ?? [], ...page.entries ?? []] };
+}
+
+/** Read from the start, and include at least `count` entries, so that a refresh doesn't shorten the list. */
+async function readAtLeast(count: number): Promise<Page> {
+  let known = await call("HistoryService/ListHistory", { pageSize: FIRST_ROWS });
+  while (known.nextPageToken && (known.entries?.length ?? 0) < count) known = await readMore(known);
+  return known;
+}
+
 export function History(): JSX.Element {
   const { email, fullName } = account.value ?? {};
-  const history = useLoaded(() => call("HistoryService/ListHistory", { pageSize: FIRST_ROWS }), `${email} ${fullName}`);
+  const shownCount = useRef(0);
+  const history = useFresh(() => readAtLeast(shownCount.current), `${email} ${fullName}`);
+  shownCount.current = history.data?.entries?.length ?? 0;
   const work = useWork();
-  const more = (shown: Happened[], pageToken: string) =>
-    work.run(async () => {
-      const page = await call("HistoryService/ListHistory", { pageSize: MORE_ROWS, pageToken });
-      history.set({ ...page, entries: [...shown, ...page.entries ?? []] });
-    });
+  const more = () => work.run(async () => history.set(await readMore(history.data!)));
   return (
     <Shown of={history}>
       {({ entries = [], nextPageToken }) => (
@@ -35,14 +48,7 @@ export function History(): JSX.Element {
             : <p class="hint">{t("No recent activity.")}</p>}
           {nextPageToken && (
             <div class="buttons">
-              <button
-                type="button"
-                class="button"
-                aria-disabled={work.isBusy}
-                onClick={() => more(entries, nextPageToken)}
-              >
-                {t("Show more")}
-              </button>
+              <button type="button" class="button" aria-disabled={work.isBusy} onClick={more}>{t("Show more")}</button>
             </div>
           )}
           {!!work.error && <FieldError id="history-error" error={work.error} />}

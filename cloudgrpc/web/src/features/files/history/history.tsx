@@ -1,9 +1,10 @@
 /** Who changed what in a shared folder, the newest first. */
 import type { JSX } from "preact";
+import { useRef } from "preact/hooks";
 import { call } from "../../../lib/api.ts";
 import { moment } from "../../../lib/format.ts";
 import { type Message, msg, t, translate } from "../../../lib/language.ts";
-import { useLoaded } from "../../../lib/loading.ts";
+import { useFresh } from "../../../lib/loading.ts";
 import type { FolderChange, HistoryEntry } from "../../../lib/rpc_types.ts";
 import { account } from "../../../lib/session.ts";
 import { Shown } from "../../../ui/answers.tsx";
@@ -49,8 +50,17 @@ async function readOn(folderId: string, known: Read = { entries: [], next: "" })
   return page.entries || !read.next ? read : readOn(folderId, read);
 }
 
+/** Read from the start, and include at least `count` entries, so that a refresh doesn't shorten the list. */
+async function readAtLeast(folderId: string, count: number): Promise<Read> {
+  let read = await readOn(folderId);
+  while (read.next && read.entries.length < count) read = await readOn(folderId, read);
+  return read;
+}
+
 function History({ folderId }: { folderId: string }): JSX.Element {
-  const [history, work] = [useLoaded(() => readOn(folderId)), useWork()];
+  const shownCount = useRef(0);
+  const [history, work] = [useFresh(() => readAtLeast(folderId, shownCount.current)), useWork()];
+  shownCount.current = history.data?.entries.length ?? 0;
   const more = () => work.run(async () => history.set(await readOn(folderId, history.data)));
   return (
     <Shown of={history}>

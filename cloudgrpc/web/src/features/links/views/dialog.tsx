@@ -8,7 +8,7 @@ import type { JSX } from "preact";
 import { useRef, useState } from "preact/hooks";
 import { call } from "../../../lib/api.ts";
 import { t } from "../../../lib/language.ts";
-import { useFresh, useLoaded } from "../../../lib/loading.ts";
+import { useFresh } from "../../../lib/loading.ts";
 import type { LinkInfo } from "../../../lib/rpc_types.ts";
 import { start } from "../../../lib/session.ts";
 import { Shown } from "../../../ui/answers.tsx";
@@ -52,12 +52,20 @@ async function knownLinks(file: Shareable): Promise<Known> {
 }
 
 function Sharing({ file }: { file: Shareable }): JSX.Element {
-  const found = useLoaded(() => knownLinks(file));
+  // On a slow line, a second button may create its link while the first still waits. Both links must be listed.
+  const latest = useRef<Known | undefined>(undefined);
+  const found = useFresh(async () => {
+    const before = latest.current;
+    // The links of a selection can't be looked up again.
+    if (before && file.fileIds) return before;
+    const known = await knownLinks(file);
+    // A refresh must not undo what the user did while it was loading.
+    return latest.current && latest.current !== before ? latest.current : known;
+  });
+  latest.current = found.data;
   const shares = useFresh(async () => file.fileId ? await sharesOf(file.fileId) : []);
   const [hidesPosition, setHidesPosition] = useState(true); // never remembered: the next link is for somebody else
-  // On a slow line, a second button may create its link while the first still waits. Both links must be listed.
-  const latest = useRef(found.data);
-  latest.current = found.data;
+  const linksExcept = (link: LinkInfo) => latest.current!.links.filter((one) => one.linkId !== link.linkId);
   const create = async (access: string) => {
     const [known, { fileId, fileIds = [] }] = [found.data!, file];
     const albumId = file.albumId ?? known.links[0]?.albumId;
@@ -67,11 +75,10 @@ function Sharing({ file }: { file: Shareable }): JSX.Element {
     // Until this has worked the link is not shown, so nobody sends one that lacks files.
     if (!albumId) await changeMembers(link.albumId ?? "", "addedIds", fileIds.slice(PER_CALL));
     setHidesPosition(true);
-    found.set({ ...known, links: [link, ...latest.current!.links] });
+    found.set({ ...known, links: [link, ...linksExcept(link)] });
     return link;
   };
-  const ended = (link: LinkInfo) =>
-    found.set({ ...found.data!, links: found.data!.links.filter((one) => one !== link) });
+  const ended = (link: LinkInfo) => found.set({ ...found.data!, links: linksExcept(link) });
   const adding = (access: string, icon: string, text: string) => (
     <CreateButton access={access} icon={icon} text={text} create={create} />
   );
